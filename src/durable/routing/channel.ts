@@ -8,6 +8,7 @@ import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
 import type { Clock, Random, Timer } from '../../ports.ts';
 import { ShortLivedMap } from '../support/short-lived-map.ts';
+import type { Deadline } from './burst-deadline.ts';
 import type { EntityMesh } from './entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from './frames.ts';
 
@@ -44,6 +45,8 @@ export interface Exchange {
   readonly request: EntityRequest;
   /** The deadline of the request, in `clock.now()` time. */
   readonly until: number;
+  /** Replaces `until` for a request whose deadline may move. */
+  readonly deadline?: Deadline | undefined;
   /**
    * Called with the reply. `hasCopy` is true if an earlier send of this request got no reply, so a
    * node may still process that duplicate.
@@ -174,7 +177,8 @@ export class Channel {
     let next = Number.POSITIVE_INFINITY;
     for (const pending of this.#open.values()) {
       const { exchange, cause } = pending;
-      if (exchange.until > now) next = Math.min(next, exchange.until);
+      const { until } = exchange.deadline ?? exchange;
+      if (until > now) next = Math.min(next, until);
       else exchange.timedOut(this.#remove(pending), errorIn(cause));
     }
     // Remove the expired requests from `#unsent` too. Otherwise their events would stay in memory
@@ -274,7 +278,7 @@ export class Channel {
       request: exchange.request,
       // Round to an integer, for speed. A single fraction would make V8 store this field as a
       // float, which changes the hidden class of all such objects.
-      timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
+      timeoutMs: Math.max(1, Math.ceil((exchange.deadline ?? exchange).until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
     const uid = mesh.routes.endpointOf(node)?.association.uid;

@@ -7,6 +7,7 @@ import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
+import { RecordCodec } from '../record/record-codec.ts';
 import { keyFault } from '../store/storable.ts';
 import { ShortLivedMap } from '../support/short-lived-map.ts';
 import {
@@ -136,6 +137,7 @@ export class EntityMesh implements EndpointHandler {
   readonly #endpoint: LocalEndpoint;
   readonly #waiting = new ShortLivedMap<number, Waiting>();
   #last = 0;
+  #codec: RecordCodec | null = null;
   /** The id of this node's lease, as last announced to the other nodes in a `hello` message. */
   #leaseId: number | null = null;
 
@@ -164,6 +166,16 @@ export class EntityMesh implements EndpointHandler {
   get mayNameCursors(): boolean {
     const { routes } = this;
     return routes.nodes.every((node) => fieldsIn(routes.endpointOf(node)?.notice).namesCursors);
+  }
+
+  /** Copies a value as a message does. Returns undefined if no message can carry the value. */
+  copy(value: object): unknown {
+    this.#codec ??= new RecordCodec(this.#node.foreign);
+    try {
+      return this.#codec.read(this.#codec.writeAsMessage(value));
+    } catch {
+      return undefined;
+    }
   }
 
   /** Sends a request. Returns false if it cannot be sent now. @throws NotSerializableError */

@@ -41,7 +41,7 @@ where n.nspname = $2::name and c.relname in ('chartmesh_inbox', 'chartmesh_store
  * format of `pg`. For other drivers it passes 'fail' as `$9`. A failed check then raises an SQL
  * error on purpose, by inserting null into the not-null column `cluster`.
  */
-const insert = (schema: string, isSure: boolean) => `
+const insert = (schema: string, isSure: boolean, hasMore: boolean) => `
 with checked as (
   select case
     when pg_catalog.current_database()::text <> $7::text
@@ -52,11 +52,22 @@ with checked as (
     else 'none' end as problem
 ), inserted as (
   insert into ${schema}.chartmesh_inbox (cluster, kind, key, shard, once, body)
-  select case problem when 'none' then $1::text end, $2::text, $3::text, $4::text::integer,
-    $5::text, pg_catalog.decode($6::text, 'base64')
-  from checked where problem = 'none' or $9::text = 'fail'
+  select case problem when 'none' then $1::text end, $2::text, key, shard::integer,
+    once, pg_catalog.decode(body, 'base64')
+  from checked, (
+    select $3::text, $4::text, $5::text, $6::text, 0::bigint ${hasMore ? MORE_ROWS : ''}
+  ) posted (key, shard, once, body, place)
+  where problem = 'none' or $9::text = 'fail' order by place
 )
 select problem from checked`;
+
+/** The rows after the first, which `$10` has as a JSON array of the results of `stringsOf`. */
+const MORE_ROWS = `union all select item ->> 0, item ->> 1, item ->> 2, item ->> 3, place
+    from pg_catalog.jsonb_array_elements($10::text::jsonb) with ordinality more (item, place)`;
+
+function stringsOf({ key, shard, once, body }: TransactionRow) {
+  return [key, `${shard}`, once, Buffer.from(body).toString('base64')];
+}
 
 const shardOfKind = (schema: string) =>
   `select from ${schema}.chartmesh_shard where cluster = $1::text and kind = $2::text`;
@@ -77,21 +88,22 @@ export async function markTransaction(tx: Transaction): Promise<void> {
 }
 
 /**
- * Inserts the message in `tx`, or throws a `TransactionError` if a check fails. Other database
- * errors are rethrown unchanged, because the application may retry on them.
+ * Inserts messages of one kind in `tx`, in order, or throws a `TransactionError` if a check fails.
+ * Other database errors are rethrown unchanged, because the application may retry on them.
  */
 export async function insertWithPostgres(
   tx: Transaction,
   { id, database, schema }: StoreAddress,
-  { cluster, kind, key, shard, once, body, isSure }: TransactionRow,
+  [first, ...more]: readonly [TransactionRow, ...TransactionRow[]],
   isMarked: boolean,
 ): Promise<void> {
+  const { cluster, kind, isSure } = first;
   const checked = await tx.query(check(isMarked), [database, schema, isSure ? 'sure' : '']);
   const isReadable = passes(checked);
-  const row = [cluster, kind, key, `${shard}`, once, Buffer.from(body).toString('base64')];
-  const values = [...row, database, id, isReadable ? '' : 'fail'];
+  const values = [cluster, kind, ...stringsOf(first), database, id, isReadable ? '' : 'fail'];
+  if (more.length > 0) values.push(JSON.stringify(more.map(stringsOf)));
   try {
-    passes(await tx.query(insert(quoted(schema), isSure), values));
+    passes(await tx.query(insert(quoted(schema), isSure, more.length > 0), values));
   } catch (cause) {
     const state = stateOf(cause) ?? stateOf(fieldsOf(cause).cause) ?? '';
     if (isReadable || !REFUSED.includes(state)) throw cause;

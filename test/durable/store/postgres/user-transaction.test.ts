@@ -4,7 +4,7 @@ import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgTable, text } from 'drizzle-orm/pg-core';
 import { CompiledQuery, Kysely, PostgresDialect } from 'kysely';
 import type pg from 'pg';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   entities,
   fromDrizzle,
@@ -94,6 +94,51 @@ describePostgres('a post in a transaction', () => {
     expect(await tabs.deadLetters()).toMatchObject([
       { reason: 'exists', event: { type: 'xstate.init', input: { guest: 'bob' } } },
     ]);
+  });
+
+  test('shares its statements with the posts of its tick, up to 500 rows or 1 MiB', async () => {
+    const { tabs, tx } = await start();
+    const query = vi.spyOn(tx, 'query');
+    const keys = Array.from({ length: 1_002 }, (_, n) => `"ž\\'${n}`);
+    await Promise.all(keys.map((key) => tabs.create(key, ANN, { tx })));
+    // The first post is sent alone, and the others in groups of 500, 500 and 1.
+    expect(query).toHaveBeenCalledTimes(8);
+    const { rows } = await tx.query('select key from chartmesh_inbox order by id');
+    expect(rows.map(({ key }) => key)).toEqual(keys);
+    query.mockClear();
+    const large = { guest: 'x'.repeat(400_000) };
+    await Promise.all([...'vwxyz'].map((key) => tabs.create(key, large, { tx })));
+    expect(query).toHaveBeenCalledTimes(6);
+  });
+
+  test('shares no statement with a post of a later tick', async () => {
+    const { tab, tx } = await start();
+    const query = vi.spyOn(tx, 'query');
+    const early = [tab.post(add(1), { tx }), tab.post(add(2), { tx })];
+    await new Promise((resolve) => process.nextTick(resolve));
+    await Promise.all([...early, tab.post(add(3), { tx })]);
+    expect(query).toHaveBeenCalledTimes(6);
+  });
+
+  test('that shares a statement is cancelled only by its own signal', async () => {
+    const { tabs, tx } = await start();
+    const controller = new AbortController();
+    const { signal } = controller;
+    const calls = [{}, { signal }, { signal }, {}].map((options, n) =>
+      tabs.create(`k${n}`, ANN, { tx, ...options }).then(
+        () => 'stored',
+        (error) => `${error.entity} ${error.reason}`,
+      ),
+    );
+    controller.abort();
+    expect(await Promise.all(calls)).toEqual([
+      'stored',
+      'tabs/k1 cancelled',
+      'tabs/k2 cancelled',
+      'stored',
+    ]);
+    const { rows } = await tx.query('select key from chartmesh_inbox order by id');
+    expect(rows).toEqual([{ key: 'k0' }, { key: 'k3' }]);
   });
 
   test('finds the schema of the store, whatever the search_path, and leaves that alone', async () => {

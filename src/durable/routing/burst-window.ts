@@ -1,0 +1,259 @@
+/**
+ * Flow control for creations and posts. A burst is the calls of one tick, as from a `Promise.all`
+ * over many jobs. Sent at once, they would block the receiving node, and time out together. So each
+ * destination has a window of calls in flight, and further calls wait in this process.
+ *
+ * Asks have no window, because a reply may depend on a later ask.
+ */
+import { Deadlines } from '../../actors/association/deadlines.ts';
+import { onAbort } from '../../actors/association/on-abort.ts';
+import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
+import { DURABLE } from '../../limits/durable.ts';
+import type { Clock } from '../../ports.ts';
+import { Deferred } from '../support/deferred.ts';
+import { BurstDeadline, type Progress, type Tick, Ticks } from './burst-deadline.ts';
+
+/** The entities with calls in flight to one destination. They fill one statement of the store. */
+const WINDOW = DURABLE.maxBatch;
+/** Failures that do not show a working destination, unlike a refusal such as `exists`. */
+const NO_PROGRESS: readonly EntityErrorReason[] = [
+  'timeout',
+  'store',
+  'not_served',
+  'stopped',
+  'cancelled',
+  'overloaded',
+];
+
+/** The cause of a timeout in the queue. Calls share it, because a stack trace is slow to create. */
+const UNSENT = new Error(
+  `the call was not sent, because ${WINDOW} earlier calls were still pending`,
+);
+
+export interface BurstCall {
+  /** The receiver, as `kind/key`. */
+  readonly entity: string;
+  readonly deadline: BurstDeadline;
+  readonly signal: AbortSignal | null | undefined;
+  /** Names the call's window. The name may change while the call waits, as when a shard moves. */
+  destination(): string;
+  /** Called before the call waits. If it returns false, the call is sent at once. */
+  prepareToWait?(): boolean;
+  /** Sends the call. It must not throw. */
+  send(): Promise<unknown>;
+  /** Creates the error of a call that was never sent. */
+  failure(reason: EntityErrorReason, cause?: unknown): Error;
+}
+
+class Lane implements Progress {
+  readonly destination: string;
+  progressAt = Number.NEGATIVE_INFINITY;
+  /** The number of calls in flight, by entity. One entity's calls run in order, and take one slot. */
+  readonly sent = new Map<string, number>();
+  /** The waiting calls of each tick. `oldest` is a live iterator, which skips deleted calls. */
+  readonly bursts = new Map<Tick, { calls: Set<Held>; oldest: Iterator<Held, undefined> }>();
+  willRefill = false;
+
+  constructor(destination: string) {
+    this.destination = destination;
+  }
+
+  get hasRoom(): boolean {
+    return this.sent.size < WINDOW && this.bursts.size === 0;
+  }
+}
+
+interface Held {
+  readonly call: BurstCall;
+  readonly outcome: Deferred<void>;
+  lane: Lane;
+  detach: (() => void) | null;
+}
+
+export class BurstWindow {
+  readonly #clock: Clock;
+  readonly #ticks: Ticks;
+  readonly #deadlines: Deadlines;
+  readonly #lanes = new Map<string, Lane>();
+  /** The waiting calls of each entity, in call order. */
+  readonly #waiting = new Map<string, Set<Held>>();
+  /** The outcomes of the pending calls that wait or have waited. */
+  readonly #delayed = new Set<Promise<void>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#ticks = new Ticks(clock);
+    this.#deadlines = new Deadlines(clock, (now) => this.#expire(now));
+  }
+
+  /** Returns the deadline of a call that is made now. @throws InvalidArgumentError */
+  deadline(timeoutMs: number | undefined): BurstDeadline {
+    return new BurstDeadline(this.#ticks.current, this.#clock.now(), timeoutMs);
+  }
+
+  /** Sends the call as soon as its window has room, and settles as the call does. */
+  run(call: BurstCall): Promise<void> {
+    const lane = this.#laneOf(call);
+    if (!lane.hasRoom && call.prepareToWait?.() !== false) return this.#hold(call, lane);
+    this.flush(call.entity);
+    return this.#send(call, lane);
+  }
+
+  /** Sends the waiting calls of an entity, so that a later call cannot overtake them. */
+  flush(entity: string): void {
+    if (this.#waiting.size === 0) return;
+    for (const held of this.#waiting.get(entity) ?? []) this.#release(held);
+  }
+
+  /** Sends the waiting calls of a kind, whose last chance it may be to reach a node. */
+  flushKind(kind: string): void {
+    for (const entity of this.#waiting.keys())
+      if (entity.startsWith(`${kind}/`)) this.flush(entity);
+  }
+
+  /** Resolves when the calls that were delayed so far have settled. Null if there are none. */
+  drained(): Promise<unknown> | null {
+    return this.#delayed.size === 0 ? null : Promise.allSettled(this.#delayed);
+  }
+
+  /** Fails the waiting calls. */
+  stop(): void {
+    for (const calls of this.#waiting.values())
+      for (const held of calls) this.#fail(held, 'stopped');
+  }
+
+  #laneOf(call: BurstCall): Lane {
+    const destination = call.destination();
+    let lane = this.#lanes.get(destination);
+    if (lane === undefined) {
+      lane = new Lane(destination);
+      this.#lanes.set(destination, lane);
+    }
+    call.deadline.follow(lane);
+    return lane;
+  }
+
+  #hold(call: BurstCall, lane: Lane): Promise<void> {
+    const { entity, signal, deadline } = call;
+    const limit = DURABLE.maxOpenRequests;
+    if (this.#delayed.size + WINDOW >= limit)
+      return Promise.reject(call.failure('overloaded', new RangeError(`the limit is ${limit}`)));
+    const held: Held = { call, lane, outcome: new Deferred(), detach: null };
+    const { promise } = held.outcome;
+    this.#delayed.add(promise);
+    this.#waiting.set(entity, (this.#waiting.get(entity) ?? new Set<Held>()).add(held));
+    this.#enqueue(held, lane);
+    this.#deadlines.expect(deadline.until);
+    if (signal) held.detach = onAbort(signal, () => this.#fail(held, 'cancelled', signal.reason));
+    return promise.finally(() => this.#delayed.delete(promise));
+  }
+
+  #enqueue(held: Held, lane: Lane): void {
+    const { tick } = held.call.deadline;
+    held.lane = lane;
+    if (lane.bursts.get(tick)?.calls.add(held)) return;
+    const calls = new Set([held]);
+    lane.bursts.set(tick, { calls, oldest: calls.values() });
+    this.#changed(lane);
+  }
+
+  #dequeue(held: Held): void {
+    const { lane, call } = held;
+    const calls = lane.bursts.get(call.deadline.tick)?.calls;
+    calls?.delete(held);
+    if (calls?.size === 0) lane.bursts.delete(call.deadline.tick);
+  }
+
+  #remove(held: Held): void {
+    const calls = this.#waiting.get(held.call.entity);
+    held.detach?.();
+    this.#dequeue(held);
+    calls?.delete(held);
+    if (calls?.size === 0) this.#waiting.delete(held.call.entity);
+    if (this.#waiting.size === 0) this.#deadlines.rest();
+  }
+
+  #fail(held: Held, reason: EntityErrorReason, cause?: unknown): void {
+    this.#remove(held);
+    held.outcome.reject(held.call.failure(reason, cause));
+  }
+
+  #release(held: Held): void {
+    const { call, lane, outcome } = held;
+    if (call.deadline.until <= this.#clock.now()) return this.#fail(held, 'timeout', UNSENT);
+    this.#remove(held);
+    this.#send(call, lane).then(outcome.resolve, outcome.reject);
+  }
+
+  #send(call: BurstCall, lane: Lane): Promise<void> {
+    const { entity } = call;
+    lane.sent.set(entity, (lane.sent.get(entity) ?? 0) + 1);
+    return call.send().then(
+      () => this.#ended(entity, lane, true),
+      (error: unknown) => {
+        const isRefusal = error instanceof EntityError && !NO_PROGRESS.includes(error.reason);
+        this.#ended(entity, lane, isRefusal);
+        throw error;
+      },
+    );
+  }
+
+  #ended(entity: string, lane: Lane, isProgress: boolean): void {
+    const left = (lane.sent.get(entity) ?? 0) - 1;
+    if (left > 0) lane.sent.set(entity, left);
+    else lane.sent.delete(entity);
+    if (isProgress) lane.progressAt = this.#clock.now();
+    this.#changed(lane);
+  }
+
+  /** Schedules a refill if the lane needs one, and deletes the lane if it is idle. */
+  #changed(lane: Lane): void {
+    if (lane.willRefill || lane.sent.size >= WINDOW) return;
+    if (lane.bursts.size > 0) {
+      lane.willRefill = true;
+      // The refill yields to I/O and timers, so that a synchronous store cannot starve the lease's
+      // renewal. It also covers all replies of a batch, so the next calls share statements too.
+      this.#clock.afterPoll(() => this.#refill(lane));
+    } else if (lane.sent.size === 0) this.#lanes.delete(lane.destination);
+  }
+
+  /** The bursts take turns, one call at a time, so that a single call passes a long burst. */
+  #refill(lane: Lane): void {
+    for (const [tick, burst] of lane.bursts) {
+      if (lane.sent.size >= WINDOW) break;
+      // A burst that is added again goes to the end, where this loop visits it again.
+      lane.bursts.delete(tick);
+      lane.bursts.set(tick, burst);
+      const next = burst.oldest.next().value;
+      if (next === undefined) break;
+      this.#advance(next);
+    }
+    lane.willRefill = false;
+    this.#changed(lane);
+  }
+
+  /** Sends a call after the earlier calls of its entity, or moves it to its new destination. */
+  #advance(next: Held): void {
+    const lane = this.#laneOf(next.call);
+    if (lane !== next.lane) {
+      this.#dequeue(next);
+      return this.#enqueue(next, lane);
+    }
+    for (const held of this.#waiting.get(next.call.entity) ?? []) {
+      this.#release(held);
+      if (held === next) return;
+    }
+  }
+
+  #expire(now: number): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (const calls of this.#waiting.values()) {
+      for (const held of calls) {
+        const { until } = held.call.deadline;
+        if (until <= now) this.#fail(held, 'timeout', UNSENT);
+        else next = Math.min(next, until);
+      }
+    }
+    return next;
+  }
+}

@@ -1,0 +1,127 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { BurstWindow } from '../../../src/durable/routing/burst-window.ts';
+import { EntityError, type EntityErrorReason } from '../../../src/errors/durable.ts';
+import { TestClock } from '../../../src/testing/clock/clock.ts';
+
+interface Options {
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+  readonly to?: () => string;
+}
+
+function lab() {
+  const clock = new TestClock();
+  const window = new BurstWindow(clock);
+  const sent: string[] = [];
+  const failed: string[] = [];
+  const pending: ((reason?: EntityErrorReason) => void)[] = [];
+  /** A name such as `a:2` is the second call for the entity `a`. */
+  const call = (name: string, { timeoutMs, signal, to = () => 'n1' }: Options = {}) => {
+    const entity = `jobs/${name.split(':')[0]}`;
+    const deadline = window.deadline(timeoutMs);
+    const send = () =>
+      new Promise<void>((resolve, reject) => {
+        deadline.follow(null);
+        sent.push(name);
+        pending.push((reason) =>
+          reason ? reject(new EntityError(entity, reason, 'no')) : resolve(),
+        );
+      });
+    const failure = (reason: string) => {
+      failed.push(`${name} ${reason} at ${clock.now()}`);
+      return new Error(reason);
+    };
+    window.run({ entity, deadline, signal, destination: to, send, failure }).catch(() => {});
+    return deadline;
+  };
+  const burst = (count: number, options?: Options) => {
+    for (let n = 0; n < count; n += 1) call(`j${n}`, options);
+    clock.settle();
+  };
+  const reply = async (count: number, reason?: EntityErrorReason) => {
+    for (const end of pending.splice(0, count)) end(reason);
+    await setImmediate();
+    await clock.advance(0);
+  };
+  return { clock, window, sent, failed, call, burst, reply };
+}
+
+test('a destination gets 500 calls at a time, in order, and delays no other', async () => {
+  const { sent, call, burst, reply } = lab();
+  burst(600);
+  call('other', { to: () => 'n2' });
+  await reply(2);
+  expect(sent.slice(499)).toEqual(['j499', 'other', 'j500', 'j501']);
+});
+
+test('the bursts of different ticks take turns', async () => {
+  const { sent, call, burst, reply } = lab();
+  burst(600);
+  call('a');
+  call('b');
+  for (let n = 0; n < 6; n += 1) await reply(1);
+  expect(sent.slice(500)).toEqual(['j500', 'a', 'j501', 'b', 'j502', 'j503']);
+});
+
+test('the calls for one entity take one slot, and keep their order across bursts and windows', async () => {
+  const { sent, call, burst, reply } = lab();
+  burst(600);
+  call('j590:2');
+  call('j580:2', { to: () => 'n2' });
+  await reply(4);
+  expect(sent.slice(500)).toEqual(['j580', 'j580:2', 'j500', 'j590', 'j590:2', 'j501']);
+});
+
+test('waiting calls move to the window of their new owner', async () => {
+  const { sent, burst, reply } = lab();
+  let owner = 'n1';
+  burst(1_200, { to: () => owner });
+  owner = 'n2';
+  await reply(1);
+  expect(sent).toHaveLength(1_000);
+});
+
+test.each([
+  [undefined, 17_000],
+  ['exists', 17_000],
+  ['store', 10_000],
+] as const)(
+  'after a reply with the error %s at 7 s, a waiting call fails at %i ms',
+  async (reason, at) => {
+    const { clock, failed, call, burst, reply } = lab();
+    burst(502);
+    call('given', { timeoutMs: 8_000 });
+    await clock.advance(7_000);
+    await reply(1, reason);
+    await clock.advance(20_000);
+    expect(failed).toEqual(['given timeout at 8000', `j501 timeout at ${at}`]);
+  },
+);
+
+test('the successes of others do not extend the timeout of a call in flight', async () => {
+  const { clock, call, reply } = lab();
+  call('a');
+  const deadline = call('b');
+  await clock.advance(7_000);
+  await reply(1);
+  expect(deadline.until).toBe(10_000);
+});
+
+test('an abort and a stop fail waiting calls at once, and leave no timer', async () => {
+  const { clock, window, sent, failed, call, burst, reply } = lab();
+  const controller = new AbortController();
+  burst(501);
+  call('a', { signal: controller.signal });
+  controller.abort();
+  window.stop();
+  expect(failed).toEqual(['a cancelled at 0', 'j500 stopped at 0']);
+  await reply(500);
+  expect([sent.length, clock.pending, window.drained()]).toEqual([500, 0, null]);
+});
+
+test('the call after 100,000 pending ones is refused', { tags: 'slow' }, () => {
+  const { failed, burst } = lab();
+  burst(100_001);
+  expect(failed).toEqual(['j100000 overloaded at 0']);
+});

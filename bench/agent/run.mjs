@@ -6,9 +6,9 @@ import pg from 'pg';
 import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { usageOf } from '../capacity/usage.mjs';
-import { judged, showGoals } from '../durable/goals.mjs';
 import { installed } from '../durable/rivals.mjs';
 import { onServer } from '../durable/server.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 
 const EXAMPLE = new URL('../../examples/agent/', import.meta.url);

@@ -1,7 +1,9 @@
 // Counts the work of one workflow and of one ask on PostgreSQL. Unlike times, counts show a change
 // of one percent on a busy machine. They omit the server's work, batches, and native calls.
+// Also counts the statements of 100 kinds on three simulated nodes, when idle and in a deploy.
 //   node bench/cost/run.mjs [--save FILE] [--against FILE] [--top 40]
 import { readFileSync, writeFileSync } from 'node:fs';
+import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { programFolder } from '../../campaigns/support/postgres-server.mjs';
 import { onServer } from '../durable/server.mjs';
@@ -31,6 +33,14 @@ const costs = await onServer(async ({ options }) => {
   await stop();
   return found;
 });
+
+// The simulation has its own process, because the meter turns off the optimizer in this one.
+const { idle, stop, join } = await withProcesses((boot) =>
+  boot('kinds', new URL('../kinds/node.mjs', import.meta.url)).ask('countStoreCalls', 100),
+);
+for (const [name, { total, byName }] of Object.entries({ 'idle minute': idle, stop, join })) {
+  costs[`${name} with 100 kinds`] = { counts: { statements: total }, functions: byName };
+}
 
 const rows = Object.entries(costs).flatMap(([name, { counts }]) => [
   [name, counts],

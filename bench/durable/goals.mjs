@@ -1,4 +1,6 @@
 // Goals for entities. Rates and waits count as ratios to other programs in the same run.
+
+import { judged } from '../support/goals.mjs';
 import { ratioOf } from './rates.mjs';
 import { RIVAL_NAMES } from './rivals.mjs';
 
@@ -21,19 +23,4 @@ export function goalsOf(rates, sleepers) {
   if (sleepers === undefined) return goals;
   const woken = judged('ms to wake an entity', { measured: sleepers.wakeMs }, { atMost: WAKE_MS });
   return [...goals, woken];
-}
-
-export function judged(says, found, { atMost, atLeast }) {
-  const goal = atMost === undefined ? `at least ${atLeast}` : `at most ${atMost}`;
-  const ok = atMost === undefined ? found.measured >= atLeast : found.measured <= atMost;
-  return { says, ...found, goal, ok };
-}
-
-/** Prints the verdicts. A missed goal makes the process exit with 1. */
-export function showGoals(goals) {
-  for (const { says, measured, from, to, goal, ok } of goals) {
-    const range = from === undefined ? '' : ` (${from.toFixed(2)} to ${to.toFixed(2)})`;
-    console.log(`${ok ? 'ok' : 'MISSED'}: ${says}: ${measured.toFixed(2)}${range}, ${goal}`);
-  }
-  if (goals.some(({ ok }) => !ok)) process.exitCode = 1;
 }

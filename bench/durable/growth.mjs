@@ -3,8 +3,8 @@
 import pg from 'pg';
 import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { shardOf } from '../../dist/parts.js';
+import { judged } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';
-import { judged } from './goals.mjs';
 
 const PROGRAM = new URL('growth-node.mjs', import.meta.url);
 const PORTION = 20_000;

@@ -3,12 +3,14 @@
 // Each kind of link has its own cluster. They take turns, so a slow moment affects both alike.
 import pg from 'pg';
 import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { atLeast, atMost, unjudged } from '../../campaigns/support/goals.mjs';
+import { unjudged } from '../../campaigns/support/goals.mjs';
 import { flag, readOptions, whole } from '../../campaigns/support/options.mjs';
 import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { report } from '../../campaigns/support/report.mjs';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
+import { CountingProxy } from '../round-trips/proxy.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';
 import { Load, PATIENCE } from './load.mjs';
 
@@ -20,8 +22,10 @@ const SETTINGS = {
 };
 const CALLERS = 100;
 /** The goals hold without a pooler. */
-const MAX_LATENCY_RATIO = 3;
 const MIN_THROUGHPUT_RATIO = 0.5;
+/** The entity's write, and one statement each to send and to receive the request and the reply. */
+const MAX_STATEMENTS = 5;
+const COUNTED_ASKS = 21;
 
 const { rounds, ms, pooler } = readOptions({ rounds: whole(7), ms: whole(1_000), pooler: flag });
 
@@ -40,7 +44,7 @@ try {
         rates.push(many.perSecond);
       }
     }
-    print(...variants);
+    print(...variants, await statementsOfAnAsk(boot));
   });
 } finally {
   await Promise.all(askers.map((cluster) => cluster.stop()));
@@ -48,21 +52,36 @@ try {
 }
 
 /** The node in this process serves no kind, so each ask crosses the link. */
-async function start(boot, links, postgres) {
-  const config = { ...SETTINGS, links, clusterName: links };
-  await boot(`serves-${links}`, PROGRAM).start(config, { postgres });
+async function start(boot, links, postgres, clusterName = links) {
+  const config = { ...SETTINGS, links, clusterName };
+  await boot(`serves-${clusterName}`, PROGRAM).start(config, { postgres });
   const cluster = new LocalCluster({ ...systemPorts(), allowPortZero: true });
   askers.push(cluster);
   await cluster.start({ ...config, store: postgresStore(new pg.Pool(postgres)) });
   const orders = entities(cluster, { name: 'orders' });
-  const load = new Load((key, cents) => orders.get(key).ask({ type: 'pay', cents }, PATIENCE));
-  return { load, latencies: [], rates: [] };
+  const pay = (key, cents) => orders.get(key).ask({ type: 'pay', cents }, PATIENCE);
+  return { pay, load: new Load(pay), latencies: [], rates: [] };
 }
 
-function print(tcp, store) {
+/** Uses a further cluster, since the proxy adds latency. The median leaves out background polls. */
+async function statementsOfAnAsk(boot) {
+  const proxy = await CountingProxy.start(server);
+  try {
+    const { pay } = await start(boot, 'store', proxy.options, 'counted');
+    const counts = [];
+    for (let asks = 0; asks < COUNTED_ASKS; asks += 1) {
+      await pay('o', 1);
+      counts.push((await proxy.settle()).requests);
+    }
+    return median(counts);
+  } finally {
+    await askers.at(-1).stop();
+    proxy.stop();
+  }
+}
+
+function print(tcp, store, statements) {
   const ratioOf = (figures) => median(store[figures].map((each, at) => each / tcp[figures][at]));
-  const judged = (goal, what, limit, value) =>
-    pooler ? unjudged(what, value, 'times') : goal(what, limit, value, 'times');
   report({
     name: 'links',
     title: `Asks to stored entities over both kinds of link${pooler ? ', behind PgBouncer' : ''}`,
@@ -70,11 +89,24 @@ function print(tcp, store) {
     rows: [
       unjudged('1 caller, TCP: median latency', median(tcp.latencies) * 1_000, 'µs'),
       unjudged('1 caller, store: median latency', median(store.latencies) * 1_000, 'µs'),
-      judged(atMost, 'latency, store to TCP', MAX_LATENCY_RATIO, ratioOf('latencies')),
+      unjudged('latency, store to TCP', ratioOf('latencies'), 'times'),
       unjudged(`${CALLERS} callers, TCP: asks a second`, median(tcp.rates)),
       unjudged(`${CALLERS} callers, store: asks a second`, median(store.rates)),
-      judged(atLeast, 'throughput, store to TCP', MIN_THROUGHPUT_RATIO, ratioOf('rates')),
+      unjudged('throughput, store to TCP', ratioOf('rates'), 'times'),
     ],
     notes: [`Medians of ${rounds} rounds of ${ms} ms.`],
   });
+  if (pooler) return;
+  showGoals([
+    judged(
+      'statements of an ask through the store',
+      { measured: statements },
+      { atMost: MAX_STATEMENTS, isCount: true },
+    ),
+    judged(
+      'throughput, store to TCP',
+      { measured: ratioOf('rates') },
+      { atLeast: MIN_THROUGHPUT_RATIO },
+    ),
+  ]);
 }

@@ -5,13 +5,14 @@
 // `--json` keeps the other parts that the file has, so that each part can be measured alone.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';
 import { chartOf } from './chart.mjs';
 import { measureCluster } from './cluster.mjs';
 import { measureCosts } from './costs.mjs';
 import { measureDue } from './due.mjs';
-import { goalsOf, showGoals } from './goals.mjs';
+import { goalsOf } from './goals.mjs';
 import { goalsOfGrowth, measureGrowth } from './growth.mjs';
 import { measureRates } from './rates.mjs';
 import { COMPARED, programsOf } from './rivals.mjs';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
-import { judged, showGoals } from '../durable/goals.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 
 const RELEASE = '121bcbef';
@@ -47,7 +47,11 @@ showGoals(
   results.map(({ name, own, base }) => {
     const says = `CPU time of ${name}, 0.2.0 / today${base.isComplete ? '' : ', a lower bound'}`;
     const measured = own.isComplete ? base.seconds / own.seconds : 0;
-    return judged(says, { measured }, { atLeast: MIN_RATIO });
+    return judged(
+      says,
+      { measured },
+      { atLeast: MIN_RATIO, ofRelease: own.isComplete || base.isComplete },
+    );
   }),
 );
 

@@ -10,7 +10,7 @@ import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { consoleHandler } from '../../dist/console/index.js';
 import { check, defineKind, entities, migrateAll } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
-import { judged, showGoals } from '../durable/goals.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';
 import { DATABASES } from './databases.mjs';
 

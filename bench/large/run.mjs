@@ -8,8 +8,8 @@ import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
 import { usageOf } from '../capacity/usage.mjs';
-import { judged, showGoals } from '../durable/goals.mjs';
 import { onServer } from '../durable/server.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { median } from '../support/rounds.mjs';
 import { COMPARABLE } from '../workflows/beside-release.mjs';
@@ -118,6 +118,6 @@ function context() {
     console.table(rows);
     const ratio = { measured: median(ratios), from: Math.min(...ratios), to: Math.max(...ratios) };
     const says = `PostgreSQL's CPU time for a workflow of ${kilobytes} kB / ${release}`;
-    return [judged(says, ratio, { atMost: MAX_CONTEXT_RATIO })];
+    return [judged(says, ratio, { atMost: MAX_CONTEXT_RATIO, ofRelease: true })];
   });
 }

@@ -1,4 +1,5 @@
 // Goals with both processes on one core. Rates must be high, times low.
+import { judged } from '../support/goals.mjs';
 
 const RAW = 'raw';
 const PLAIN = 'handler';
@@ -49,22 +50,12 @@ export function goalsOf(rows, isPinned) {
     rows.map(({ payload, variant, medians }) => [`${payload}: ${variant}`, medians]),
   );
   if (!isPinned) return [];
-  return GOALS.flatMap(
-    ({
-      payload = 'small',
-      variant,
-      metric,
-      of,
-      atLeast = 0,
-      atMost = Number.POSITIVE_INFINITY,
-    }) => {
-      const figure = figures.get(`${payload}: ${variant}`)?.[metric];
-      const base = of === undefined ? 1 : figures.get(`${payload}: ${of}`)?.[metric];
-      if (figure === undefined || base === undefined) return [];
-      const measured = figure / base;
-      const says = `${payload}: ${variant}, ${metric}${of === undefined ? '' : ` / ${of}`}`;
-      const goal = atLeast > 0 ? `at least ${atLeast}` : `at most ${atMost}`;
-      return [{ says, measured, goal, ok: measured >= atLeast && measured <= atMost }];
-    },
-  );
+  return GOALS.flatMap(({ payload = 'small', variant, metric, of, ...bounds }) => {
+    const figure = figures.get(`${payload}: ${variant}`)?.[metric];
+    const base = of === undefined ? 1 : figures.get(`${payload}: ${of}`)?.[metric];
+    if (figure === undefined || base === undefined) return [];
+    const measured = figure / base;
+    const says = `${payload}: ${variant}, ${metric}${of === undefined ? '' : ` / ${of}`}`;
+    return [judged(says, { measured }, { ...bounds, ofRelease: of === 'release' })];
+  });
 }

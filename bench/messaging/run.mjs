@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { certificates } from '../../campaigns/support/certificates.mjs';
 import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { duels, rowsOf, short } from '../support/rounds.mjs';
@@ -75,10 +76,7 @@ console.table(
 );
 
 const goals = goalsOf(rows, !unpinned);
-for (const { says, measured, goal, ok } of goals) {
-  console.log(`${ok ? 'ok' : 'MISSED'}: ${says}: ${measured.toFixed(2)}, ${goal}`);
-}
-if (goals.some(({ ok }) => !ok)) process.exitCode = 1;
+showGoals(goals);
 
 const results = { machine: machine(), pinned: !unpinned, rounds, ms, goals, rows };
 if (json) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);

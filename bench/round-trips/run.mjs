@@ -2,9 +2,9 @@
 // this count says what a path costs when the database is far away.
 //   node bench/round-trips/run.mjs [--rounds 5]
 import { readOptions, whole } from '../../campaigns/support/options.mjs';
-import { judged, showGoals } from '../durable/goals.mjs';
 import { installed } from '../durable/rivals.mjs';
 import { onServer } from '../durable/server.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';
 import { RIVALS } from '../workflows/rivals.mjs';
 import { startChartmesh } from './chartmesh.mjs';
@@ -35,7 +35,9 @@ const rows = await onServer(async (server) => {
 console.table(rows);
 const withGoals = rows.filter(({ goal }) => goal !== undefined);
 showGoals(
-  withGoals.map(({ path, trips, goal }) => judged(path, { measured: trips }, { atMost: goal })),
+  withGoals.map(({ path, trips, goal }) =>
+    judged(path, { measured: trips }, { atMost: goal, isCount: true }),
+  ),
 );
 
 /**

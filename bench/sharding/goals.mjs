@@ -1,4 +1,5 @@
 // Goals for keyed requests, all with 64 requests in flight.
+import { judged } from '../support/goals.mjs';
 
 /** The published rate of clstr-go for its requests over NATS. */
 const CLSTR_GO = 27_000;
@@ -29,7 +30,8 @@ export function goalsOf(rows) {
       if (rate === undefined || base === undefined) return [];
       const measured = rate / base;
       const says = of ? `${variant} / ${of}` : `${variant}, requests/s`;
-      return [{ payload, says, measured, goal, ok: measured >= goal }];
+      const bounds = { atLeast: goal, ofRelease: of?.startsWith('release') };
+      return [{ payload, ...judged(says, { measured }, bounds), goal }];
     }),
   );
 }

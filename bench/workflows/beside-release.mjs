@@ -6,8 +6,8 @@ import {
   releaseFolder,
   releaseProblem,
 } from '../../campaigns/support/release.mjs';
-import { judged } from '../durable/goals.mjs';
 import { measureRates, ratioOf } from '../durable/rates.mjs';
+import { judged } from '../support/goals.mjs';
 import { measureMemory, measureWorkflows, onOwnServers } from './contestants.mjs';
 
 /** The releases that have `defineKind` and `step`. */
@@ -77,5 +77,5 @@ function compared(what, rows, figure, callers, release) {
   const isEqual = Math.abs(mean - 1) <= noise;
   const says = `${what}, ${callers} callers / ${release} (${isEqual ? 'within the ' : ''}noise of ${noise.toFixed(2)})`;
   const range = { from: Math.min(one.from, other.from), to: Math.max(one.to, other.to) };
-  return judged(says, { measured: isEqual ? 1 : mean, ...range }, { atMost: 1 });
+  return judged(says, { measured: isEqual ? 1 : mean, ...range }, { atMost: 1, ofRelease: true });
 }

@@ -1,6 +1,7 @@
 // A sequence beside the equivalent chart, and jobs of one step beside Graphile Worker.
-import { judged } from '../durable/goals.mjs';
+
 import { ratioOf } from '../durable/rates.mjs';
+import { judged } from '../support/goals.mjs';
 import { contestants, measureWorkflows } from './contestants.mjs';
 
 const CALLERS = [1, 100];

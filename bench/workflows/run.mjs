@@ -5,9 +5,9 @@
 
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { measureFeedCost } from '../durable/costs.mjs';
-import { judged, showGoals } from '../durable/goals.mjs';
 import { ratioOf } from '../durable/rates.mjs';
 import { onServer } from '../durable/server.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';
 import { besideRelease, COMPARABLE } from './beside-release.mjs';

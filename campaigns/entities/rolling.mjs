@@ -1,6 +1,9 @@
 // Five nodes of a service are replaced one after the other under a steady load:
-//   node campaigns/entities/rolling.mjs [--rounds 2] [--rate 500] [--links auto] [--record]
+//   node campaigns/entities/rolling.mjs [--rounds 2] [--rate 100] [--links auto] [--record]
+// Latencies have no goal here, because starting processes compete for the cores.
+// test/durable/entities/many-kinds.test.ts judges them in virtual time.
 import { once } from 'node:events';
+import { cpus } from 'node:os';
 import pg from 'pg';
 import { timeNow } from '../support/fleet.mjs';
 import { atMost, exactly, unjudged } from '../support/goals.mjs';
@@ -22,7 +25,7 @@ const { rounds, links, rate } = readOptions({
   rounds: whole(2, { max: 1_000 }),
   links: LINKS,
   // Asks a second. They do not wait for answers, so a slow machine needs a lower rate.
-  rate: whole(500),
+  rate: whole(100),
   record: flag,
 });
 
@@ -41,6 +44,7 @@ await withService({ serving: SERVING, links }, async ({ nodes, start, server, ..
     count: ORDERS,
     perSecond: rate,
   });
+  const cpuBefore = cpuTimes();
   let slowestStopMs = 0;
   const hung = [];
   /** When each new process began, and when it knew all owners. */
@@ -62,6 +66,8 @@ await withService({ serving: SERVING, links }, async ({ nodes, start, server, ..
     starts.push([startedAt, timeNow()]);
     await pause(READY_MS);
   }
+  const { idle, all } = cpuTimes();
+  const idlePercent = (100 * (idle - cpuBefore.idle)) / (all - cpuBefore.all);
   const uneven = Math.max(unevenBefore, await untilEven(client, SERVING));
   const moved = (await moves()) - movesBefore;
   const { acknowledged, notes, rows } = await load.finish();
@@ -79,14 +85,8 @@ await withService({ serving: SERVING, links }, async ({ nodes, start, server, ..
       ...rows,
       exactly('effects that ran twice', 0, keys.length - new Set(keys).size),
       exactly('processes that did not end by themselves', 0, hung.length),
-      // One round has few asks beside the slow first ones of cold processes, so it only shows that
-      // no ask waits until a process has started.
-      atMost(
-        'answers: 99 % within',
-        rounds > 1 ? 250 : Math.round(Math.min(...starts.map(([from, to]) => to - from))),
-        load.waitOf(0.99),
-        'ms',
-      ),
+      unjudged('answers: 99 % within', load.waitOf(0.99), 'ms'),
+      unjudged('idle time of all cores', idlePercent, '%'),
       // The start of a process takes one of two cores.
       unjudged('99 % within, while no process starts', load.waitOf(0.99, isApart), 'ms'),
       unjudged('answers: half within', load.waitOf(0.5), 'ms'),
@@ -103,3 +103,9 @@ await withService({ serving: SERVING, links }, async ({ nodes, start, server, ..
     ],
   });
 });
+
+function cpuTimes() {
+  const cores = cpus().map(({ times }) => times);
+  const sum = (values) => values.reduce((total, each) => total + each, 0);
+  return { idle: sum(cores.map(({ idle }) => idle)), all: sum(cores.flatMap(Object.values)) };
+}

@@ -32,6 +32,8 @@ const isJudged = size <= MAX_JUDGED;
 const KILL_LIMIT_MS = isJudged ? 1_000 : 1.1 * silenceLimitMs;
 const SETTLE_MS = 3_000;
 const COLD_LIMIT_MS = 15_000;
+/** Most of a cold start is that of Node.js itself, which bare sockets need too. */
+const MAX_COLD_RATIO = 1.5;
 const SINCE_SPAWN = 'meshed after the first process was spawned';
 const BARE = 'the same of bare sockets that agree on keys';
 const IDLE_LOAD = `load of all cores over ${idleMs / 1_000} idle seconds`;
@@ -47,9 +49,15 @@ const rows = await withProcesses(async (boot) => {
   const measured = [
     exactly('links of the full mesh', (size * (size - 1)) / 2, links),
     atMost('meshed after the last start()', meshLimitMs, started.sinceStartMs, 'ms'),
-    judged(SINCE_SPAWN, COLD_LIMIT_MS, started.sinceSpawnMs, 'ms'),
+    unjudged(SINCE_SPAWN, started.sinceSpawnMs, 'ms'),
     unjudged('the same of processes that count what they do', watchedMs, 'ms'),
     unjudged(BARE, bare.sinceSpawnMs, 'ms'),
+    judged(
+      'time until meshed, to that of bare sockets',
+      MAX_COLD_RATIO,
+      started.sinceSpawnMs / bare.sinceSpawnMs,
+      'times as long',
+    ),
     atMost('handshakes under way at the one seed', MAX_PENDING, early[0].maxPending),
     exactly('links that a node refused', 0, Math.max(...early.map(({ refused }) => refused))),
     ...(await idle(nodes)),

@@ -54,6 +54,7 @@ export const COMMANDS = {
     finished: 'bench/finished/run.mjs',
     growth: 'bench/membership/growth.mjs',
     idle: 'bench/messaging/idle.mjs',
+    kinds: 'bench/kinds/run.mjs',
     large: 'bench/large/run.mjs',
     links: 'bench/durable/links.mjs',
     lists: 'bench/durable/lists.mjs',

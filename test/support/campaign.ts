@@ -17,7 +17,7 @@ interface Row {
 
 /** A goal for a duration or for CPU usage, which a busy machine may miss. */
 function isAboutSpeed({ what, goal }: Row): boolean {
-  return /\d m?s\b/.test(goal) || /\bof (?:one core|all cores)\b/.test(what);
+  return /\d (?:m?s|times as long)\b/.test(goal) || /\bof (?:one core|all cores)\b/.test(what);
 }
 
 /**

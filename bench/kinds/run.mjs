@@ -1,0 +1,152 @@
+// Starts, deploys and idle nodes of an application with many kinds, beside release 0.5.0:
+//   node bench/kinds/run.mjs [--kinds 100] [--rounds 3] [--only calls|sqlite|tests|nodes]
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import pg from 'pg';
+import { withProcesses } from '../../campaigns/support/fleet.mjs';
+import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
+import { onServer } from '../durable/server.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
+import { machine } from '../support/machine.mjs';
+import { cpuMsOf, postmasterOf } from '../support/process-usage.mjs';
+import { median } from '../support/rounds.mjs';
+
+const RELEASE = 'e189fb79';
+const PROGRAM = new URL('node.mjs', import.meta.url);
+/** The long lease keeps a node that is slow to start in the cluster. */
+const CONFIG = {
+  host: '127.0.0.1',
+  port: 0,
+  leaseMs: 60_000,
+  clusterSecret: 'the secret of a benchmark of kinds',
+};
+const IDLE_MS = 3_000;
+const JOIN_LIMIT_MS = 100_000;
+/** Each figure, and its goal as a ratio to the release. */
+const FIGURES = {
+  stopCalls: ['calls of the store when one of three nodes stops', 0.15],
+  joinCalls: ['calls of the store when it joins', 0.15],
+  turnMs: ['longest turn of an idle SQLite node, CPU ms', 0.05],
+  testMs: ['setting up testEntities, CPU ms', 0.6],
+  readyMs: ['first start until ready, CPU ms', 0.7],
+  serverMs: ['first start, CPU ms of PostgreSQL'],
+  walKb: ['first start, kB of WAL'],
+  p99Ms: ['p99 of jobs while two nodes join, ms', 0.25],
+  idleBytes: ['bytes/s from PostgreSQL to three idle nodes', 0.15],
+};
+const PARTS = { calls, sqlite, tests, nodes };
+
+const {
+  kinds: count,
+  rounds,
+  only,
+} = readOptions({
+  kinds: whole(100, { max: 1_000 }),
+  rounds: whole(3),
+  only: text(undefined, Object.keys(PARTS).join(' or '), (name) => Object.hasOwn(PARTS, name)),
+});
+const problem = releaseProblem(RELEASE);
+if (problem !== null) throw new Error(problem);
+buildRelease(RELEASE);
+const builds = [
+  { before: [], found: {} },
+  { before: ['env', `BENCH_DIST=${pathToFileURL(`${releaseFolder(RELEASE)}/dist/`)}`], found: {} },
+];
+
+for (const part of only ? [PARTS[only]] : Object.values(PARTS)) {
+  // The simulation repeats exactly, and the turns on SQLite differ by far more than their noise.
+  for (let round = 0; round < (part === calls || part === sqlite ? 1 : rounds); round += 1) {
+    for (const { before, found } of builds) {
+      const figures = await withProcesses((boot) => part((name) => boot(name, PROGRAM, before)));
+      for (const [name, value] of Object.entries(figures))
+        found[name] = [...(found[name] ?? []), value];
+    }
+  }
+}
+const rows = Object.keys(builds[0].found).map((name) => {
+  const [today, release] = builds.map(({ found }) => Math.round(median(found[name])));
+  const [what, atMost] = FIGURES[name];
+  return { what, today, release, atMost };
+});
+console.table(rows, ['what', 'today', 'release']);
+console.log(JSON.stringify(machine()));
+showGoals(
+  rows
+    .filter(({ atMost }) => atMost !== undefined)
+    .map(({ what, today, release, atMost }) =>
+      judged(`${what} / ${RELEASE}`, { measured: today / release }, { atMost, ofRelease: true }),
+    ),
+);
+
+async function calls(boot) {
+  const found = await boot('simulation').ask('countStoreCalls', count);
+  return { stopCalls: found.stop.total, joinCalls: found.join.total };
+}
+
+async function sqlite(boot) {
+  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-kinds-'));
+  try {
+    return {
+      turnMs: await boot('sqlite').ask('longestIdleTurnMs', count, join(folder, 'kinds.db')),
+    };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function tests(boot) {
+  return { testMs: await boot('test').ask('testSetupMs', count) };
+}
+
+/** One node starts on an empty database and runs jobs. Two more join it, and then all are idle. */
+function nodes(boot) {
+  return onServer(async (server) => {
+    const client = new pg.Client(server.options);
+    await client.connect();
+    const all = [];
+    const start = (nodeName) => {
+      all.push(boot(nodeName));
+      return all.at(-1).ask('start', { ...CONFIG, nodeName }, { postgres: server.options, count });
+    };
+    const used = async () => {
+      const wal = await client.query(`select (pg_current_wal_lsn() - '0/0') / 1000 as kb`);
+      return { ms: cpuMsOf(postmasterOf(server)), kb: Number(wal.rows[0].kb) };
+    };
+    const joinTwo = async () => {
+      await Promise.all(['b', 'c'].map(start));
+      await untilEven(client);
+      await all[0].ask('stopJobs');
+    };
+    try {
+      const before = await used();
+      const readyMs = await start('a');
+      const after = await used();
+      await all[0].ask('warmUp');
+      const [times] = await Promise.all([all[0].ask('runJobs'), joinTwo()]);
+      await sleep(2_000);
+      const rates = await Promise.all(all.map((node) => node.ask('bytesPerSecond', IDLE_MS)));
+      return {
+        readyMs,
+        serverMs: after.ms - before.ms,
+        walKb: after.kb - before.kb,
+        p99Ms: times.sort((a, b) => a - b)[Math.floor(times.length * 0.99)],
+        idleBytes: rates.reduce((sum, rate) => sum + rate),
+      };
+    } finally {
+      await Promise.all([client.end(), ...all.map((node) => node.end())]);
+    }
+  });
+}
+
+/** Waits until no node has more than a third of any kind's 256 shards, rounded up. */
+async function untilEven(client) {
+  const surplus = 'select from chartmesh_shard group by kind, life having count(*) > 86 limit 1';
+  for (const end = performance.now() + JOIN_LIMIT_MS; performance.now() < end; await sleep(500)) {
+    if ((await client.query(surplus)).rowCount === 0) return;
+  }
+  throw new Error(`the shards are uneven ${JOIN_LIMIT_MS} ms after the join`);
+}

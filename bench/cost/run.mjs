@@ -36,7 +36,9 @@ const costs = await onServer(async ({ options }) => {
 
 // The simulation has its own process, because the meter turns off the optimizer in this one.
 const { idle, stop, join } = await withProcesses((boot) =>
-  boot('kinds', new URL('../kinds/node.mjs', import.meta.url)).ask('countStoreCalls', 100),
+  boot('kinds', new URL('../kinds/node.mjs', import.meta.url)).ask('countStoreCalls', 100, {
+    withIdle: true,
+  }),
 );
 for (const [name, { total, byName }] of Object.entries({ 'idle minute': idle, stop, join })) {
   costs[`${name} with 100 kinds`] = { counts: { statements: total }, functions: byName };

@@ -7,9 +7,10 @@ import { LocalCluster, load, postgresStore, systemPorts } from '../support/build
 import { kindsOf, runJob, serve } from './application.mjs';
 import { countStoreCalls } from './store-calls.mjs';
 
-const JOB_EVERY_MS = 25;
-const TICK_MS = 50;
-const MAX_START_TICKS = 5_000;
+const JOB_EVERY_MS = 50;
+/** SQLite runs a call in each turn, so long ticks would make queued calls time out. */
+const TICK_MS = 5;
+const MAX_START_TICKS = 20_000;
 /** Includes one poll for due entities. */
 const IDLE_MS = 70_000;
 
@@ -78,7 +79,7 @@ runCommands({
     const started = cluster
       .start({ store: sqliteStore(file), host: '127.0.0.1', port: 0 })
       .then(() => serve(cluster, kindsOf(count)));
-    for (let ticks = 0; !(await Promise.race([started, sleep(5)])); ticks += 1) {
+    for (let ticks = 0; !(await Promise.race([started, sleep(1)])); ticks += 1) {
       if (ticks === MAX_START_TICKS) throw new Error('the node on SQLite does not start');
       clock.advance(TICK_MS);
     }

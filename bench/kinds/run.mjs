@@ -1,8 +1,8 @@
 // Starts, deploys and idle nodes of an application with many kinds, beside release 0.5.0:
-//   node bench/kinds/run.mjs [--kinds 100] [--rounds 3] [--only calls|sqlite|tests|nodes]
+//   node bench/kinds/run.mjs [--kinds 100] [--rounds 3] [--joins 1] [--only PART]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import pg from 'pg';
@@ -24,7 +24,7 @@ const CONFIG = {
   leaseMs: 60_000,
   clusterSecret: 'the secret of a benchmark of kinds',
 };
-const IDLE_MS = 3_000;
+const IDLE_MS = 10_000;
 const JOIN_LIMIT_MS = 100_000;
 /** Each figure, and its goal as a ratio to the release. */
 const FIGURES = {
@@ -38,15 +38,18 @@ const FIGURES = {
   p99Ms: ['p99 of jobs while two nodes join, ms', 0.25],
   idleBytes: ['bytes/s from PostgreSQL to three idle nodes', 0.15],
 };
-const PARTS = { calls, sqlite, tests, nodes };
+const PARTS = { calls, sqlite, tests, start, join };
 
 const {
   kinds: count,
   rounds,
+  joins,
   only,
 } = readOptions({
   kinds: whole(100, { max: 1_000 }),
   rounds: whole(3),
+  // A join of the release takes most of the time.
+  joins: whole(1),
   only: text(undefined, Object.keys(PARTS).join(' or '), (name) => Object.hasOwn(PARTS, name)),
 });
 const problem = releaseProblem(RELEASE);
@@ -57,11 +60,13 @@ const builds = [
   { before: ['env', `BENCH_DIST=${pathToFileURL(`${releaseFolder(RELEASE)}/dist/`)}`], found: {} },
 ];
 
-for (const part of only ? [PARTS[only]] : Object.values(PARTS)) {
+for (const part of only ? [only] : Object.keys(PARTS)) {
   // The simulation repeats exactly, and the turns on SQLite differ by far more than their noise.
-  for (let round = 0; round < (part === calls || part === sqlite ? 1 : rounds); round += 1) {
+  for (let round = 0; round < ({ calls: 1, sqlite: 1, join: joins }[part] ?? rounds); round += 1) {
     for (const { before, found } of builds) {
-      const figures = await withProcesses((boot) => part((name) => boot(name, PROGRAM, before)));
+      const figures = await withProcesses((boot) =>
+        PARTS[part]((name) => boot(name, PROGRAM, before)),
+      );
       for (const [name, value] of Object.entries(figures))
         found[name] = [...(found[name] ?? []), value];
     }
@@ -88,10 +93,10 @@ async function calls(boot) {
 }
 
 async function sqlite(boot) {
-  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-kinds-'));
+  const folder = mkdtempSync(resolve(tmpdir(), 'chartmesh-kinds-'));
   try {
     return {
-      turnMs: await boot('sqlite').ask('longestIdleTurnMs', count, join(folder, 'kinds.db')),
+      turnMs: await boot('sqlite').ask('longestIdleTurnMs', count, resolve(folder, 'kinds.db')),
     };
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -102,42 +107,56 @@ async function tests(boot) {
   return { testMs: await boot('test').ask('testSetupMs', count) };
 }
 
-/** One node starts on an empty database and runs jobs. Two more join it, and then all are idle. */
-function nodes(boot) {
-  return onServer(async (server) => {
-    const client = new pg.Client(server.options);
-    await client.connect();
-    const all = [];
-    const start = (nodeName) => {
-      all.push(boot(nodeName));
-      return all.at(-1).ask('start', { ...CONFIG, nodeName }, { postgres: server.options, count });
-    };
+function start(boot) {
+  return onDatabase(boot, async ({ server, client, add }) => {
     const used = async () => {
       const wal = await client.query(`select (pg_current_wal_lsn() - '0/0') / 1000 as kb`);
       return { ms: cpuMsOf(postmasterOf(server)), kb: Number(wal.rows[0].kb) };
     };
+    const before = await used();
+    const readyMs = await add('a');
+    const after = await used();
+    return { readyMs, serverMs: after.ms - before.ms, walKb: after.kb - before.kb };
+  });
+}
+
+/** One node runs jobs. Two more join it, and then all are idle. */
+function join(boot) {
+  return onDatabase(boot, async ({ client, nodes, add }) => {
+    await add('a');
+    const [first] = nodes;
+    await first.ask('warmUp');
     const joinTwo = async () => {
-      await Promise.all(['b', 'c'].map(start));
+      await Promise.all(['b', 'c'].map(add));
       await untilEven(client);
-      await all[0].ask('stopJobs');
+      await first.ask('stopJobs');
+    };
+    const [times] = await Promise.all([first.ask('runJobs'), joinTwo()]);
+    await sleep(2_000);
+    const rates = await Promise.all(nodes.map((node) => node.ask('bytesPerSecond', IDLE_MS)));
+    return {
+      p99Ms: times.sort((a, b) => a - b)[Math.floor(times.length * 0.99)],
+      idleBytes: rates.reduce((sum, rate) => sum + rate),
+    };
+  });
+}
+
+/** Measures on an empty database. `add` starts a node, and returns its CPU time until ready. */
+function onDatabase(boot, measure) {
+  return onServer(async (server) => {
+    const client = new pg.Client(server.options);
+    await client.connect();
+    const nodes = [];
+    const add = (nodeName) => {
+      nodes.push(boot(nodeName));
+      return nodes
+        .at(-1)
+        .ask('start', { ...CONFIG, nodeName }, { postgres: server.options, count });
     };
     try {
-      const before = await used();
-      const readyMs = await start('a');
-      const after = await used();
-      await all[0].ask('warmUp');
-      const [times] = await Promise.all([all[0].ask('runJobs'), joinTwo()]);
-      await sleep(2_000);
-      const rates = await Promise.all(all.map((node) => node.ask('bytesPerSecond', IDLE_MS)));
-      return {
-        readyMs,
-        serverMs: after.ms - before.ms,
-        walKb: after.kb - before.kb,
-        p99Ms: times.sort((a, b) => a - b)[Math.floor(times.length * 0.99)],
-        idleBytes: rates.reduce((sum, rate) => sum + rate),
-      };
+      return await measure({ server, client, nodes, add });
     } finally {
-      await Promise.all([client.end(), ...all.map((node) => node.end())]);
+      await Promise.all([client.end(), ...nodes.map((node) => node.end())]);
     }
   });
 }

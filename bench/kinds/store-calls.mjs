@@ -5,8 +5,8 @@ import { kindsOf, runJob, serve } from './application.mjs';
 /** Renewals depend only on the time, and stores batch the reads and writes of records. */
 const NOT_IN_A_DEPLOY = ['renew', 'read', 'write'];
 
-/** The calls while one node stops, while it joins again, and in an idle minute. */
-export async function countStoreCalls(count) {
+/** The calls while one node stops, while it joins again, and optionally in an idle minute. */
+export async function countStoreCalls(count, { withIdle = false } = {}) {
   const { createSimulation } = await load('testing/index.js');
   const kinds = kindsOf(count);
   const served = {};
@@ -41,8 +41,8 @@ export async function countStoreCalls(count) {
     await sim.settle(served.n3);
     await sim.advance(6_000);
   }, NOT_IN_A_DEPLOY);
-  await sim.advance(10_000);
-  const idle = await during(() => sim.advance(60_000));
+  if (withIdle) await sim.advance(10_000);
+  const idle = withIdle && (await during(() => sim.advance(60_000)));
   await sim.settle(Promise.all((await served.n3).map((handle) => runJob(handle, 'last'))));
   sim.dispose();
   return { stop, join, idle };

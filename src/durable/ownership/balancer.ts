@@ -183,7 +183,7 @@ export class Balancer {
 
   #take(leaseId: LeaseId, taken: readonly ShardClaim[]): void {
     const { shards, peers } = this.#needs;
-    for (const claim of taken) shards.learn({ ...claim, leaseId });
+    for (const { kind, shard, epoch } of taken) shards.learn({ kind, shard, epoch, leaseId });
     peers.announce(leaseId, taken);
   }
 

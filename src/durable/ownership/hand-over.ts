@@ -194,7 +194,7 @@ export class HandOver {
     // Announce the new owner before updating the local table. The update redirects the waiting
     // requests to that owner, which must know by then that it has the shards.
     peers.announce(to, given);
-    for (const claim of given) shards.learn({ ...claim, leaseId: to });
+    for (const { kind, shard, epoch } of given) shards.learn({ kind, shard, epoch, leaseId: to });
     for (const departure of departures.filter(isUnderWay)) {
       const { kind, shard } = departure;
       this.#departures.forget(departure);

@@ -12,6 +12,7 @@ export function preferredSuccessor(
   shard: number,
   leaseIds: readonly LeaseId[],
 ): LeaseId | null {
+  if (leaseIds.length < 2) return leaseIds[0] ?? null;
   const seed = mix(hashString(kind), shard);
   let successor: LeaseId | null = null;
   let best = -1;

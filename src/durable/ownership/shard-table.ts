@@ -30,7 +30,8 @@ interface ShardEntry extends Mutable<Shard> {
    * the store that began at a lower value may return an outdated owner.
    */
   learnedAt: number;
-  waiting: (() => void)[];
+  /** The callers of `settled`. Most shards never have one. */
+  waiting: (() => void)[] | null;
 }
 
 /**
@@ -157,13 +158,21 @@ export class ShardTable {
   settled(kind: string, shard: number): Promise<void> {
     const entry = this.#entry(kind, shard);
     if (!isTransitional(entry.state)) return Promise.resolve();
-    return new Promise((resolve) => entry.waiting.push(resolve));
+    return new Promise((resolve) => {
+      entry.waiting ??= [];
+      entry.waiting.push(resolve);
+    });
   }
 
   #set(entry: ShardEntry, leaseId: LeaseId | null, epoch: number): void {
     const isMoved = entry.leaseId !== leaseId || entry.epoch !== epoch;
     entry.learnedAt = this.nextSequence();
     if (!isMoved) return;
+    // A shard that is free when this node first sees it has no previous owner to report.
+    if (entry.epoch === -1 && leaseId === null) {
+      entry.epoch = epoch;
+      return;
+    }
     // On a new epoch, unload the shard's entities even if this node owns the shard both before and
     // after. Another node may have owned it in between, and changed the entities' records.
     if (entry.epoch !== epoch) this.#send(entry, 'elsewhere');
@@ -186,7 +195,8 @@ export class ShardTable {
       if (effect === 'lose') this.#host.lost(entry.kind, entry.shard);
       if (effect === 'retain') this.#host.kept(entry.kind, entry.shard);
     }
-    if (!isTransitional(state)) for (const resolve of entry.waiting.splice(0)) resolve();
+    if (entry.waiting === null || isTransitional(state)) return;
+    for (const resolve of entry.waiting.splice(0)) resolve();
   }
 
   get #entries(): readonly ShardEntry[] {
@@ -195,10 +205,10 @@ export class ShardTable {
   }
 
   #entry(kind: string, shard: number): ShardEntry {
+    const known = this.#kinds.get(kind)?.get(shard);
+    if (known) return known;
     const shards = this.#kinds.get(kind) ?? new Map<number, ShardEntry>();
     this.#kinds.set(kind, shards);
-    const known = shards.get(shard);
-    if (known) return known;
     const entry: ShardEntry = {
       kind,
       shard,
@@ -207,7 +217,7 @@ export class ShardTable {
       epoch: -1,
       freeSinceMs: null,
       learnedAt: 0,
-      waiting: [],
+      waiting: null,
     };
     shards.set(shard, entry);
     this.#sorted.delete(kind);

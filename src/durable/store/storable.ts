@@ -115,7 +115,7 @@ export function checkSearch(search: AnySearch): void {
 
 /** Checks the kinds and the cursor of a query for due entities. @throws UnstorableTextError */
 export function checkDue(shards: readonly ShardName[], after: DueEntity | undefined): void {
-  for (const { kind } of shards) checkKind(kind);
+  for (const kind of new Set(shards.map((each) => each.kind))) checkKind(kind);
   if (after !== undefined) checkPositions(after.kind, [after]);
 }
 

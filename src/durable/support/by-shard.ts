@@ -26,7 +26,8 @@ export class ByShard<T> {
   }
 
   of(kind: string, shard: number): readonly T[] {
-    return [...(this.#shards.get(kind, shard)?.values() ?? [])];
+    const values = this.#shards.get(kind, shard);
+    return values ? [...values.values()] : [];
   }
 
   /** Removes the values of a shard, and returns them. */

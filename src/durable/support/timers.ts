@@ -46,7 +46,11 @@ export class Alarm {
 
   /** Schedules the alarm, unless it is already set to fire sooner. */
   setWithin(delayMs: number): void {
-    if (this.#clock.now() + delayMs < this.#atMs) this.set(delayMs);
+    const atMs = this.#clock.now() + delayMs;
+    if (!(atMs < this.#atMs)) return;
+    this.set(delayMs);
+    // `set` reads the clock later. With its time, each call for this deadline would set a new timer.
+    this.#atMs = atMs;
   }
 
   stop(): void {

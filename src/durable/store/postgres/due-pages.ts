@@ -8,6 +8,7 @@
  * is read again with a larger share for it. Entities with the same due time are paged shard by
  * shard, so that only one shard's entities are sorted at a time.
  */
+import { ByKind } from '../../support/by-kind.ts';
 import { compareStrings } from '../comparators.ts';
 import type { DueEntity, ShardName } from '../entity-store.ts';
 import { int8Array, textArray } from './binary-array.ts';
@@ -147,6 +148,7 @@ async function earliest(
   // The loop ends because shares only grow, and `limit` rows are always enough.
   for (;;) {
     const found = (await run(EARLIEST, [...groupsOf(shares), ...bounds])).map(parseDue);
+    if (found.length < first) return found;
     const lastDue = found[limit - 1]?.due ?? Number.POSITIVE_INFINITY;
     const counts = new Map<string, number>();
     for (const row of found) {
@@ -163,14 +165,12 @@ async function earliest(
  * name once per group, and not once per shard.
  */
 function groupsOf(shares: readonly Share[]): readonly Buffer[] {
-  const byGroup = new Map<string, Omit<Share, 'shard'> & { readonly shards: number[] }>();
+  const byGroup = new ByKind<number, Omit<Share, 'shard'> & { readonly shards: number[] }>();
   for (const { kind, rows, shard } of shares) {
-    const id = `${rows} ${kind}`;
-    const group = byGroup.get(id) ?? { kind, rows, shards: [] };
+    const group = byGroup.get(kind, rows) ?? byGroup.set(kind, rows, { kind, rows, shards: [] });
     group.shards.push(shard);
-    byGroup.set(id, group);
   }
-  const groups = [...byGroup.values()];
+  const groups = byGroup.values();
   return [
     textArray(groups.map(({ kind }) => kind)),
     int8Array(groups.map(({ rows }) => rows)),

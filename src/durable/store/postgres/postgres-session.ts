@@ -564,7 +564,7 @@ class Statements implements Omit<StoreSession, 'list'> {
       int8Array(shards.map(({ shard }) => shard)),
       int8Array(shards.map(({ epoch }) => epoch)),
     ]);
-    return rows.map(parseClaim);
+    return rows.flatMap(parseClaims).sort(byShard);
   }
 
   #poll(text: string, values: readonly Parameter[]): Promise<readonly Row[]> {
@@ -595,8 +595,9 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 }
 
-function parseClaim([kind, shard = null, epoch = null]: Row): ShardClaim {
-  return { kind: kind ?? '', shard: Number(shard), epoch: Number(epoch) };
+function parseClaims([kind, numbers, epoch]: Row): readonly ShardClaim[] {
+  const shards: readonly number[] = JSON.parse(numbers ?? '[]');
+  return shards.map((shard) => ({ kind: kind ?? '', shard, epoch: Number(epoch) }));
 }
 
 function parseServed(text: string): readonly Served[] {

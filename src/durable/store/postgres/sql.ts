@@ -117,9 +117,11 @@ where s.cluster = $1 group by 1, 3, 4, 5, 6`;
 /**
  * Builds the statement that assigns shards to a lease and increments their epochs. It is written as
  * an upsert although it never inserts: an upsert finds each row by primary key and locks the rows
- * in order, whereas an update with a join may compare every pair of shards.
+ * in order, whereas an update with a join may compare every pair of shards. The result is grouped
+ * like that of `SHARDS`.
  */
 const hand = (condition: string) => `
+with assigned as (
 insert into chartmesh_shard as s (cluster, kind, shard, life, epoch, marked)
 select distinct $1::text, w.kind collate "C", w.shard, $2::bigint, w.epoch + 1, w.epoch + 1
 from unnest($3::text[], $4::bigint[], $5::bigint[]) w (kind, shard, epoch)
@@ -131,7 +133,9 @@ order by 2, 3
 on conflict (cluster, kind, shard) do update
   set life = excluded.life, epoch = excluded.epoch, marked = excluded.marked
   where s.epoch + 1 = excluded.epoch ${condition}
-returning s.kind, s.shard, s.epoch`;
+returning s.kind, s.shard, s.epoch
+)
+select kind, json_agg(shard), epoch from assigned group by 1, 3`;
 
 export const CLAIM = hand(`and not exists (
     select from chartmesh_life l where l.cluster = $1 and l.life = s.life and not l.gone

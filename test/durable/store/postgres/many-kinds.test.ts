@@ -1,3 +1,4 @@
+import { Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, postgresStore } from '../../../../src/durable/index.ts';
@@ -31,5 +32,37 @@ describePostgres('a node with many kinds', () => {
     const { rows } = await client.query('select count(life)::int owned from chartmesh_shard');
     expect(rows).toEqual([{ owned: 2_560 }]);
     await cluster.stop();
+  });
+
+  test('downloads the kinds of a lease only when they have changed', async () => {
+    const sockets: Socket[] = [];
+    const stream = () => {
+      sockets.push(new Socket());
+      return sockets.at(-1);
+    };
+    const received = () => sockets.reduce((sum, { bytesRead }) => sum + bytesRead, 0);
+    const session = await lab.open({ ...(await lab.database()), stream });
+    for (const version of [1, 2, 1]) {
+      const serves = Array.from({ length: 100 }, (_, n) => ({ kind: `k${n}`, version }));
+      await session.join(1, 'a', serves, 1);
+      await session.renew(1);
+      const before = received();
+      expect((await session.renew(1)).lives).toMatchObject([{ serves }]);
+      expect(received() - before).toBeLessThan(1_000);
+    }
+  });
+
+  test('lists entities without waiting for the counts of all kinds', async () => {
+    const session = await lab.owned(await lab.database());
+    const order: string[] = [];
+    const counts = Array.from({ length: 30 }, (_, n) =>
+      session.count(`k${n}`).then(() => order.push('count')),
+    );
+    await counts[0];
+    await Promise.all([
+      ...counts,
+      session.list({ kind: 'orders', limit: 1 }).then(() => order.push('list')),
+    ]);
+    expect(order.indexOf('list')).toBeLessThan(10);
   });
 });

@@ -1,0 +1,103 @@
+// @module-tag slow
+/** Deploys in virtual time, with a store that is 2 ms away. */
+import { expect, onTestFinished, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { defineKind, entities } from '../../../src/durable/index.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+import { keysUpTo, repeated, startJobs } from './jobs.ts';
+
+const machine = createMachine({ on: { ping: {} } });
+
+async function startKinds(
+  count: number,
+  { nodes = 2, links = 'tcp' as 'tcp' | 'store', handOverMs = 10_000 } = {},
+) {
+  const kinds = keysUpTo(count).map((name) =>
+    defineKind({ name, machine, input: () => undefined, handOverMs }),
+  );
+  const serve = (node: string) => kinds.map((kind) => entities(sim.node(node).cluster, kind));
+  const served = new Map<string, ReturnType<typeof serve>>();
+  const sim = createSimulation({
+    nodes,
+    config: { links, clusterSecret: 'the secret of a test of many kinds' },
+    store: { latencyMs: { min: 1, max: 1 } },
+    onStart: ({ name }): void => void served.set(name, serve(name)),
+  });
+  onTestFinished(() => sim.dispose());
+  /** The number of shards in each statement of a hand-over. */
+  const batches: number[] = [];
+  const open = sim.store.open.bind(sim.store);
+  sim.store.open = async (...args) => {
+    const session = await open(...args);
+    const give = session.give.bind(session);
+    session.give = (to, shards) => {
+      batches.push(shards.length);
+      return give(to, shards);
+    };
+    return session;
+  };
+  sim.start();
+  await sim.advance(5_000);
+  batches.length = 0;
+  const stop = (node: string) => sim.settle(sim.node(node).cluster.stop());
+  return { sim, served, batches, stop };
+}
+
+test.for([1, 6])('a stop hands over %i kinds in 32 statements', async (count) => {
+  const { batches, stop } = await startKinds(count);
+  await stop('n2');
+  expect(batches).toEqual(new Array(32).fill(4 * count));
+});
+
+test('a hand-over that is short of time moves at most 1,024 shards at once', async () => {
+  const { batches, stop } = await startKinds(10, { handOverMs: 100 });
+  await stop('n2');
+  expect(batches).toEqual([1_024, 256]);
+});
+
+test('steps keep starting while a node that has joined warms up', async () => {
+  const { sim, jobs, attempts } = await startJobs(() => {}, { nodes: 2, running: ['n1'] });
+  sim.start('n2');
+  const createdAt = new Map<string, number>();
+  for (const key of keysUpTo(60)) {
+    createdAt.set(key, sim.clock.now());
+    void jobs().create(key, key);
+    await sim.advance(20);
+  }
+  await sim.advance(1_000);
+  expect([attempts.length, repeated(attempts)]).toEqual([60, []]);
+  expect(new Set(attempts.map(({ node }) => node))).toEqual(new Set(['n1', 'n2']));
+  const waits = attempts.map(({ at, input }) => at - Number(createdAt.get(input)));
+  expect(Math.max(...waits)).toBeLessThan(50);
+});
+
+test.for([
+  ['tcp', 15],
+  ['store', 30],
+] as const)(
+  'in a rolling restart with %s links, the p99 of asks is below %i virtual ms',
+  async ([links, limitMs]) => {
+    const { sim, served, stop } = await startKinds(1, { nodes: 5, links });
+    const waits: Promise<number>[] = [];
+    const timed = async (key: string) => {
+      const from = sim.clock.now();
+      await served.get('n1')?.[0]?.get(key).ask({ type: 'ping' });
+      return sim.clock.now() - from;
+    };
+    const ask = () => {
+      waits.push(timed(`k${waits.length % 100}`));
+      timer = sim.clock.setTimeout(ask, 10);
+    };
+    let timer = sim.clock.setTimeout(ask, 0);
+    for (const node of ['n2', 'n3', 'n4', 'n5']) {
+      await stop(node);
+      sim.kill(node);
+      sim.start(node);
+      await sim.advance(2_000);
+    }
+    sim.clock.clearTimeout(timer);
+    const sorted = (await sim.settle(Promise.all(waits))).sort((a, b) => a - b);
+    expect(sorted[0]).toBeGreaterThan(0);
+    expect(sorted[Math.floor(0.99 * sorted.length)]).toBeLessThan(limitMs);
+  },
+);

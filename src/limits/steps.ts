@@ -58,7 +58,7 @@ export const PERMITS = {
   heartbeatMs: 1_000,
   /** The most that the gap between two writes adds to a node's silence. */
   maxGapMs: 1_500,
-  /** A node that has missed two heartbeats gets no more turns. */
+  /** A node that has missed two heartbeats gets no more permits. */
   unresponsiveMs: 2_500,
   /** A node whose writes lose this often in a row asks the other nodes to pause theirs. */
   conflictsBeforePause: 3,
@@ -91,6 +91,8 @@ export const PERMITS = {
   maxPauseConflicts: 20,
   /** The most permits of a node whose attempts have yet to start. Each loads an entity. */
   maxUnstarted: 256,
+  /** How long a node may reuse a permit without a write. Other nodes and `pause` wait for that. */
+  turnMs: 250,
   /** A node reports this many of its waiting groups, which bounds the size of the ledger. */
   maxWantedGroups: 64,
   /** The length of a group's name, which the ledger contains. */

@@ -81,6 +81,11 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * All nodes write one row for each limit. A node that is further from the store gets a smaller
  * share of scarce permits, and the others pause briefly for its writes.
  *
+ * For 250 ms after it gets a permit, a node reuses it for its own queue without writing that row.
+ * This makes short jobs faster. It requires a limit without `rate` and `pauseOnRetryAfter`, whose
+ * steps have no `group` or `priority`. If only some nodes serve a step with such an option, they
+ * notify the others when it queues. A lost notification delays that step by up to 250 ms.
+ *
  * An entity with queued steps sleeps, and only its position in the queue stays in memory. It stays
  * awake if it has more than eight of them, or if its kind sets `maxAwake`. After a takeover, the
  * new owner reads each such entity once, oldest first. Until then, its steps are not in the queue

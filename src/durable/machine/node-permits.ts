@@ -1,4 +1,6 @@
 /** Provides the semaphore (`Permits`) from which a step in an entity gets its permit to run. */
+
+import type { AnyActorLogic } from 'xstate';
 import type { AttemptRules } from './attempts.ts';
 import { LocalPermits, type PermitClock } from './local-permits.ts';
 import type { Permits } from './permits.ts';
@@ -9,6 +11,8 @@ export interface PermitSource {
    * length of its queue. A limit that the step has chosen is listed for `kind`.
    */
   of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits;
+  /** Announces a machine that this node serves, before any of its steps asks for a permit. */
+  declare?(machine: AnyActorLogic): void;
 }
 
 /**

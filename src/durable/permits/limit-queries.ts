@@ -6,16 +6,16 @@ import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { PERMITS } from '../../limits/steps.ts';
 import { FIXED } from '../../limits.ts';
-import { isMachine } from '../../xstate/machines.ts';
 import { checkBy } from '../entity/kind/checked-strings.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
-import { childrenOf } from '../executor/logic/action-names.ts';
 import { type AnyLimit, isLimitName, type Rate, ratesOf } from '../machine/limit.ts';
-import { rulesOf } from '../machine/step.ts';
+import { pause } from '../support/timers.ts';
 import { chosenBy } from './chosen-limits.ts';
 import { graceMsOf, type Ledger, sum } from './ledger-state.ts';
 import type { LimitHost } from './shared-permits.ts';
+import { stepsIn } from './steps-in.ts';
 import { StoredLedger } from './stored-ledger.ts';
+import { turnsLeftMs } from './turns.ts';
 
 /** A `limit()` as operators see it. The counts are about a second old. */
 export interface LimitStatus {
@@ -72,15 +72,9 @@ export async function listLimits({ kind, store, limits }: Served): Promise<KindL
 function limitsIn(root: AnyActorLogic) {
   const fixed = new Map<string, AnyLimit>();
   let chooses = false;
-  const all = new Set([root]);
-  for (const logic of all) {
-    const limit = rulesOf(logic)?.limit;
+  for (const { limit } of stepsIn(root)) {
     if (typeof limit === 'function') chooses = true;
     else if (limit) fixed.set(limit.name, limit);
-    // Skip getters, which may return a new machine on every read, so that this loop ends.
-    for (const { isGetter, read } of isMachine(logic) ? childrenOf(logic) : []) {
-      if (!isGetter) all.add(read());
-    }
   }
   return { fixed, chooses };
 }
@@ -113,17 +107,20 @@ export function checkPauseMs(ms: unknown): number | undefined {
   throw new InvalidEntityOptionError(`pause(): ms must be ${rule}, got ${preview(ms)}`);
 }
 
-export function pauseLimit(served: Served, args: unknown): Promise<void> {
+/** A node that misses the notification finishes its turns, so the pause counts from their end. */
+export async function pauseLimit(served: Served, args: unknown): Promise<void> {
   const { name, ms, by } = fieldsOf(args);
   const [pauseMs, pausedBy] = [checkPauseMs(ms), checkBy(by)];
-  return setPause(served, name, (now) => ({
-    pausedUntil: pauseMs === undefined ? FOREVER : now + Math.ceil(pauseMs),
+  const replaced = await setPause(served, name, (now, ledger) => ({
+    pausedUntil: pauseMs === undefined ? FOREVER : now + turnsLeftMs(ledger) + Math.ceil(pauseMs),
     ...(pausedBy !== undefined && { pausedBy }),
   }));
+  const leftMs = turnsLeftMs(replaced);
+  if (leftMs > 0) await pause(served.limits.clock, leftMs);
 }
 
-export function resumeLimit(served: Served, args: unknown): Promise<void> {
-  return setPause(served, fieldsOf(args).name, () => ({}));
+export async function resumeLimit(served: Served, args: unknown): Promise<void> {
+  await setPause(served, fieldsOf(args).name, () => ({}));
 }
 
 /** A chosen limit may be missing from the kind's list, so it is enough that it has a ledger. */
@@ -135,12 +132,12 @@ async function mayUse(kind: EntityKind, name: string, host: LimitHost): Promise<
   return (await chosenBy(kind.name, host)).some((limit) => limit.name === name);
 }
 
-/** Replaces the pause in a ledger, and leaves the rest as it is. */
+/** Replaces the pause in a ledger, and leaves the rest as it is. Returns the old ledger. */
 async function setPause(
   { kind, limits }: Served,
   name: unknown,
-  pauseAt: (now: number) => Pick<Ledger, 'pausedUntil' | 'pausedBy'>,
-): Promise<void> {
+  pauseAt: (now: number, ledger: Ledger) => Pick<Ledger, 'pausedUntil' | 'pausedBy'>,
+): Promise<Ledger> {
   if (typeof name !== 'string' || !(await mayUse(kind, name, limits))) {
     throw new InvalidEntityOptionError(`the kind '${kind.name}' has no limit ${preview(name)}`);
   }
@@ -151,12 +148,12 @@ async function setPause(
     // Drop expired logs of groups too, so that `resume` restores format 1 for a rollback.
     const isRecent = ledger.at + 2 * PERMITS.maxGroupWindowMs > time.earliest;
     const logs = groupStarts && isRecent && { groupStarts };
-    const isSwapped = await stored.swap({ ...rest, ...logs, ...pauseAt(time.latest) });
+    const isSwapped = await stored.swap({ ...rest, ...logs, ...pauseAt(time.latest, ledger) });
     for (const { node } of ledger.members) {
       if (isSwapped) limits.notify(node, name);
       else limits.requestPause(node, name, PERMITS.maxPauseMs / 5);
     }
-    if (isSwapped) return;
+    if (isSwapped) return ledger;
   }
   throw new StoreError(`the limit '${name}'`, 'overloaded', 'undone');
 }

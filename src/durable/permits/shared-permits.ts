@@ -26,6 +26,7 @@ import {
   type Rules,
 } from './ledger-state.ts';
 import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
+import { allowsTurns } from './turns.ts';
 
 export interface LimitHost extends LedgerHost {
   readonly node: string;
@@ -56,18 +57,31 @@ export interface LimitHost extends LedgerHost {
  */
 type Phase = 'granted' | 'revoked' | 'starting' | 'running';
 
+interface Permit {
+  phase: Phase;
+  timer: Timer;
+  /** The end of the permit's turn (`turns.ts`), on the monotonic clock. */
+  readonly turnEndsAt: number;
+}
+
 export class SharedPermits extends Permits {
   readonly #name: string;
   readonly #host: LimitHost;
   readonly #id: number;
   readonly #ledger: StoredLedger;
-  readonly #held = new Map<Ticket, { phase: Phase; timer: Timer }>();
+  readonly #held = new Map<Ticket, Permit>();
   /**
    * The options of each `limit()` with this name that steps on this node have used, keyed by their
    * JSON. Normally there is one entry, but two calls of `limit()` may give one name different
    * options. The map is cleared when no attempt waits or runs.
    */
   readonly #rules = new Map<string, Rules>();
+  /** The latest limit in `#rules`. Most attempts repeat it. */
+  #lastUsed: AnyLimit | null = null;
+  /** False if a step that has added to `#rules` forbids turns. */
+  #takesTurns = true;
+  /** Whether the ledger allowed turns when this node last saw it, and no change is known since. */
+  #ledgerAllowsTurns = false;
   readonly #alarm: Alarm;
   #starts = 0;
   /**
@@ -118,8 +132,13 @@ export class SharedPermits extends Permits {
    * `enter`. If several `limit()` calls use this name with different options, the strictest values
    * apply.
    */
-  use({ name: _, ...options }: AnyLimit): void {
-    if (this.queue.size + this.#held.size === 0 && this.#stored === null) this.#rules.clear();
+  use(limit: AnyLimit, takesTurns: boolean): void {
+    const isUnused = this.queue.size + this.#held.size === 0 && this.#stored === null;
+    this.#takesTurns = takesTurns && (isUnused || this.#takesTurns);
+    if (isUnused) this.#rules.clear();
+    else if (limit === this.#lastUsed) return;
+    this.#lastUsed = limit;
+    const { name: _, ...options } = limit;
     for (const rate of options.rate ? ratesOf(options) : [undefined]) {
       const rules = { ...options, rate };
       this.#rules.set(JSON.stringify(rules), rules);
@@ -158,7 +177,30 @@ export class SharedPermits extends Permits {
     if (permit?.phase === 'starting') this.#starts += 1;
     this.#host.clock.clearTimeout(permit?.timer ?? null);
     this.#held.delete(ticket);
+    if (permit && this.#mayPass(permit)) {
+      this.#give(ticket.group, permit.turnEndsAt);
+      // With fewer permits, `maxUnstarted` cannot have kept the node from asking for more.
+      if (this.queue.size > 0 && this.#held.size < PERMITS.maxUnstarted) return;
+    }
     this.#changed();
+  }
+
+  /** Whether a released permit may go to this node's next attempt without a write. */
+  #mayPass({ phase, turnEndsAt }: Permit): boolean {
+    if (!this.#offersTurns || !this.#ledgerAllowsTurns || this.#isStopped) return false;
+    if (phase !== 'running' || this.#host.clock.now() >= turnEndsAt) return false;
+    return this.#held.size < PERMITS.maxUnstarted || this.#unstarted < PERMITS.maxUnstarted;
+  }
+
+  /** A second set of options may be stricter, and must apply before it is in the ledger. */
+  get #offersTurns(): boolean {
+    return this.#takesTurns && this.#rules.size === 1;
+  }
+
+  get #unstarted(): number {
+    let count = 0;
+    for (const { phase } of this.#held.values()) if (phase === 'granted') count += 1;
+    return count;
   }
 
   override get limit(): string {
@@ -171,9 +213,10 @@ export class SharedPermits extends Permits {
     this.#changed();
   }
 
-  /** Reads the ledger again, because permits may have become free. */
+  /** Reads the ledger again, because permits may have become free, or turns may have ended. */
   refresh(): void {
     this.#mustRead = true;
+    this.#ledgerAllowsTurns = false;
     this.#changed();
   }
 
@@ -248,6 +291,8 @@ export class SharedPermits extends Permits {
     const { ledger: old, time } = await this.#ledger.get(mustRead);
     const [now, wallNow] = [clock.now(), clock.wallNow()];
     const isMember = old.members.some(({ id }) => id === this.#id);
+    const hadTurns = allowsTurns(old);
+    this.#ledgerAllowsTurns = hadTurns && isMember && !this.#mustRead;
     if (!isMember || (old.pausedUntil ?? 0) > time.earliest) this.#revokeUnstarted();
     const report = this.#report(old, time.earliest);
     const newPause = this.#newPause;
@@ -258,6 +303,8 @@ export class SharedPermits extends Permits {
       this.#stored = '';
       if (!(await this.#ledger.swap(ledger))) return this.#lost(old, clock.now() - now);
       this.#conflicts = 0;
+      const hasTurns = allowsTurns(ledger);
+      this.#ledgerAllowsTurns = hasTurns && !this.#mustRead;
       const entry = ledger.members.find(({ id }) => id === this.#id);
       this.#stored = entry ? summaryOf(entry) : null;
       this.#heartbeatAt = now + PERMITS.heartbeatMs;
@@ -269,11 +316,14 @@ export class SharedPermits extends Permits {
         const isLong = pauseMs > PERMITS.longRetryAfterMs;
         this.#host.paused(this.#name, Math.ceil(wallNow + pauseMs), isLong);
       }
-      // A new pause concerns all nodes, which may hold permits that they have not used yet.
+      // A new pause concerns all nodes, which may hold permits that they have not used yet. So
+      // does the end of turns, since a node does not read the ledger during one.
+      const concernsAll = newPause !== null || (hadTurns && !hasTurns);
       const others = ledger.members.filter(({ id }) => id !== this.#id).map(({ node }) => node);
-      for (const node of newPause === null ? entitled : others) notify(node, this.#name);
-      // Leave the permits unused if an attempt has paused the limit during this write.
-      this.#grant(this.#newPause === null ? granted : []);
+      for (const node of concernsAll ? others : entitled) notify(node, this.#name);
+      // Leave the permits unused if an attempt has paused the limit during this write. The turn
+      // counts from before the write, so that it ends within `turnMs` of any later write.
+      this.#grant(this.#newPause === null ? granted : [], now + PERMITS.turnMs);
     }
     if (this.#stored === null || this.#isStopped) return this.#alarm.stop();
     const rateAt = report.wants.length > 0 ? now + rateWaitMs : Number.POSITIVE_INFINITY;
@@ -305,30 +355,31 @@ export class SharedPermits extends Permits {
     }
   }
 
-  #grant(groups: readonly string[]): void {
-    for (const group of groups) {
-      // `ticket` is the next attempt that waits in this group. There may be none, if an attempt was
-      // cancelled while the ledger was being written. The next write then gives the permit back.
-      const ticket = this.queue.take(group);
-      if (ticket) this.#held.set(ticket, { phase: 'granted', timer: null });
-      ticket?.holder.granted();
-    }
+  #grant(groups: readonly string[], turnEndsAt: number): void {
+    for (const group of groups) this.#give(group, turnEndsAt);
     if (groups.length > 0) this.#changed();
+  }
+
+  /** If no attempt of the group waits any more, the next write gives the permit back. */
+  #give(group: string, turnEndsAt: number): void {
+    const ticket = this.queue.take(group);
+    if (ticket === undefined) return;
+    this.#held.set(ticket, { phase: 'granted', timer: null, turnEndsAt });
+    ticket.holder.granted();
   }
 
   #report(ledger: Ledger | null, now = 0): Report {
     const rules = this.#allRules;
     const permits = [...this.#held].filter(([, { phase }]) => phase !== 'revoked');
-    const unstarted = permits.filter(([, { phase }]) => phase === 'granted').length;
     const held = limitsConcurrency(rules) ? merged(permits.map(([{ group }]) => [group, 1])) : [];
     // Limit the number of permits that are granted but not used yet. Each permit may load a waiting
     // entity into memory, and this node must not load entities faster than it can start their
     // steps.
-    const room = this.#isStopped ? 0 : PERMITS.maxUnstarted - unstarted;
+    const room = this.#isStopped ? 0 : PERMITS.maxUnstarted - this.#unstarted;
     const reserved = limitsRate(rules)
       ? permits.filter(([, { phase }]) => phase !== 'running')
       : [];
-    const report = {
+    const report: Report = {
       id: this.#id,
       node: this.#host.node,
       rules,
@@ -340,6 +391,7 @@ export class SharedPermits extends Permits {
       starts: this.#starts,
       wants: [],
       queued: this.queue.size,
+      ...(this.#offersTurns && { takesTurns: true }),
     };
     if (ledger === null || room <= 0) return report;
     const lanes = this.#wantedLanes(ledger, report, room, now);
@@ -386,9 +438,11 @@ export class SharedPermits extends Permits {
  * needed. The summary says which groups, such as tenants, want permits, but not how many they want.
  * So a growing queue causes no writes.
  */
-function summaryOf({ rules, held, reserved, starts, wants, urgent = [] }: Report): string {
+function summaryOf(report: Report): string {
+  const { rules, held, reserved, starts, wants, urgent = [], takesTurns } = report;
   const groups = wants.map(([group]) => group);
   const lanes = urgent.map(([group, priority]) => `${priority}${group}`);
   const permits = held.map(([group, count]) => `${count} ${group}`);
-  return JSON.stringify([rules, permits.sort(), reserved, starts, groups.sort(), lanes.sort()]);
+  const lists = [permits.sort(), groups.sort(), lanes.sort()];
+  return JSON.stringify([rules, reserved, starts, takesTurns, lists]);
 }

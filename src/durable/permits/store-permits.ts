@@ -2,6 +2,8 @@
  * Provides the semaphore of each step, for the entities of one store on this node. A step with a
  * `limit()` gets a semaphore that all nodes share through the store. Other steps get a local one.
  */
+
+import type { AnyActorLogic } from 'xstate';
 import { PERMITS } from '../../limits/steps.ts';
 import type { AttemptRules } from '../machine/attempts.ts';
 import type { PermitClock } from '../machine/local-permits.ts';
@@ -9,12 +11,18 @@ import type { PermitSource } from '../machine/node-permits.ts';
 import type { Permits } from '../machine/permits.ts';
 import { ChosenLimits } from './chosen-limits.ts';
 import { type LimitHost, SharedPermits } from './shared-permits.ts';
+import { stepsIn } from './steps-in.ts';
+import { forbidsTurns } from './turns.ts';
 
 export class StorePermits implements PermitSource {
   readonly #local: PermitSource;
   readonly #host: LimitHost;
   readonly #limits = new Map<string, SharedPermits>();
   readonly #chosenByKind = new Map<string, ChosenLimits>();
+  /** The limits for which a served step forbids turns, even while that step waits elsewhere. */
+  readonly #withoutTurns = new Set<string>();
+  /** Set if such a step chooses its limit from its input, and so could choose any. */
+  #forbidsAllTurns = false;
   /** The number of limits at which the idle ones are dropped. Steps can choose any number. */
   #dropsAt: number = PERMITS.maxIdleLimits;
 
@@ -28,6 +36,14 @@ export class StorePermits implements PermitSource {
     this.#host = host;
   }
 
+  declare(machine: AnyActorLogic): void {
+    for (const step of stepsIn(machine)) {
+      if (!forbidsTurns(step)) continue;
+      if (typeof step.limit === 'function') this.#forbidsAllTurns = true;
+      else if (step.limit) this.#withoutTurns.add(step.limit.name);
+    }
+  }
+
   of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits {
     const { limit } = step;
     if (limit === undefined) return this.#local.of(step, name, clock);
@@ -37,7 +53,8 @@ export class StorePermits implements PermitSource {
       chosen.note(limit);
     }
     const permits = this.#limits.get(limit.name) ?? this.#add(limit.name);
-    permits.use(limit);
+    const isForbidden = this.#forbidsAllTurns || this.#withoutTurns.has(limit.name);
+    permits.use(limit, !isForbidden && !forbidsTurns(step));
     return permits;
   }
 

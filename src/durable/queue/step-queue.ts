@@ -3,6 +3,7 @@
  * entities, and the scans that rebuild those tickets from the store.
  */
 import type { EntityAssignment, EntityHost } from '../entity/host/entity-host.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
 import { shardOf } from '../entity/kind/shard-of.ts';
 import { StoredEntity } from '../entity/storage/stored-entity.ts';
 import { Admissions } from '../executor/logic/admission.ts';
@@ -65,8 +66,9 @@ export class StepQueue {
     return scan;
   }
 
-  startKind(kind: string): void {
-    this.#gates.start(kind);
+  startKind({ name, machine }: EntityKind): void {
+    this.#gates.start(name);
+    this.#host.permitSource.declare?.(machine.source);
   }
 
   stopKind(kind: string, shards: readonly number[]): void {

@@ -93,6 +93,10 @@ export const PERMITS = {
   maxUnstarted: 256,
   /** How long a node may reuse a permit without a write. Other nodes and `pause` wait for that. */
   turnMs: 250,
+  /** At least this many entities at the head of a queue are loaded ahead, in shared reads. */
+  loadedAhead: 64,
+  /** An entity sleeps at once behind this many steps. A shorter queue is not worth the reloads. */
+  farBehind: 2_000,
   /** A node reports this many of its waiting groups, which bounds the size of the ledger. */
   maxWantedGroups: 64,
   /** The length of a group's name, which the ledger contains. */

@@ -89,7 +89,8 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * An entity with queued steps sleeps, and only its position in the queue stays in memory. It stays
  * awake if it has more than eight of them, or if its kind sets `maxAwake`. After a takeover, the
  * new owner reads each such entity once, oldest first. Until then, its steps are not in the queue
- * and its delays are late.
+ * and its delays are late. An entity that queues behind 2,000 steps does not wait for `idleMs` to
+ * sleep, and those at the head of a fast queue are loaded before they get their permits.
  *
  * In plain XState, a limit uses the actor's clock, and steps share it only if they use the same
  * object. A step that chooses its limit with a function keeps the first object of each name, for

@@ -101,6 +101,7 @@ export class LocalPermits extends Permits {
         if (ticket === undefined) break;
         this.#grant(ticket);
         ticket.holder.granted();
+        this.announceHead(this.#running.size, this.#clock.now());
       }
     } finally {
       this.#isAdmitting = false;

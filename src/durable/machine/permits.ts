@@ -1,5 +1,5 @@
 /** A semaphore for the attempts of steps: an attempt needs a permit to run, or queues for one. */
-import { STEPS } from '../../limits/steps.ts';
+import { PERMITS, STEPS } from '../../limits/steps.ts';
 import type { Timers } from './attempts.ts';
 import { type Position, type Queued, TicketQueue } from './ticket-queue.ts';
 
@@ -8,12 +8,20 @@ export interface TicketHolder {
    * Called when a queued attempt gets its permit. It is not called if `enter` granted it at once.
    */
   granted(): void;
+  /** Called once for a ticket at the head of the queue, with an estimate of its remaining wait. */
+  upcoming?(waitMs: number): void;
   /**
    * Called periodically on an attempt that has a permit while others wait for one. The attempt can
    * then emit a warning if it has run far past its timeout.
    */
   checkOverdue?(): void;
 }
+
+/**
+ * Whether a waiting entity is worth its memory. A `far` one is unloaded at once, and a `near` one
+ * is not unloaded to make room. Null treats it like any idle entity.
+ */
+export type Distance = 'far' | 'near' | null;
 
 /**
  * An attempt's place in the queue for a permit and, once that is granted, the permit itself.
@@ -28,6 +36,7 @@ export class Ticket implements Queued {
   holder: TicketHolder;
   arrival = 0;
   index = -1;
+  distance: Distance;
 
   constructor(permits: Permits, { group, priority, queuedAt }: Position, holder: TicketHolder) {
     this.permits = permits;
@@ -35,6 +44,7 @@ export class Ticket implements Queued {
     this.priority = priority;
     this.queuedAt = queuedAt;
     this.holder = holder;
+    this.distance = permits.isFar(this) ? 'far' : null;
   }
 
   get isWaiting(): boolean {
@@ -55,6 +65,9 @@ export abstract class Permits {
   protected readonly queue = new TicketQueue<Ticket>();
   readonly #timers: Timers<unknown> | null;
   #watch: { readonly timer: unknown } | null = null;
+  /** The number of grants since the head was last announced, and the time of the first. */
+  #grants = 0;
+  #grantsSince = 0;
 
   /**
    * `timers` drive the check for attempts that hold a permit too long. Null turns that check off.
@@ -73,6 +86,12 @@ export abstract class Permits {
     return this.queue.size;
   }
 
+  /** Whether a new ticket would queue behind very many others. */
+  isFar(position: Position): boolean {
+    const { queue } = this;
+    return queue.size >= PERMITS.farBehind && queue.countAhead(position) >= PERMITS.farBehind;
+  }
+
   /** Requests a permit. Returns true if it is granted at once; otherwise the ticket is queued. */
   abstract enter(ticket: Ticket): boolean;
 
@@ -89,6 +108,24 @@ export abstract class Permits {
 
   /** The tickets of the attempts that hold a permit. */
   protected abstract get running(): Iterable<Ticket>;
+
+  /**
+   * Subclasses call this after each grant to a queued ticket. Whenever half of the queue's head has
+   * been served, it tells the tickets that have moved up. Their entities then share one read, and
+   * no permit waits for a read.
+   */
+  protected announceHead(held: number, now: number): void {
+    if (this.#grants === 0) this.#grantsSince = now;
+    this.#grants += 1;
+    const count = Math.min(PERMITS.maxUnstarted, PERMITS.loadedAhead + 2 * held);
+    if (2 * this.#grants < count) return;
+    this.#grants = 0;
+    for (const ticket of this.queue.head(count)) {
+      if (ticket.distance === 'near') continue;
+      ticket.distance = 'near';
+      ticket.holder.upcoming?.(2 * (now - this.#grantsSince));
+    }
+  }
 
   /**
    * Starts or stops the timer that calls `checkOverdue` on the attempts that hold permits. That

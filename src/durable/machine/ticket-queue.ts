@@ -33,6 +33,7 @@ export class TicketQueue<T extends Queued> {
    * top. Groups are served round-robin, in the order of their map.
    */
   readonly #byPriority: (Map<string, T[]> | undefined)[] = [];
+  readonly #sizeByPriority: number[] = [];
   #size = 0;
   #arrivals = 0;
 
@@ -49,12 +50,34 @@ export class TicketQueue<T extends Queued> {
     }
   }
 
+  /** An upper bound for the number of items that would be served before a new one. */
+  countAhead({ group, priority }: Position): number {
+    const groups = this.#byPriority[priority];
+    const rounds = (groups?.get(group)?.length ?? 0) + 1;
+    const equal = Math.min(this.#sizeByPriority[priority] ?? 0, rounds * (groups?.size ?? 0));
+    return this.#sizeByPriority.slice(priority + 1).reduce((sum, size) => sum + size, equal);
+  }
+
+  /** Up to `count` of the next items, shared evenly among the groups of each priority. */
+  head(count: number): readonly T[] {
+    const found: T[] = [];
+    for (const groups of this.#byPriority.toReversed()) {
+      let groupsLeft = groups?.size ?? 0;
+      for (const heap of groups?.values() ?? []) {
+        if (found.length === count) return found;
+        found.push(...oldestOf(heap, Math.ceil((count - found.length) / groupsLeft)));
+        groupsLeft -= 1;
+      }
+    }
+    return found;
+  }
+
   add(item: T): void {
     const groups = this.#byPriority[item.priority] ?? new Map<string, T[]>();
     const heap = groups.get(item.group) ?? [];
     this.#byPriority[item.priority] = groups.set(item.group, heap);
     this.#arrivals += 1;
-    this.#size += 1;
+    this.#count(item, 1);
     item.arrival = this.#arrivals;
     siftUp(heap, item, heap.length);
   }
@@ -69,7 +92,7 @@ export class TicketQueue<T extends Queued> {
     if (last !== item) siftUp(heap, last, sinkGap(heap, index));
     if (heap.length === 0) groups?.delete(item.group);
     item.index = -1;
-    this.#size -= 1;
+    this.#count(item, -1);
     return true;
   }
 
@@ -86,10 +109,28 @@ export class TicketQueue<T extends Queued> {
     if (groups?.delete(group)) groups.set(group, heap);
     return first;
   }
+
+  #count({ priority }: T, change: number): void {
+    this.#size += change;
+    this.#sizeByPriority[priority] = (this.#sizeByPriority[priority] ?? 0) + change;
+  }
 }
 
 function precedes(a: Queued, b: Queued): boolean {
   return a.queuedAt === b.queuedAt ? a.arrival < b.arrival : a.queuedAt < b.queuedAt;
+}
+
+/** Reads the first items of a heap in order, in a time that does not depend on its size. */
+function oldestOf<T extends Queued>(heap: readonly T[], count: number): readonly T[] {
+  // Behind `at`, the list has the children of the items up to `at`, oldest first.
+  const sorted = heap.slice(0, 1);
+  for (const [at, { index }] of sorted.entries()) {
+    if (at + 1 >= count) break;
+    for (const child of heap.slice(2 * index + 1, 2 * index + 3)) {
+      sorted.splice(sorted.findLastIndex((each) => precedes(each, child)) + 1, 0, child);
+    }
+  }
+  return sorted.slice(0, count);
 }
 
 function put<T extends Queued>(heap: T[], item: T, index: number): void {

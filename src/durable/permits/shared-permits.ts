@@ -366,6 +366,7 @@ export class SharedPermits extends Permits {
     if (ticket === undefined) return;
     this.#held.set(ticket, { phase: 'granted', timer: null, turnEndsAt });
     ticket.holder.granted();
+    this.announceHead(this.#held.size, this.#host.clock.now());
   }
 
   #report(ledger: Ledger | null, now = 0): Report {

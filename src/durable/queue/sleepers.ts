@@ -1,7 +1,7 @@
 /**
  * Tracks the unloaded entities whose steps wait for a permit of `limit()`. Only the steps' tickets
- * (their places in the queues for permits) stay in memory. When a ticket gets its permit, the
- * entity is loaded again, and its step takes the ticket back.
+ * (their places in the queues for permits) stay in memory. When a ticket gets its permit, or is
+ * about to, the entity is loaded again, and its step takes the ticket back.
  *
  * Tickets are not stored. If they are lost, `BacklogScan` finds the entities in the store again.
  */
@@ -18,6 +18,8 @@ export interface SleeperHost {
   readonly permitSource: PermitSource;
   /** Wakes the entity at once, because one of its steps has got a permit. */
   wake(kind: string, key: string): void;
+  /** Called when one of the entity's steps should get its permit within about `waitMs`. */
+  loadAhead(kind: string, key: string, waitMs: number): void;
   /**
    * Adds the entity to the queue of entities to wake, because one of its delays is due. Returns
    * false if that queue is full.
@@ -40,7 +42,11 @@ export class Sleeper implements TicketHolder {
     this.#kind = kind;
     this.#key = key;
     this.#tickets = tickets;
-    for (const { ticket } of tickets) ticket.holder = this;
+    for (const { ticket } of tickets) {
+      ticket.holder = this;
+      // An entity that a call loads again stays cached, or each further call would cost a read.
+      if (ticket.distance === 'far') ticket.distance = null;
+    }
     // Set a timer for the entity's next delay. The poll for due entities would not find that delay.
     // While an entity waits for permits, its column `due` says when it began to wait, and not when
     // its next delay fires.
@@ -55,6 +61,10 @@ export class Sleeper implements TicketHolder {
 
   get tickets(): QueuedSteps['tickets'] {
     return this.#tickets;
+  }
+
+  upcoming(waitMs: number): void {
+    this.#host.loadAhead(this.#kind, this.#key, waitMs);
   }
 
   granted(): void {

@@ -48,6 +48,10 @@ export class StepQueue {
       wake: (kind, key) => {
         if (!owner.wake(kind, key)) this.#sleepers.remove(kind, shardOf(key), key);
       },
+      loadAhead: (kind, key, waitMs) => {
+        // In a slow queue, the entity would be unloaded again before its permit arrives.
+        if (waitMs < (owner.assignmentOf(kind, key)?.kind.idleMs ?? 0)) owner.wake(kind, key);
+      },
       wakeDue: owner.wakeDue,
     });
   }

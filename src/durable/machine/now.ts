@@ -18,6 +18,11 @@ export function withReceivedAt<T>(at: number | undefined, run: () => T): T {
   }
 }
 
+/** When the present event was stored. Undefined for a direct call or a delay. */
+export function storedAt(): number | undefined {
+  return running().receivedAt;
+}
+
 /**
  * The current time in milliseconds since 1970. Unlike `Date.now()`, it follows a simulation's
  * clock. On a node, it is never earlier than the deadline of a delay that has already fired,

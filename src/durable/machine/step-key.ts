@@ -22,10 +22,15 @@ export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | un
 }
 
 /** @throws InvalidArgumentError, and what the options `group` and `priority` throw */
-export function positionOf(rules: StepRules, input: unknown, queuedAt: number): Position {
+export function positionOf(
+  rules: StepRules,
+  input: unknown,
+  queuedAt: number,
+  enteredAt?: number,
+): Position {
   const { priority = 0 } = rules;
   const computed = typeof priority === 'function' ? priority({ input }) : priority;
-  return { group: groupOf(rules, input), priority: checkedPriority(computed), queuedAt };
+  return { group: groupOf(rules, input), priority: checkedPriority(computed), queuedAt, enteredAt };
 }
 
 export function checkedPriority(priority: unknown): number {

@@ -9,6 +9,8 @@ export interface Position {
   readonly priority: number;
   /** When the step began to wait, in milliseconds since 1970. */
   readonly queuedAt: number;
+  /** See `StoredStep.enteredAt`. It does not affect the order. */
+  readonly enteredAt?: number | undefined;
 }
 
 /** The attempts that wait with one group and one priority. */

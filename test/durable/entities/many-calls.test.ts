@@ -1,0 +1,132 @@
+// @module-tag slow
+/** More creations or posts in one tick than a window holds. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { assign, createMachine } from 'xstate';
+import { defineKind, entities } from '../../../src/durable/index.ts';
+import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
+import { pause } from '../../../src/durable/support/timers.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+import { upTo } from './site.ts';
+
+const machine = createMachine({
+  types: { input: {} as { n: unknown }, events: {} as { type: 'mark' } },
+  context: ({ input }) => ({ n: input.n, isMarked: false }),
+  on: { mark: { actions: assign({ isMarked: true }) } },
+});
+const kind = defineKind({ name: 'notes', machine });
+
+async function start({ nodes = 1 } = {}) {
+  const sim = createSimulation({
+    seed: 1,
+    nodes,
+    config: { leaseMs: 60_000 },
+    store: { latencyMs: { min: 5, max: 5 } },
+    onStart: ({ cluster }) => void entities(cluster, kind),
+  });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.advance(5_000);
+  const { cluster } = sim.node('n1');
+  const notes = entities(cluster, kind);
+  const outcomes: Record<string, number> = {};
+  const count = (name: string) => Object.assign(outcomes, { [name]: (outcomes[name] ?? 0) + 1 });
+  const burst = (size: number, options: { wait?: boolean } = {}) => {
+    const input = { n: 0 };
+    const create = (n: number) =>
+      notes.create(`k${n}`, Object.assign(input, { n }), options).then(
+        () => count('stored'),
+        (error) => count(`${error.reason} ${error.delivered}`),
+      );
+    return Promise.all(upTo(size).map(create));
+  };
+  return { sim, cluster, notes, outcomes, burst };
+}
+
+describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o', (options) => {
+  test('keeps each input as it was at the call, and is not overtaken by an event', async () => {
+    const { sim, notes, burst } = await start();
+    const note = notes.get('k550');
+    const calls = burst(600, options);
+    const event = { type: 'mark' } as const;
+    await sim.settle(
+      Promise.all([calls, options.wait ? notes.deliver('k550', event) : note.post(event)]),
+    );
+    await sim.advance(2_000);
+    expect((await sim.settle(note.snapshot()))?.context).toEqual({ n: 550, isMarked: true });
+  });
+
+  test('fails after ten seconds of an outage, with `no` for the unsent calls', async () => {
+    const { sim, outcomes, burst } = await start();
+    sim.store.cut();
+    void burst(1_100, options);
+    await sim.advance(9_000);
+    expect(outcomes).toEqual({});
+    await sim.advance(1_100);
+    // An owner that cannot read an entity knows that it has not created it.
+    expect(outcomes).toEqual(
+      options.wait ? { 'timeout no': 1_100 } : { 'timeout maybe': 500, 'timeout no': 600 },
+    );
+  });
+
+  test('is stored although its own tick takes longer than the timeout', async () => {
+    const { sim, outcomes, burst } = await start();
+    const calls = burst(600, options);
+    sim.freeze('n1');
+    await sim.advance(11_000);
+    sim.thaw('n1');
+    await sim.settle(calls);
+    expect(outcomes).toEqual({ stored: 600 });
+  });
+
+  test('is stored if the node stops at once', async () => {
+    const { sim, cluster, outcomes, burst } = await start();
+    await sim.settle(Promise.all([burst(1_100, options), cluster.stop()]));
+    expect(outcomes).toEqual({ stored: 1_100 });
+  });
+
+  test('is stored by a slow store, although that takes over ten seconds', async () => {
+    const { sim, outcomes, burst } = await start();
+    const method = options.wait ? 'write' : 'post';
+    const store = MemorySession.prototype[method];
+    // The store takes 10 ms for each row, one after another.
+    let queue = Promise.resolve();
+    const slow = vi.spyOn(MemorySession.prototype, method).mockImplementation(function (
+      this: MemorySession,
+      ...args: unknown[]
+    ) {
+      queue = queue.then(() => pause(sim.clock, 10));
+      return queue.then(() => Reflect.apply(store, this, args));
+    });
+    onTestFinished(() => slow.mockRestore());
+    const began = sim.clock.now();
+    await sim.settle(burst(1_100, options));
+    expect(sim.clock.now() - began).toBeGreaterThan(10_000);
+    expect(outcomes).toEqual({ stored: 1_100 });
+  });
+});
+
+test('a bad input is refused at once during a burst', async () => {
+  const { sim, notes, burst } = await start();
+  const calls = burst(501);
+  await expect(notes.create('bad', { n: () => 1 })).rejects.toMatchObject({ path: 'input.n' });
+  await sim.settle(calls);
+});
+
+test('a burst is stored if its kind is stopped in the next tick', async () => {
+  const { sim, notes, outcomes, burst } = await start();
+  const calls = burst(1_100);
+  await sim.advance(1);
+  await sim.settle(Promise.all([calls, notes.stop()]));
+  expect(outcomes).toEqual({ stored: 1_100 });
+});
+
+test('a blocked owner delays only the creations of its own shards', async () => {
+  const { sim, outcomes, burst } = await start({ nodes: 2 });
+  sim.freeze('n2');
+  const calls = burst(1_600);
+  await sim.advance(1_000);
+  expect(outcomes.stored).toBeGreaterThan(700);
+  sim.thaw('n2');
+  await sim.settle(calls);
+  expect(outcomes).toEqual({ stored: 1_600 });
+});

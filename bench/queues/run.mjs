@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { judged, showGoals } from '../durable/goals.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { Packages } from '../support/packages.mjs';
 import { ofRelease } from '../support/release.mjs';

@@ -101,7 +101,7 @@ commits, and entities then continue from their older state.`,
 [limit](../entities/limits.md) holds for the whole cluster, even through crashes.`,
     campaigns: {
       'entities-rolling': {
-        about: 'Five nodes restart in turn, at 500 asks a second',
+        about: 'Five nodes restart in turn, under a steady load',
         shown: ROLLING,
       },
       'entities-rolling-links': {

@@ -23,6 +23,10 @@ interface Setting {
   readonly callMs?: number;
   readonly timeoutMs?: number;
   readonly kind?: Partial<EntityOptions>;
+  /** The nodes that serve the jobs. Default: all. */
+  readonly workers?: readonly string[];
+  /** The further kinds of each node. */
+  readonly others?: (node: string) => readonly EntityOptions[];
   /** The error with which the provider answers a call, if any. */
   readonly errorOf?: (call: Call) => object | undefined;
 }
@@ -36,7 +40,15 @@ export function insideOf({ sim }: Site, node = 'n1') {
 /** `optionsOf` gives the options of the step on each node. */
 export async function startProvider(
   optionsOf: (node: string) => StepOptions<string>,
-  { nodes = 1, callMs = 100, timeoutMs = 86_400_000, kind = {}, errorOf }: Setting = {},
+  {
+    nodes = 1,
+    callMs = 100,
+    timeoutMs = 86_400_000,
+    kind = {},
+    errorOf,
+    workers,
+    others,
+  }: Setting = {},
 ) {
   const calls: Call[] = [];
   const machineOn = (node: string) => {
@@ -67,16 +79,21 @@ export async function startProvider(
       },
     });
   };
-  const site: Site = await Site.start(
-    ({ name }) => [{ name: 'jobs', machine: machineOn(name), idleMs: 50, ...kind }],
-    nodes,
-  );
+  const site: Site = await Site.start(({ name }) => {
+    const jobs = { name: 'jobs', machine: machineOn(name), idleMs: 50, ...kind };
+    const isWorker = workers?.includes(name) ?? true;
+    return [...(isWorker ? [jobs] : []), ...(others?.(name) ?? [])];
+  }, nodes);
   const { sim } = site;
   const send = (type: string, keys: readonly string[]) =>
     sim.settle(Promise.all(keys.map((key) => site.get('jobs', key).ask({ type }))));
   /** The highest count of calls that match at the start of any call. */
   const peak = (matches: (call: Call, at: number) => boolean) =>
     Math.max(...calls.map(({ at }) => calls.filter((call) => matches(call, at)).length));
+  const inMemory = () =>
+    insideOf(site)
+      .actors.inventory?.counts()
+      .find(({ machine }) => machine === 'entity:jobs');
   return {
     site,
     sim,
@@ -114,9 +131,7 @@ export async function startProvider(
       return operations;
     },
     /** The number of jobs in the memory of the first node. */
-    loaded: () =>
-      insideOf(site)
-        .actors.inventory?.counts()
-        .find(({ machine }) => machine === 'entity:jobs')?.running ?? 0,
+    loaded: () => inMemory()?.running ?? 0,
+    loadedIn: (state: string) => inMemory()?.states[`job.${state}`]?.count ?? 0,
   };
 }

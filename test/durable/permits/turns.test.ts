@@ -1,0 +1,120 @@
+/** A permit passes from one attempt to the next without a write, where that breaks no rule. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { setup } from 'xstate';
+import { limits } from '../../../src/durable/index.ts';
+import { EMPTY_LEDGER, type Member } from '../../../src/durable/permits/ledger-state.ts';
+import { StorePermits } from '../../../src/durable/permits/store-permits.ts';
+import { allowsTurns } from '../../../src/durable/permits/turns.ts';
+import { limit, type StepOptions, step } from '../../../src/machine.ts';
+import { keysOf, startProvider, tenantOf } from './provider.ts';
+
+const api = limit('api', { concurrency: 1 });
+
+/** Queues 100 short jobs under a pause, and returns when the first has started. */
+async function draining(...[optionsOf, setting]: Parameters<typeof startProvider>) {
+  const provider = await startProvider(optionsOf, {
+    callMs: 10,
+    kind: { idleMs: 60_000 },
+    ...setting,
+  });
+  const { sim } = provider;
+  const operator = limits(sim.node('n1').cluster);
+  await sim.settle(operator.pause('api'));
+  await provider.send('go', keysOf('a', 100));
+  await sim.advance(100);
+  await sim.settle(operator.resume('api'));
+  await provider.untilCalled(1);
+  return { ...provider, operator };
+}
+
+/** The writes of the ledger while 60 jobs start. */
+async function writesOf(...given: Parameters<typeof startProvider>): Promise<number> {
+  const provider = await draining(...given);
+  const operations = provider.watchStore();
+  await provider.untilCalled(provider.calls.length + 60);
+  expect(provider.mostAtOnce()).toBe(1);
+  return operations.filter((name) => name === 'swapLimit').length;
+}
+
+/** A second kind, whose step has these options. */
+function otherKind(options: StepOptions, run = async () => {}) {
+  const machine = setup({ actors: { call: step(run, options) } }).createMachine({
+    initial: 'idle',
+    states: { idle: { on: { go: 'calling' } }, calling: { invoke: { src: 'call' } } },
+  });
+  return [{ name: 'others', machine }];
+}
+
+describe('short jobs', { tags: 'slow' }, () => {
+  test('share the writes of the ledger', async () => {
+    const others = () => otherKind({ limit: limit('other', { concurrency: 1 }), priority: 9 });
+    expect(await writesOf(() => ({ limit: api }), { others })).toBeLessThan(10);
+  });
+
+  test.each<[string, StepOptions<string>]>([
+    ['a group', { limit: api, group: tenantOf }],
+    ['a priority', { limit: api, priority: () => 0 }],
+    ['a rate', { limit: limit('api', { concurrency: 1, rate: { count: 999, perMs: 1_000 } }) }],
+    ['pauseOnRetryAfter', { limit: limit('api', { concurrency: 1, pauseOnRetryAfter: true }) }],
+  ])('each write the ledger with %s', async (_, options) => {
+    expect(await writesOf(() => options)).toBeGreaterThanOrEqual(60);
+  });
+
+  test.each([
+    ['has', api],
+    ['could choose', () => api],
+  ])('each write the ledger if an idle step with a priority %s their limit', async (_, limit) => {
+    const others = () => otherKind({ limit, priority: 9 });
+    expect(await writesOf(() => ({ limit: api }), { others })).toBeGreaterThanOrEqual(60);
+  });
+
+  test('run on all nodes by turns, one at a time', async () => {
+    const { sim, calls, untilCalled, mostAtOnce } = await draining(() => ({ limit: api }), {
+      nodes: 3,
+    });
+    await sim.advance(650);
+    expect(new Set(calls.map(({ node }) => node)).size).toBe(3);
+    await untilCalled(100);
+    expect([calls.length, mostAtOnce()]).toEqual([100, 1]);
+  });
+
+  test('let the urgent step of a node without an entry in the ledger pass', async () => {
+    let startedBefore = Number.POSITIVE_INFINITY;
+    const urgent = otherKind({ limit: api, priority: 9 }, async () => {
+      startedBefore = calls.length;
+    });
+    const { sim, site, calls } = await draining(() => ({ limit: api }), {
+      nodes: 2,
+      workers: ['n1'],
+      others: (node) => (node === 'n2' ? urgent : []),
+    });
+    await sim.settle(site.get('others', 'x', 'n2').ask({ type: 'go' }));
+    const before = calls.length;
+    await sim.advance(500);
+    expect(startedBefore - before).toBeLessThanOrEqual(2);
+  });
+
+  test('stop for the whole of a pause once it resolves, even if no node is notified', async () => {
+    const { sim, calls, operator, untilCalled } = await draining(() => ({ limit: api }));
+    const lost = vi.spyOn(StorePermits.prototype, 'notified').mockImplementation(() => {});
+    onTestFinished(() => lost.mockRestore());
+    await sim.settle(operator.pause('api', { ms: 1_000 }));
+    const before = calls.length;
+    await sim.advance(950);
+    expect(calls).toHaveLength(before);
+    await untilCalled(100);
+  });
+});
+
+test('a ledger allows turns only if all members take them, and no rule is broken', () => {
+  const released: Member = {
+    ...{ id: 1, node: 'n1', rules: [{ concurrency: 2, graceMs: 6_000 }] },
+    ...{ held: [['', 1]], reserved: 0, starts: 0, wants: [], silentMs: 0 },
+  };
+  const own: Member = { ...released, takesTurns: true };
+  const beside = (other: Member) => ({ ...EMPTY_LEDGER, members: [own, { ...other, id: 2 }] });
+  expect(allowsTurns(beside(own))).toBe(true);
+  expect(allowsTurns(beside(released))).toBe(false);
+  expect(allowsTurns(beside({ ...own, rules: [{ concurrency: 1, graceMs: 6_000 }] }))).toBe(false);
+  expect(allowsTurns({ ...beside(own), pausedUntil: 1 })).toBe(false);
+});

@@ -4,11 +4,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { timeNow } from '../support/fleet.mjs';
 
-const ANSWER_MS = 100;
-
 /** `{ path, at, open }` for each call, where `open` counts the calls that then ran. */
 const calls = [];
 let open = 0;
+let answerMs = 0;
 
 const server = createServer(({ method, url: path }, response) => {
   if (method !== 'POST') return void response.end();
@@ -17,11 +16,12 @@ const server = createServer(({ method, url: path }, response) => {
   setTimeout(() => {
     open -= 1;
     response.end('done');
-  }, ANSWER_MS);
+  }, answerMs);
 });
 
 const commands = {
-  async listen() {
+  async listen(delayMs) {
+    answerMs = delayMs;
     await once(server.listen(0, '127.0.0.1'), 'listening');
     return `http://127.0.0.1:${server.address().port}`;
   },
@@ -29,7 +29,7 @@ const commands = {
   calls: () => calls,
 };
 
-process.on('message', async ({ number, command }) => {
-  process.send({ type: 'reply', number, value: await commands[command]?.() });
+process.on('message', async ({ number, command, args }) => {
+  process.send({ type: 'reply', number, value: await commands[command]?.(...args) });
 });
 process.on('disconnect', () => process.exit());

@@ -1,7 +1,11 @@
 // Three nodes on PostgreSQL call a provider for three tenants, under a limit of 10 calls at once and
 // 50 a second. A part of the calls runs without faults, and the rest through repeated kills. Last,
 // jobs of two priorities wait under a pause while all nodes are killed:
-//   node campaigns/entities/limits.mjs [--calls 5000] [--kills 5] [--record]
+//   node campaigns/entities/limits.mjs [--calls 5000] [--kills 5] [--short] [--mixed] [--record]
+// With --short, calls take 20 ms and have no rate, group or priority, so nodes reuse their permits.
+// With --mixed, one node runs the last release.
+
+import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { entities, limits, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
@@ -10,11 +14,14 @@ import { freePort } from '../support/free-port.mjs';
 import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
 import { flag, readOptions, whole } from '../support/options.mjs';
 import { PostgresServer } from '../support/postgres-server.mjs';
+import { buildRelease, RELEASES, releaseFolder, releaseProblem } from '../support/release.mjs';
 import { report } from '../support/report.mjs';
 import { pause } from './service.mjs';
 
 const NODE = new URL('limits-node.mjs', import.meta.url);
 const PROVIDER = new URL('limits-provider.mjs', import.meta.url);
+const TODAY = fileURLToPath(new URL('../..', import.meta.url));
+const RELEASE = RELEASES.at(-1);
 const CONCURRENCY = 10;
 const RATE = 50;
 const GRACE_MS = 6_000;
@@ -31,8 +38,16 @@ const PATIENCE_MS = 60_000;
 const options = readOptions({
   calls: whole(5_000, { min: 1_000, max: 1_000_000 }),
   kills: whole(5, { max: 100 }),
+  short: flag,
+  mixed: flag,
   record: flag,
 });
+
+if (options.mixed) {
+  const problem = releaseProblem(RELEASE);
+  if (problem !== null) throw new Error(problem);
+  buildRelease(RELEASE);
+}
 
 const server = await PostgresServer.start();
 const pool = new pg.Pool(server.options);
@@ -47,24 +62,28 @@ try {
 
 async function run(boot) {
   const provider = boot('provider', PROVIDER);
-  const url = await provider.ask('listen');
+  const url = await provider.ask('listen', options.short ? 20 : 100);
   let booted = 0;
-  const start = async () => {
+  const start = async (index) => {
     booted += 1;
     const node = boot(`n${booted}`, NODE);
-    await node.ask('load', url);
+    const folder = options.mixed && index === 0 ? releaseFolder(RELEASE) : TODAY;
+    await node.ask('load', url, folder, options.short);
     await node.start({ port: await freePort() }, server.options);
     return node;
   };
-  const nodes = await Promise.all([start(), start(), start()]);
+  const nodes = await Promise.all([0, 1, 2].map(start));
   await cluster.start({ nodeName: 'asker', port: await freePort(), store: postgresStore(pool) });
   const jobs = entities(cluster, { name: 'jobs' });
   await jobs.started;
+  // Without a pause, short jobs would end as fast as they are created.
+  if (options.short) await limits(cluster).pause('provider', { timeoutMs: PATIENCE_MS });
   await createJobs(jobs, url);
+  if (options.short) await limits(cluster).resume('provider', { timeoutMs: PATIENCE_MS });
 
   const kill = async (victims) => {
     await Promise.all(victims.map((index) => nodes[index].end()));
-    await Promise.all(victims.map(async (index) => nodes.splice(index, 1, await start())));
+    await Promise.all(victims.map(async (index) => nodes.splice(index, 1, await start(index))));
   };
   const count = () => provider.ask('count');
   const calmFrom = await count();
@@ -86,21 +105,24 @@ async function run(boot) {
   const whileSmall = calls.indexOf(small.at(-1)) - Math.max(calmFrom, calls.indexOf(small[0]));
   const done = await countDone();
   const paused = await pauseThroughKills({ jobs, url, provider, kill });
+  const rateAndOrder = [
+    atMost('calls in any second', RATE, mostInASecond(calls)),
+    atLeast('rate without faults', 90, (100 * calmRate) / RATE, '%'),
+    atMost('calls for each one of the smallest tenant', 4, whileSmall / small.length),
+    // Calls that have their permits at the same time may arrive in any order.
+    atMost('calls that passed one of a higher priority', CONCURRENCY, paused.overtaking),
+  ];
   report({
-    name: 'entities-limits',
+    name: ['entities-limits', ...['short', 'mixed'].filter((name) => options[name])].join('-'),
     title: 'Calls for three tenants keep a limit for the whole cluster through kills',
     seeds: null,
     rows: [
       exactly('jobs that called the provider', options.calls, distinct),
       exactly('finished entities', options.calls, done),
       atMost('calls at once', CONCURRENCY, Math.max(...new Set(calls.map(({ open }) => open)))),
-      atMost('calls in any second', RATE, mostInASecond(calls)),
-      atLeast('rate without faults', 90, (100 * calmRate) / RATE, '%'),
-      atMost('calls for each one of the smallest tenant', 4, whileSmall / small.length),
+      ...(options.short ? [] : rateAndOrder),
       exactly('calls during a pause, through the kill of all nodes', 0, paused.early),
       exactly('paused jobs that called afterwards', 2 * PAUSED_JOBS, paused.called),
-      // Calls that have their permits at the same time may arrive in any order.
-      atMost('calls that passed one of a higher priority', CONCURRENCY, paused.overtaking),
       exactly('permits left in the ledger', 0, await permitsLeft()),
       unjudged('repeated calls', calls.length - distinct),
       unjudged('killed processes', booted - nodes.length),

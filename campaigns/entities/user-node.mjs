@@ -1,4 +1,4 @@
-// What the nodes of the campaigns about steps, limits and children have in common.
+// What the nodes of the campaigns about steps and children have in common.
 import pg from 'pg';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { Cluster } from '../../dist/index.js';

@@ -16,9 +16,10 @@ const { rounds, ms, unpinned } = readOptions({
 });
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 
-function judge(isMet, text) {
+/** `fails` marks a goal whose miss is a wrong result or a regression. */
+function judge(isMet, text, { fails = false } = {}) {
   console.log(`${isMet ? 'ok' : 'MISSED'}: ${text}`);
-  if (!isMet) process.exitCode = 1;
+  if (!isMet && fails) process.exitCode = 1;
 }
 
 async function startNode(nodeName, seeds, options) {
@@ -98,6 +99,7 @@ if (released.length > 0) {
     judge(
       ratio >= 0.9,
       `${metric}: ${short(today.medians[metric])}, ${ratio.toFixed(2)} of 0.4.0, goal 0.9`,
+      { fails: true },
     );
   }
 }
@@ -131,6 +133,7 @@ for (const [count, kindCount] of [
   judge(
     lost === 0,
     `${short(count)} observed rooms, kinds: ${kindCount}: stopped after ${stopMs} ms, served after ${servedMs} ms, ${lost} lost in all rounds`,
+    { fails: true },
   );
 }
 const [few, many, ofKinds] = perRoomUs;

@@ -10,8 +10,8 @@ const OLD = 'e189fb79';
 /** Serves 100 kinds. Between `begin` and `end`, it runs their jobs in turn. */
 async function program({ cluster, durable, machine, record, name, build }: AppScene) {
   const job = machine
-    .sequence<string>()
-    .step('run', async ({ input }) => record(build, input))
+    .sequence<{ key: string }>()
+    .step('run', async ({ input }) => record(build, input.key))
     .done();
   const kinds = Array.from({ length: 100 }, (_, n) =>
     durable.entities(cluster, durable.defineKind({ name: `k${n}`, machine: job })),
@@ -24,7 +24,7 @@ async function program({ cluster, durable, machine, record, name, build }: AppSc
     const keys: string[] = [];
     for (isEnding = false; !isEnding; count += 1) {
       const key = `${name}-${count}`;
-      const created = await kinds[count % 100]?.create(key, key, { timeoutMs: 120_000 });
+      const created = await kinds[count % 100]?.create(key, { key }, { timeoutMs: 120_000 });
       const result = await created?.result();
       keys.push(result?.outcome === 'done' ? key : `${key} has failed`);
     }

@@ -2,7 +2,10 @@
 /** Deploys in virtual time, with a store that is 2 ms away. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { defineKind, entities } from '../../../src/durable/index.ts';
+import { pause } from '../../../src/durable/support/timers.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { keysUpTo, repeated, startJobs } from './jobs.ts';
 
@@ -26,11 +29,19 @@ async function startKinds(
   onTestFinished(() => sim.dispose());
   /** The number of shards in each statement of a hand-over. */
   const batches: number[] = [];
+  const store = { giveMs: 0, feedLags: 0, given: [] as number[] };
   const open = sim.store.open.bind(sim.store);
   sim.store.open = async (...args) => {
     const session = await open(...args);
     const give = session.give.bind(session);
-    session.give = (to, shards) => {
+    const feedLag = session.feedLag.bind(session);
+    session.feedLag = () => {
+      store.feedLags += 1;
+      return feedLag();
+    };
+    session.give = async (to, shards) => {
+      if (store.giveMs > 0) await pause(args[1], store.giveMs);
+      store.given.push(...shards.map(({ shard }) => shard));
       batches.push(shards.length);
       return give(to, shards);
     };
@@ -39,8 +50,9 @@ async function startKinds(
   sim.start();
   await sim.advance(5_000);
   batches.length = 0;
+  store.given.length = 0;
   const stop = (node: string) => sim.settle(sim.node(node).cluster.stop());
-  return { sim, served, batches, stop };
+  return { sim, served, batches, store, stop };
 }
 
 test.for([1, 6])('a stop hands over %i kinds in 32 statements', async (count) => {
@@ -53,6 +65,34 @@ test('a hand-over that is short of time moves at most 1,024 shards at once', asy
   const { batches, stop } = await startKinds(10, { handOverMs: 100 });
   await stop('n2');
   expect(batches).toEqual([1_024, 256]);
+});
+
+test('a stop hands over 100 kinds in time if each statement takes half a second', async () => {
+  const { sim, store, stop } = await startKinds(100);
+  store.giveMs = 500;
+  const from = sim.clock.now();
+  await stop('n2');
+  expect(store.given).toHaveLength(12_800);
+  expect(sim.clock.now() - from).toBeLessThan(8_000);
+}, 120_000);
+
+test('shards with loaded entities move first', async () => {
+  const { sim, served, store, stop } = await startKinds(1);
+  const keys = keysUpTo(30);
+  await sim.settle(
+    Promise.all(keys.map((key) => served.get('n1')?.[0]?.get(key).ask({ type: 'ping' }))),
+  );
+  await stop('n2');
+  const loaded = keys.map((key) => shardOf(key));
+  expect(store.given.map((shard) => (loaded.includes(shard) ? 'L' : '-')).join('')).toMatch(
+    /^L{8,}-+$/,
+  );
+});
+
+test('the counts of all kinds read the lag of feeds once', async () => {
+  const { sim, store } = await startKinds(5, { nodes: 1 });
+  await sim.settle(new InventoryReader(sim.node('n1').cluster).counts());
+  expect(store.feedLags).toBe(1);
 });
 
 test('steps keep starting while a node that has joined warms up', async () => {

@@ -191,6 +191,9 @@ export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
    * retried. Database errors reach you unchanged, and your `search_path` does not matter. The role
    * needs `insert` on `chartmesh_inbox`, and `select` on `chartmesh_store` and `chartmesh_shard`.
    *
+   * Calls of one tick share these statements, up to 500 rows or 1 MiB, if they have the same kind,
+   * `timeoutMs` and `signal`. They then succeed or fail together.
+   *
    * No `NOTIFY` is sent, since it would serialize all commits. The nodes poll for the event 10 ms
    * after the call, and then back off to at most 15 s. The event of a short transaction therefore
    * runs soon after its commit.
@@ -399,6 +402,12 @@ export interface EntitiesOf<TKind extends AnyKind>
    *
    * Once such a request is committed, every call for its key finds the entity: a read or an event
    * waits for the creation. Only `list`, `count` and `history` may lag until it has run.
+   *
+   * A process sends up to 500 creations of a kind to each node at a time. Further calls wait, up to
+   * 100,000 in all, and those of different ticks take turns. No later call for the same key is sent
+   * before them. The default timeout counts from the end of the caller's tick, and restarts with
+   * each success while the call waits. A given `timeoutMs` counts from the call. A stopping process
+   * keeps sending for up to 10 s. A call that was never sent fails with `delivered: 'no'`.
    *
    * A key has at most 1,024 bytes. While an entity is halted, a repeated `create` fails as `halted`
    * and changes nothing.

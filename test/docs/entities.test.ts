@@ -64,6 +64,7 @@ test.each([
   ['events', 'main.ts'],
   ['steps', 'resolve.ts'],
   ['jobs', 'main.ts'],
+  ['jobs', 'bulk.ts'],
   ['jobs', 'many.ts'],
   ['timers', 'hundred-days.ts'],
   ['messages', 'last-seat.ts'],

@@ -151,8 +151,9 @@ export class EntityRef<
    * If the entity refuses it, it becomes a dead letter.
    *
    * Posts to one entity are stored one after the other, in call order. On PostgreSQL, concurrent
-   * posts to different entities share a statement, unless they have `tx`. A post that the
-   * database refuses fails no other.
+   * posts to different entities share a statement. Without `tx`, a post that the database refuses
+   * fails no other. A process posts to 500 entities of a kind at a time, and further posts wait as
+   * the calls of `create` do.
    *
    * @throws EntityError, NotSerializableError, TransactionError
    */

@@ -68,6 +68,8 @@ interface Held {
   readonly outcome: Deferred<void>;
   lane: Lane;
   detach: (() => void) | null;
+  /** Created by `drained`. A handler on `outcome` would hide an unhandled rejection. */
+  settled: Deferred<void> | null;
 }
 
 export class BurstWindow {
@@ -77,8 +79,8 @@ export class BurstWindow {
   readonly #lanes = new Map<string, Lane>();
   /** The waiting calls of each entity, in call order. */
   readonly #waiting = new Map<string, Set<Held>>();
-  /** The outcomes of the pending calls that wait or have waited. */
-  readonly #delayed = new Set<Promise<void>>();
+  /** The pending calls that wait or have waited. */
+  readonly #delayed = new Set<Held>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -113,7 +115,9 @@ export class BurstWindow {
 
   /** Resolves when the calls that were delayed so far have settled. Null if there are none. */
   drained(): Promise<unknown> | null {
-    return this.#delayed.size === 0 ? null : Promise.allSettled(this.#delayed);
+    if (this.#delayed.size === 0) return null;
+    for (const held of this.#delayed) held.settled ??= new Deferred();
+    return Promise.all([...this.#delayed].map(({ settled }) => settled?.promise));
   }
 
   /** Fails the waiting calls. */
@@ -138,14 +142,13 @@ export class BurstWindow {
     const limit = DURABLE.maxOpenRequests;
     if (this.#delayed.size + WINDOW >= limit)
       return Promise.reject(call.failure('overloaded', new RangeError(`the limit is ${limit}`)));
-    const held: Held = { call, lane, outcome: new Deferred(), detach: null };
-    const { promise } = held.outcome;
-    this.#delayed.add(promise);
+    const held: Held = { call, lane, outcome: new Deferred(), detach: null, settled: null };
+    this.#delayed.add(held);
     this.#waiting.set(entity, (this.#waiting.get(entity) ?? new Set<Held>()).add(held));
     this.#enqueue(held, lane);
     this.#deadlines.expect(deadline.until);
     if (signal) held.detach = onAbort(signal, () => this.#fail(held, 'cancelled', signal.reason));
-    return promise.finally(() => this.#delayed.delete(promise));
+    return held.outcome.promise;
   }
 
   #enqueue(held: Held, lane: Lane): void {
@@ -176,13 +179,21 @@ export class BurstWindow {
   #fail(held: Held, reason: EntityErrorReason, cause?: unknown): void {
     this.#remove(held);
     held.outcome.reject(held.call.failure(reason, cause));
+    this.#settled(held);
+  }
+
+  #settled(held: Held): void {
+    this.#delayed.delete(held);
+    held.settled?.resolve();
   }
 
   #release(held: Held): void {
     const { call, lane, outcome } = held;
     if (call.deadline.until <= this.#clock.now()) return this.#fail(held, 'timeout', UNSENT);
     this.#remove(held);
-    this.#send(call, lane).then(outcome.resolve, outcome.reject);
+    void this.#send(call, lane)
+      .then(outcome.resolve, outcome.reject)
+      .then(() => this.#settled(held));
   }
 
   #send(call: BurstCall, lane: Lane): Promise<void> {

@@ -169,7 +169,7 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /** Copies a value as a message does. Returns undefined if no message can carry the value. */
-  copy(value: object): unknown {
+  copy(value: unknown): unknown {
     this.#codec ??= new RecordCodec(this.#node.foreign);
     try {
       return this.#codec.read(this.#codec.writeAsMessage(value));

@@ -21,8 +21,8 @@ export class StorePermits implements PermitSource {
   readonly #chosenByKind = new Map<string, ChosenLimits>();
   /** The limits for which a served step forbids turns, even while that step waits elsewhere. */
   readonly #withoutTurns = new Set<string>();
-  /** Set if such a step chooses its limit from its input, and so could choose any. */
-  #forbidsAllTurns = false;
+  /** Set in `explore`, or if such a step chooses its limit from its input, and so could choose any. */
+  #forbidsAllTurns: boolean;
   /** The number of limits at which the idle ones are dropped. Steps can choose any number. */
   #dropsAt: number = PERMITS.maxIdleLimits;
 
@@ -31,7 +31,8 @@ export class StorePermits implements PermitSource {
    * stores of the node must use the same semaphores: a step's option `concurrency` applies to the
    * whole node.
    */
-  constructor(local: PermitSource, host: LimitHost) {
+  constructor(local: PermitSource, host: LimitHost, forbidsAllTurns = false) {
+    this.#forbidsAllTurns = forbidsAllTurns;
     this.#local = local;
     this.#host = host;
   }

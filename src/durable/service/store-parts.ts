@@ -135,7 +135,7 @@ export class StoreParts {
       paused: (limit, until, isLong) => reporter.limitPaused(limit, until, isLong),
       troubled,
     };
-    this.permits = new StorePermits(host.nodePermits, limitHost);
+    this.permits = new StorePermits(host.nodePermits, limitHost, simulation?.forbidsTurns);
     const timing = timingFor(nodeRun.leaseMs);
     const warn = (warning: Warning) => nodeRun.warn?.([warning]);
     const remembering = Reflect.has(opened, 'swapRetention')

@@ -56,7 +56,12 @@ export class ExploredNode implements RunNode {
       maxTraceLines: 1,
       store: STORE,
       ports: (_, { random }) => ({
-        storeOfKinds: observedStore(this.#sim.store, (session) => this.#intercept(session)),
+        storeOfKinds: {
+          ...observedStore(this.#sim.store, (session) => this.#intercept(session)),
+          // Fakes take no time, so a turn would never end. That would hide a crash between one
+          // job's outcome and the next job's permit.
+          simulation: { ...this.#sim.store.simulation, forbidsTurns: true },
+        },
         // Backoffs get no jitter, so that equal states have equal futures.
         random: { bytes: (length) => random.bytes(length), float: () => 0 },
       }),

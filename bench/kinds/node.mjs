@@ -59,9 +59,10 @@ runCommands({
     await testEntities({ kinds, steps: { run: async () => 0 } });
     return msOf(process.cpuUsage(before));
   },
-  async longestIdleTurnMs(count, file) {
+  async longestIdleTurnMs(count) {
     const { createTestCluster, TestClock } = await load('testing/index.js');
     const { sqliteStore } = await load('durable/index.js');
+    const { openDatabase } = await load('parts.js');
     const clock = new TestClock();
     const cluster = createTestCluster({ clock });
     // Before Node.js 23.9, the time includes that of V8's background threads.
@@ -77,7 +78,7 @@ runCommands({
       return longest;
     };
     const started = cluster
-      .start({ store: sqliteStore(file), host: '127.0.0.1', port: 0 })
+      .start({ store: sqliteStore(await openDatabase(':memory:')), host: '127.0.0.1', port: 0 })
       .then(() => serve(cluster, kindsOf(count)));
     for (let ticks = 0; !(await Promise.race([started, sleep(1)])); ticks += 1) {
       if (ticks === MAX_START_TICKS) throw new Error('the node on SQLite does not start');

@@ -1,8 +1,5 @@
 // Starts, deploys and idle nodes of an application with many kinds, beside release 0.5.0:
 //   node bench/kinds/run.mjs [--kinds 100] [--rounds 3] [--joins 1] [--only PART]
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import pg from 'pg';
@@ -93,14 +90,7 @@ async function calls(boot) {
 }
 
 async function sqlite(boot) {
-  const folder = mkdtempSync(resolve(tmpdir(), 'chartmesh-kinds-'));
-  try {
-    return {
-      turnMs: await boot('sqlite').ask('longestIdleTurnMs', count, resolve(folder, 'kinds.db')),
-    };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  return { turnMs: await boot('sqlite').ask('longestIdleTurnMs', count) };
 }
 
 async function tests(boot) {

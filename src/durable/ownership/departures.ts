@@ -186,8 +186,8 @@ export class Departures {
   }
 
   /**
-   * Shards with loaded entities move first, because their steps wait for the move. Such a shard also
-   * warms up a new receiver, whereas an idle one would run no code there.
+   * Shards with loaded entities move first, because their steps wait for the move. Such a shard
+   * also warms up a new receiver, whereas an idle one would run no code there.
    */
   #loadedFirst(going: readonly Departure[]): readonly Departure[] {
     const { host } = this.#needs;

@@ -131,8 +131,8 @@ export class HandOver {
   }
 
   /**
-   * Stops new attempts in a shard, so that it becomes free to move. While the receiver warms up, the
-   * shard cannot move, so its steps keep starting here unless this node must give up the kind.
+   * Stops new attempts in a shard, so that it can move. While the receiver warms up, the shard
+   * has to wait anyway, so its steps keep starting here unless this node must give up the kind.
    */
   #drain(departure: Departure, mustMove: boolean): void {
     if (!mustMove && this.#departures.isWarmingUp(departure.to)) return;

@@ -49,7 +49,7 @@ export class Alarm {
     const atMs = this.#clock.now() + delayMs;
     if (!(atMs < this.#atMs)) return;
     this.set(delayMs);
-    // `set` reads the clock later. With its time, each call for this deadline would set a new timer.
+    // `set` reads the clock later. With its time, each call for this deadline would set a timer.
     this.#atMs = atMs;
   }
 

@@ -109,6 +109,8 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
         await pause(clock, ROUND_PAUSE_MS);
       }
       last = page[PAGE - 1];
+      // On SQLite, consecutive pages would block the event loop for the whole backlog.
+      if (last !== undefined) await pause(clock, ROUND_PAUSE_MS);
     } while (last !== undefined);
     for (const { shard } of shards) this.#scanned.add(shard);
   }

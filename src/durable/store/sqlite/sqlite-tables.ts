@@ -272,22 +272,32 @@ export class SqliteTables implements Tables {
         .all<{ shard: number }>(sql.DUE_SHARDS, { kind, before, shards: JSON.stringify(numbers) })
         .map(({ shard }) => ({ kind, shard })),
     );
-    for (const { kind, shard } of withWork) {
-      // Once the page is full, query the remaining shards only for rows that sort before the page's
-      // last row.
+    // The index orders each shard separately, and this synchronous call must stay short however
+    // long the backlog is. So each round reads only a share of the page from each shard, and the
+    // next round continues the shards that may have more rows for the page.
+    let open: readonly (ShardName & { readonly from?: Due | undefined })[] = withWork;
+    for (let share = Math.ceil(limit / open.length); open.length > 0; share *= 2) {
       const last = page[limit - 1];
-      const found = this.#statements.all<Pick<Due, 'key' | 'due'>>(sql.DUE, {
-        kind,
-        shard,
-        limit,
-        due: after?.due ?? Number.NEGATIVE_INFINITY,
-        key: keyBound(kind, after),
-        lastDue: last?.due ?? before,
-        lastKey: keyBound(kind, last),
+      const count = Math.min(share, limit);
+      const parts = open.map(({ kind, shard, from = after }) =>
+        this.#statements
+          .all<Pick<Due, 'key' | 'due'>>(sql.DUE, {
+            kind,
+            shard,
+            limit: count,
+            due: from?.due ?? Number.NEGATIVE_INFINITY,
+            key: keyBound(kind, from),
+            lastDue: last?.due ?? before,
+            lastKey: keyBound(kind, last),
+          })
+          .map(({ key, due }) => ({ kind, key, shard, due })),
+      );
+      page = page.concat(parts.flat()).sort(byDue).slice(0, limit);
+      const end = page[limit - 1];
+      open = parts.flatMap((rows) => {
+        const from = rows[count - 1];
+        return from && (!end || byDue(from, end) < 0) ? { ...from, from } : [];
       });
-      if (found.length === 0) continue;
-      const rows = found.map(({ key, due }) => ({ kind, key, shard, due }));
-      page = [...page, ...rows].sort(byDue).slice(0, limit);
     }
     return page.map((row) => {
       const [found] = this.#statements.all<{ status: string | null }>(sql.STATUS, {

@@ -1,5 +1,4 @@
 // A node that serves orders as entities.
-import { Session } from 'node:inspector/promises';
 import pg from 'pg';
 import * as xstate from 'xstate';
 import {
@@ -58,14 +57,4 @@ runCommands({
     return (user + system) / 1_000;
   },
   run: (callers, ms) => load.run(callers, ms),
-  async profile(callers, ms) {
-    const session = new Session();
-    session.connect();
-    await session.post('Profiler.enable');
-    await session.post('Profiler.start');
-    const result = await load.run(callers, ms);
-    const { profile } = await session.post('Profiler.stop');
-    session.disconnect();
-    return { ...result, profile };
-  },
 });

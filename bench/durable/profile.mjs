@@ -1,24 +1,27 @@
-// Profiles a node that serves entities while 100 callers of its own process ask them.
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
+// Profiles a node that serves entities to callers of its own process.
+import { once } from 'node:events';
+import { fork } from '../../campaigns/support/child-process.mjs';
 import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { costsIn } from '../support/profile.mjs';
 
-const PROGRAM = new URL('chartmesh.mjs', import.meta.url);
-const CALLERS = 100;
-/** Until V8 has compiled most of what an event needs. */
-const WARM_UP_MS = 8_000;
+const PROGRAM = new URL('profiled-node.mjs', import.meta.url);
 
-export async function profileEntities(ms) {
+/** `load` is `ask`, `workflow` or `job`. The node runs with the V8 flags in `execArgv`. */
+export async function profileEntities(load, ms, execArgv) {
   const server = await PostgresServer.start();
+  const node = fork(PROGRAM, [JSON.stringify({ load, ms, postgres: server.options })], {
+    execArgv,
+    // V8 prints a part of its trace to stdout, even if the trace has a file.
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+  const ended = new AbortController();
+  const exited = once(node, 'exit').then(() => ended.abort(new Error('the node has ended')));
   try {
-    return await withProcesses(async (boot) => {
-      const node = boot('node', PROGRAM);
-      await node.start({}, { postgres: server.options });
-      await node.ask('run', CALLERS, WARM_UP_MS);
-      const { count, perSecond, profile } = await node.ask('profile', CALLERS, ms);
-      return { perSecond, ...costsIn(profile, count) };
-    });
+    const [{ count, perSecond, profile }] = await once(node, 'message', { signal: ended.signal });
+    return { perSecond, ...costsIn(profile, count) };
   } finally {
+    node.kill('SIGKILL');
+    await exited;
     await server.stop();
   }
 }

@@ -5,8 +5,10 @@ import {
   defineKind,
   entities,
   LocalCluster,
+  limit,
   postgresStore,
   reply,
+  sequence,
   systemPorts,
 } from '../support/build.mjs';
 import { orderKind } from '../workflows/order-kind.mjs';
@@ -31,6 +33,19 @@ const account = createMachine({
   },
 });
 
+/** The jobs that wait while one runs. */
+const QUEUED = 2;
+
+/** Each job runs until the function that it adds to `running` is called. */
+function jobKind(running) {
+  const options = { limit: limit('jobs', { concurrency: 1 }), timeoutMs: 600_000 };
+  const machine = sequence()
+    .step('run', () => new Promise((finish) => running.push(finish)), options)
+    .done();
+  // A waiting job is unloaded and loaded again, as in a long queue, although the clock stands still.
+  return defineKind({ name: 'jobs', machine, forgetAfterMs: 86_400_000, idleMs: Number.MIN_VALUE });
+}
+
 /** Starts a node, and stops its clock. Each load gets the number of its run. */
 export async function startLoads(meter, postgres) {
   const ports = systemPorts();
@@ -48,7 +63,9 @@ export async function startLoads(meter, postgres) {
     cluster,
     defineKind({ name: 'accounts', machine: account, input: () => undefined }),
   );
-  await Promise.all([orders.started, accounts.started]);
+  const running = [];
+  const jobs = entities(cluster, jobKind(running));
+  await Promise.all([orders.started, accounts.started, jobs.started]);
   meter.stopClock();
   return {
     loads: {
@@ -59,8 +76,22 @@ export async function startLoads(meter, postgres) {
       async ask(index) {
         assert.equal(await accounts.get('a').ask({ type: 'pay', cents: 1 }), index + 1);
       },
+      /** Posts one job, and finishes the oldest. The two never overlap, so that the counts repeat. */
+      async 'queued job'(index) {
+        await jobs.create(`j-${1_000 + index}`, { to: 'ada' }, { wait: false });
+        // The first jobs also wait for the pool to open further connections.
+        const quietMs = index <= 2 * QUEUED ? 500 : 2;
+        await meter.whenQuiet(quietMs);
+        assert.equal(running.length, 1);
+        if (index > QUEUED) running.pop()();
+        await meter.whenQuiet(quietMs);
+      },
     },
-    stop() {
+    async stop() {
+      for (let left = QUEUED; left >= 0; left -= 1) {
+        running.pop()?.();
+        await meter.whenQuiet();
+      }
       meter.resumeClock();
       return cluster.stop();
     },

@@ -2,14 +2,15 @@
 // allocated bytes repeat.
 import { readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { GCProfiler, getHeapStatistics, promiseHooks } from 'node:v8';
 import pg from 'pg';
 import { nameOf } from '../support/profile.mjs';
 
 const RUNS = 64;
 const QUIET_MS = 100;
-const MAX_QUIET_CHECKS = 600;
+const QUIET_TURNS = 6;
+const MAX_BUSY_MS = 60_000;
 const DIST = new URL('../../dist/', import.meta.url).href;
 
 export class Meter {
@@ -66,7 +67,7 @@ export class Meter {
   /** Returns the mean cost of a call of `run`, which gets its number, after a warm-up. */
   async measure(run) {
     for (let index = 0; index < RUNS; index += 1) await run(index);
-    await this.#whenQuiet();
+    await this.whenQuiet();
     await this.#session.post('Profiler.takePreciseCoverage');
     const tally = Object.assign(this.#tally, { timers: 0, statements: 0, promises: 0 });
     const stopHook = promiseHooks.onInit(() => {
@@ -88,11 +89,15 @@ export class Meter {
     };
   }
 
-  async #whenQuiet() {
-    for (let checks = 0; checks < MAX_QUIET_CHECKS; checks += 1) {
+  /** Resolves once no statement has been pending for `quietMs`. */
+  async whenQuiet(quietMs = QUIET_MS) {
+    for (let waitedMs = 0; waitedMs < MAX_BUSY_MS; waitedMs += quietMs) {
       const { statements } = this.#tally;
-      await sleep(QUIET_MS);
-      if (this.#busyClients.size === 0 && this.#tally.statements === statements) return;
+      const wasIdle = this.#busyClients.size === 0;
+      await sleep(quietMs);
+      // On a busy machine, the timer can fire before the node's own immediates.
+      for (let turn = 0; turn < QUIET_TURNS; turn += 1) await nextTurn();
+      if (wasIdle && this.#tally.statements === statements) return;
     }
     throw new Error('the idle node keeps sending statements');
   }

@@ -1,5 +1,5 @@
-// Counts the work of one workflow and of one ask on PostgreSQL. Unlike times, counts show a change
-// of one percent on a busy machine. They omit the server's work, batches, and native calls.
+// Counts the work of one workflow, one ask and one queued job on PostgreSQL. Unlike times, counts show
+// a change of one percent on a busy machine. They omit the server's work, batches, and native calls.
 // Also counts the statements of 100 kinds on three simulated nodes, when idle and in a deploy.
 //   node bench/cost/run.mjs [--save FILE] [--against FILE] [--top 40]
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -54,7 +54,6 @@ describe('short jobs', { tags: 'slow' }, () => {
   test.each<[string, StepOptions<string>]>([
     ['a group', { limit: api, group: tenantOf }],
     ['a priority', { limit: api, priority: () => 0 }],
-    ['a rate', { limit: limit('api', { concurrency: 1, rate: { count: 999, perMs: 1_000 } }) }],
     ['pauseOnRetryAfter', { limit: limit('api', { concurrency: 1, pauseOnRetryAfter: true }) }],
   ])('each write the ledger with %s', async (_, options) => {
     expect(await writesOf(() => options)).toBeGreaterThanOrEqual(60);
@@ -66,6 +65,13 @@ describe('short jobs', { tags: 'slow' }, () => {
   ])('each write the ledger if an idle step with a priority %s their limit', async (_, limit) => {
     const others = () => otherKind({ limit, priority: 9 });
     expect(await writesOf(() => ({ limit: api }), { others })).toBeGreaterThanOrEqual(60);
+  });
+
+  test('keep a rate, although several would fit into a turn', async () => {
+    const rated = limit('api', { concurrency: 1, rate: { count: 2, perMs: 1_000 } });
+    const { untilCalled, mostWithin } = await draining(() => ({ limit: rated }), { callMs: 60 });
+    await untilCalled(6);
+    expect(mostWithin(1_000)).toBe(2);
   });
 
   test('run on all nodes by turns, one at a time', async () => {

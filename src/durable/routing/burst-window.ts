@@ -48,7 +48,7 @@ export interface BurstCall {
 class Lane implements Progress {
   readonly destination: string;
   progressAt = Number.NEGATIVE_INFINITY;
-  /** The number of calls in flight, by entity. One entity's calls run in order, and take one slot. */
+  /** The calls in flight, by entity. One entity's calls run in order, and take one slot. */
   readonly sent = new Map<string, number>();
   /** The waiting calls of each tick. `oldest` is a live iterator, which skips deleted calls. */
   readonly bursts = new Map<Tick, { calls: Set<Held>; oldest: Iterator<Held, undefined> }>();

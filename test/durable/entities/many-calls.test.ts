@@ -15,12 +15,12 @@ const machine = createMachine({
 });
 const kind = defineKind({ name: 'notes', machine });
 
-async function start({ nodes = 1 } = {}) {
+async function start({ nodes = 1, latencyMs = 5 } = {}) {
   const sim = createSimulation({
     seed: 1,
     nodes,
     config: { leaseMs: 60_000 },
-    store: { latencyMs: { min: 5, max: 5 } },
+    store: { latencyMs: { min: latencyMs, max: latencyMs } },
     onStart: ({ cluster }) => void entities(cluster, kind),
   });
   onTestFinished(() => sim.dispose());
@@ -79,7 +79,7 @@ describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o',
   });
 
   test('is stored if the node stops at once', async () => {
-    const { sim, cluster, outcomes, burst } = await start();
+    const { sim, cluster, outcomes, burst } = await start({ latencyMs: 100 });
     await sim.settle(Promise.all([burst(1_100, options), cluster.stop()]));
     expect(outcomes).toEqual({ stored: 1_100 });
   });
@@ -113,7 +113,7 @@ test('a bad input is refused at once during a burst', async () => {
 });
 
 test('a burst is stored if its kind is stopped in the next tick', async () => {
-  const { sim, notes, outcomes, burst } = await start();
+  const { sim, notes, outcomes, burst } = await start({ latencyMs: 100 });
   const calls = burst(1_100);
   await sim.advance(1);
   await sim.settle(Promise.all([calls, notes.stop()]));

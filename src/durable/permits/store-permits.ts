@@ -21,7 +21,7 @@ export class StorePermits implements PermitSource {
   readonly #chosenByKind = new Map<string, ChosenLimits>();
   /** The limits for which a served step forbids turns, even while that step waits elsewhere. */
   readonly #withoutTurns = new Set<string>();
-  /** Set in `explore`, or if such a step chooses its limit from its input, and so could choose any. */
+  /** Set in `explore`, or if such a step chooses its limit, and so could choose any. */
   #forbidsAllTurns: boolean;
   /** The number of limits at which the idle ones are dropped. Steps can choose any number. */
   #dropsAt: number = PERMITS.maxIdleLimits;

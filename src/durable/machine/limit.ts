@@ -73,9 +73,9 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * goes behind them. Attempts that get their permits at the same moment may start in any order.
  * Among the steps of different nodes, age does not count.
  *
- * A step that a post, a message or a stored creation starts is as old as that event, even if the
- * event was deferred. The events of one statement have no order, and a node that is still reading
- * its inbox starts the steps that it has found so far.
+ * A step that a post, a message or a stored creation starts is as old as that event, unless its
+ * entity has since started a limited step and stayed loaded. The events of one statement have no
+ * order, and a node that is still reading its inbox starts the steps that it has found so far.
  *
  * A permit is released when the step's function settles, even if the attempt was aborted earlier.
  * The step's option `releaseAfterMs` bounds that wait. The node reports `STEP_FAILED_UNSETTLED` if

@@ -1,0 +1,56 @@
+// @module-tag slow
+/** The backlog of one caller or entity does not hold up the jobs of others. */
+import { expect, test } from 'vitest';
+import { defineKind } from '../../../src/durable/index.ts';
+import { step } from '../../../src/machine.ts';
+import { handleOf } from '../../../src/operations/handles.ts';
+import { deployOf } from './deploy.ts';
+import { KindSite, machineWith } from './kind-site.ts';
+
+function kindWith(run: Parameters<typeof step>[0]) {
+  const input = ({ event }: { event: object }) => Reflect.get(event, 'name');
+  const machine = machineWith(
+    { work: step(run, { concurrency: 1 }) },
+    {
+      initial: 'idle',
+      states: {
+        idle: { on: { go: 'busy' } },
+        busy: {
+          meta: { defer: ['go'] },
+          invoke: { id: 'work', src: 'work', input, onDone: 'idle' },
+        },
+      },
+    },
+  );
+  return defineKind({ name: 'orders', machine });
+}
+
+test('entities with deferred posts take turns with a later one', async () => {
+  const order: unknown[] = [];
+  const kind = kindWith(({ input }) => {
+    order.push(input);
+    return new Promise<void>((resolve) => site.sim.clock.setTimeout(resolve, 1_000));
+  });
+  const site: KindSite = await KindSite.start([kind]);
+  for (const key of 'abcd') await site.create(kind, key);
+  for (const name of 'abcabcabcabcd')
+    await site.sim.settle(site.of(kind).get(name).post({ type: 'go', name }));
+  await site.sim.advance(20_000);
+  expect(order).toHaveLength(13);
+  expect(order.slice(0, 5)).toContain('d');
+});
+
+test('a node runs jobs while its stop waits for a burst', async () => {
+  let runs = 0;
+  const site = await deployOf(() => kindWith(async () => (runs += 1)));
+  const { cluster } = site.sim.node('old1');
+  const unserved = handleOf(cluster, 'unserved');
+  const burst = Promise.allSettled(
+    Array.from({ length: 501 }, (_, at) => unserved.create(`${at}`, {})),
+  );
+  const stopped = cluster.stop();
+  await site.ask('old2', 'go');
+  await site.sim.advance(2_000);
+  expect(runs).toBe(12);
+  await site.sim.settle(Promise.all([burst, stopped]));
+});

@@ -115,9 +115,18 @@ async function posted() {
     figures,
   );
   return [
-    ...ratioGoals('statements of a posted job', rows, 'statements', '0.5.0', { atMost: 0.4 }),
-    ...ratioGoals('its CPU time in worker and server', rows, 'cpuMs', '0.5.0', { atMost: 0.75 }),
-    ...ratioGoals('peak RSS of the worker', rows, 'rssMiB', '0.5.0', { atMost: 0.75 }),
+    ...ratioGoals('statements of a posted job', rows, 'statements', '0.5.0', {
+      atMost: 0.4,
+      ofRelease: true,
+    }),
+    ...ratioGoals('its CPU time in worker and server', rows, 'cpuMs', '0.5.0', {
+      atMost: 0.75,
+      ofRelease: true,
+    }),
+    ...ratioGoals('peak RSS of the worker', rows, 'rssMiB', '0.5.0', {
+      atMost: 0.75,
+      ofRelease: true,
+    }),
   ];
 }
 

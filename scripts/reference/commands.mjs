@@ -2,6 +2,7 @@
 import { blocks, code, slugOf, table } from './markdown.mjs';
 
 const COMMAND = /^ {2}(chartmesh .+?) {2,}(.+)$/gm;
+const HEADING = /^\S.*:$/gm;
 const FLAG = /^ {2}(--.+?)(?: {2,}(.+(?:\n {8,}.+)*))?$/gm;
 
 export function commandTables(source) {
@@ -35,6 +36,7 @@ export function commandTables(source) {
     );
   });
   const notes = help
+    .replace(HEADING, '')
     .replace(COMMAND, '')
     .replace(FLAG, '')
     .trim()

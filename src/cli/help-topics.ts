@@ -466,6 +466,10 @@ minutes after the last attempt.
   left_behind       the kind has its own store, and the cluster's store has entities of it
   versions_differ   the nodes serve the kind with different versions
   feeds_differ      some nodes do not declare a feed that others do
+  schedule_paused   the schedule of the kind is paused
+  schedules_differ  the nodes serve the kind with different schedules
+
+\`ls\` warns of the last two as well, which fails it with --strict.
 
 A node keeps the latest five different NOT_DURABLE warnings for as long as it serves the kind.
 
@@ -497,6 +501,11 @@ store have entities of a kind, which suggests a wrong --cluster-name. With --str
 do so for a warning in a report, and for a kind without entities. If any has another version,
 --strict turns two notes into warnings: work that will not start, and a finished entity in an
 active state. Other notes never fail it.
+
+\`check --strict\` also fails if it reads finished entities whose \`forgetAfterMs\` is shortened to
+less than a minute. With --skip-finished it reads none.
+
+To detect a wrong database, check a kind that is never empty with --kind and --require-entities.
 
 If a kind has migrations, \`migrate\` reads it twice. Before it writes, it prints the fields that
 they empty or remove to standard error, except with --json. With --strict it writes nothing to

@@ -1,9 +1,12 @@
+import { type OwnOption, optionNames } from './call/arguments.ts';
 import { HELP_TOPICS } from './help-topics.ts';
 
 export const HELP = `Inspects and manages a running cluster.
 
+Inspect:
+  chartmesh doctor               checks for common problems, and suggests fixes
   chartmesh members              the nodes, with their metadata; also \`ls nodes\`
-  chartmesh page                 all of this in a browser: charts, states, problems
+  chartmesh page                 the console in a browser: charts, states, problems
   chartmesh ls                   how many actors and entities are in which state
   chartmesh ls actors [KIND]     rooms and machines of \`spawn\`, with state, age and node
   chartmesh ls entities [KIND]   the same for entities, asleep or awake
@@ -16,24 +19,33 @@ export const HELP = `Inspects and manages a running cluster.
   chartmesh history ENTITY       its stored transitions: each event, its sender, the next state
   chartmesh snapshot TARGET      the state of an actor or an entity
   chartmesh watch TARGET         a line for its state, and for each transition
+
+Send events:
   chartmesh ask TARGET EVENT     sends an event, and prints the answer
   chartmesh send TARGET EVENT    sends an event, and ends when it has arrived
   chartmesh post ENTITY EVENT    stores an event in the inbox of an entity, which runs it later
+
+Manage entities:
   chartmesh retry ENTITY         resumes a halted entity; with --restart, restarts its invocations
   chartmesh resolve ENTITY STEP  ends a halted or waiting step with an --output or an --error
   chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and resumes it
   chartmesh reopen ENTITY|KIND   puts finished entities back, --from a final state --to another
   chartmesh forget ENTITY        erases an entity; with --purge, also the messages that wait for it
+
+Manage dead letters, feeds and limits:
   chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them
   chartmesh discard KIND [ID]    removes them
   chartmesh backfill KIND FEED   gives a feed the state of each stored entity
   chartmesh drop-feed KIND FEED  ends a feed that the kind no longer declares
   chartmesh pause LIMIT          starts no more steps under a limit; with --for, only for a time
   chartmesh resume LIMIT         ends a pause, also one after a provider's Retry-After
-  chartmesh drain NODE           makes a node hand over all that it serves, and leave
-  chartmesh doctor               checks for common problems, and suggests fixes
+
+Deploy:
   chartmesh check MODULE         before a deploy: checks stored entities against their machines
   chartmesh migrate MODULE       after it: stores them with the new version, beside running nodes
+  chartmesh drain NODE           makes a node hand over all that it serves, and leave
+
+Manage stores:
   chartmesh copy FILE [URL]      copies a stopped cluster from SQLite into an empty PostgreSQL
   chartmesh move KIND            moves a stopped kind from the --store to the PostgreSQL in --to
   chartmesh adopt [ENVIRONMENT]  assigns the --store, such as a copy, to that environment
@@ -46,44 +58,57 @@ MODULE is a JavaScript or TypeScript file that exports kinds of defineKind(). It
 EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   '@FILE' reads it from a file and - from standard input, which also suits Windows shells.
 
+Connection options:
   --seed HOST:PORT       any node of the cluster; may be repeated. Default: $CHARTMESH_SEEDS
   --store FILE|URL       in place of a seed, the store of the nodes: a SQLite file, or
                          postgres://USER:PASSWORD@HOST/DATABASE. Default: $CHARTMESH_STORE
                          With it, \`ls\`, \`show\` and \`history\` also work while no node runs.
-  --to URL               for move: the new database of the kind
-  --cancel               for move: ends an interrupted move that has deleted nothing yet
   --secret-file FILE     the clusterSecret. Default: the secret in $CHARTMESH_SECRET
   --cluster-name NAME    for nodes with a clusterName
   --tls                  for nodes with \`tls: true\`
   --cert, --key, --ca    files, for nodes with certificates; the certificate must name "guest"
-  --state NAME           filter: those in this state
-  --older TIME           filter: those in their state for longer: 30s, 10m, 1h30m, 2d, 1w
-  --key-prefix TEXT      filter: entities whose key begins with this text
-  --halted               filter: entities that are halted after an error
-  --cause TEXT           filter: halted entities whose error contains this string
-  --where FIELD=VALUE    filter: entities of a KIND with this value in its index; may be repeated
-  --yes                  skips the confirmation of bulk actions, resolutions, repairs and removals
+  --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\` and \`backfill\`
+
+Filters:
+  --state NAME           those in this state
+  --older TIME           those in their state for longer: 30s, 10m, 1h30m, 2d, 1w
+  --key-prefix TEXT      entities whose key begins with this text
+  --halted               entities that are halted after an error
+  --cause TEXT           halted entities whose error contains this string
+  --where FIELD=VALUE    entities of a KIND with this value in its index; may be repeated
+
+Options for managing entities and limits:
   --once ID              idempotency key: the event runs once per entity, however often it is sent
+  --restart              \`retry\` restarts running invocations; \`backfill\` starts over
   --reset-attempts       \`retry\` resets the attempt count of a step, and keeps its idempotency key
   --outputs use|discard  \`retry\` uses the outputs that a halt has kept, or calls their steps again
   --event EVENT          \`retry\` first gives the halted entity this event, such as cancel
   --output JSON          \`resolve\` ends the step with this output
   --error TEXT           \`resolve\` ends the step with an error that has this message
   --idempotency-key KEY  \`resolve\` changes nothing unless the step has this key
-  --for TIME             \`pause\` ends by itself after this time, such as 10m
   --input NAME=JSON      \`repair\` sets these fields in a value that its plan names; {} accepts it
   --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call
-  --reveal               \`watch\`, \`history\`, plans and errors show the secrets that they hide
-  --strict               exits with 1 on a warning, such as that nothing was done
+  --from STATE           \`reopen\` takes entities from this final state
+  --to STATE|URL         the new state for \`reopen\`, or the new database for \`move\`
+  --accept NAME,NAME     \`reopen\` may take these risks of its plan, such as a second charge
+  --purge                \`forget\` also erases the messages that wait for the entity
+  --for TIME             \`pause\` ends by itself after this time, such as 10m
+
+Options for deploys and stores:
   --kind NAME            \`check\` and \`migrate\` handle only this kind; may be repeated
   --require-entities     \`check\` and \`migrate\` exit with 1 for a kind without stored entities
   --skip-finished        \`check\` and \`migrate\` do not read finished entities
-  --from, --to STATE     \`reopen\` takes entities from this final state to that state
-  --accept NAME,NAME     \`reopen\` may take these risks of its plan, such as a second charge
-  --port, --host         where the page listens. Default: a port of 127.0.0.1
-  --no-open              prints the address of the page, and opens no browser
-  --manage               lets the page act on entities; its address then has a token
-  --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\` and \`backfill\`
+  --cancel               \`move\` ends an interrupted move that has deleted nothing yet
+
+Options of \`page\`:
+  --port, --host         where the console listens. Default: a port of 127.0.0.1
+  --no-open              prints the address of the console, and opens no browser
+  --manage               lets the console act on entities; its address then has a token
+
+General options:
+  --yes                  skips the confirmation of bulk actions, resolutions, repairs and removals
+  --reveal               \`watch\`, \`history\`, plans and errors show the secrets that they hide
+  --strict               exits with 1 on a warning, such as that nothing was done
   --json                 one line of JSON for each result, and for an error
   --help                 this summary; after a command, the exact rules of that command
   --version
@@ -93,16 +118,26 @@ Exit codes: 0 success, 1 failure or problem found, 2 usage error, 3 cannot conne
 `;
 
 /**
- * A terminal gets the usage and the topics of one command, the most specific first. A pipe gets
- * the whole summary before the topics, since released scripts may read it.
+ * A terminal gets the usage and the topics of one command, the most specific first. Its own options
+ * come last, where they stay on the screen. A pipe gets the whole summary before the topics, since
+ * released scripts may read it.
  */
-export function helpFor(command: string, isTerminal: boolean): string {
+export function helpFor(command: string, own: readonly OwnOption[], isTerminal: boolean): string {
   const topics = HELP_TOPICS.filter(({ commands }) => commands?.includes(command) ?? true);
   if (!isTerminal) return [HELP, ...topics.map(sectionOf)].join('\n');
   const usage = HELP.split('\n').filter((line) => line.startsWith(`  chartmesh ${command} `));
   const breadth = ({ commands }: Topic) => commands?.length ?? Number.MAX_SAFE_INTEGER;
   const sections = topics.toSorted((a, b) => breadth(a) - breadth(b)).map(sectionOf);
+  if (own.length > 0) sections.push(optionsSection(own));
   return [...usage, '', 'For all options, see chartmesh --help.', '', ...sections].join('\n');
+}
+
+function optionsSection(own: readonly OwnOption[]): string {
+  const names = optionNames(own);
+  const lines = HELP.split('\n').filter((line) =>
+    names.includes(/^ {2}--([a-z-]+)/.exec(line)?.[1] ?? ''),
+  );
+  return ['OPTIONS', ...lines, ''].join('\n');
 }
 
 type Topic = (typeof HELP_TOPICS)[number];

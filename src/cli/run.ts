@@ -48,7 +48,8 @@ export async function run(args: readonly string[], around: Surroundings): Promis
     const { values, positionals } = given;
     if (values.help || values.version) {
       const [name = ''] = positionals;
-      const help = COMMANDS.has(name) ? helpFor(name, around.stdout.isTTY === true) : HELP;
+      const command = COMMANDS.get(name);
+      const help = command ? helpFor(name, command.own ?? [], around.stdout.isTTY === true) : HELP;
       around.stdout.write(values.help ? help : `${RELEASE}\n`);
       return 0;
     }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { optionNames } from '../../src/cli/call/arguments.ts';
 import { COMMANDS } from '../../src/cli/commands.ts';
 import { HELP_TOPICS } from '../../src/cli/help-topics.ts';
 import { run } from '../../src/cli/run.ts';
@@ -24,9 +25,33 @@ test('each topic belongs to commands that exist, and fits a terminal', () => {
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
 });
 
-test('in a terminal, the help of a command begins with its own part', async () => {
+async function helpInTerminal(...command: string[]): Promise<string> {
   const texts: string[] = [];
   const stdout = { isTTY: true, write: (text: string) => void texts.push(text) };
-  await run(['reopen', '--help'], { env: {}, stdout, stderr: stdout });
-  expect(texts.join('')).toMatch(/^ {2}chartmesh reopen .*\n\nFor all options.*\n\nREOPENING\n/);
+  await run([...command, '--help'], { env: {}, stdout, stderr: stdout });
+  return texts.join('');
+}
+
+async function listedOptions(command: string): Promise<readonly string[]> {
+  const [, options = ''] = (await helpInTerminal(command)).split('\nOPTIONS\n');
+  return options.match(/(?<=--)[a-z-]+/g) ?? [];
+}
+
+test('in a terminal, the help of a command begins with its own part', async () => {
+  expect(await helpInTerminal('reopen')).toMatch(
+    /^ {2}chartmesh reopen .*\n\nFor all options.*\n\nREOPENING\n/,
+  );
+});
+
+test('in a terminal, the help of a command lists its own options, and no others', async () => {
+  expect(await listedOptions('resolve')).toEqual(['output', 'error', 'idempotency-key']);
+  for (const [name, { own = [] }] of COMMANDS) {
+    expect((await listedOptions(name)).toSorted(), name).toEqual(optionNames(own).toSorted());
+  }
+});
+
+test('the summary has a heading above each group of commands and options', async () => {
+  const summary = await helpInTerminal();
+  expect(summary).toContain('\n\nSend events:\n  chartmesh ask ');
+  expect(summary).not.toContain('\n\n  ');
 });

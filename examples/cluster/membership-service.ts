@@ -18,11 +18,16 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   });
 }
 
+const clusterSecret =
+  process.env.CLUSTER_SECRET ??
+  process.env.CHARTMESH_SECRET ??
+  'only for this example, never in source';
+
 await Cluster.start({
   nodeName: 'service',
   host: '127.0.0.1',
   port: await freePort(),
-  clusterSecret: process.env.CLUSTER_SECRET ?? 'only for this example, never in source',
+  clusterSecret,
 });
 
 // ---- What follows stands for the rest of the world: a second node, and whoever sends SIGTERM.
@@ -33,7 +38,7 @@ await other.start({
   host: '127.0.0.1',
   port: await freePort(),
   seeds: [Cluster.getLocalNodeId()],
-  clusterSecret: process.env.CLUSTER_SECRET ?? 'only for this example, never in source',
+  clusterSecret,
 });
 const signalled = once(process, 'SIGTERM');
 process.kill(process.pid, 'SIGTERM');

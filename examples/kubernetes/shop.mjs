@@ -9,7 +9,7 @@ import { assign, setup } from 'xstate';
 /** After SIGTERM, until the last machine of Kubernetes sends this pod no more requests. */
 const DRAIN_MS = 5_000;
 
-const { CLUSTER_SECRET, DATABASE_URL, POD_IP, POD_NAME } = process.env;
+const { CHARTMESH_SECRET, CLUSTER_SECRET, DATABASE_URL, POD_IP, POD_NAME } = process.env;
 const pool = new pg.Pool({ connectionString: DATABASE_URL });
 // A lost connection is replaced with the next statement.
 pool.on('error', (error) => console.error(error.message));
@@ -61,6 +61,6 @@ await Cluster.start({
   nodeName: POD_NAME,
   advertiseHost: POD_IP,
   store: postgresStore(pool, { schema: 'chartmesh' }),
-  clusterSecret: CLUSTER_SECRET,
+  clusterSecret: CLUSTER_SECRET ?? CHARTMESH_SECRET,
 });
 console.log(`${Cluster.getLocalNodeId()} runs`);

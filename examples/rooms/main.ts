@@ -9,7 +9,8 @@ const ports = (process.env.PORTS ?? '8001,8002,8003,4001,4002,4003').split(',');
 const [httpPorts, nodePorts] = [ports.slice(0, 3), ports.slice(3)];
 const shared = {
   SEEDS: nodePorts.map((port) => `127.0.0.1:${port}`).join(),
-  CLUSTER_SECRET: process.env.CLUSTER_SECRET ?? randomBytes(32).toString('hex'),
+  CHARTMESH_SECRET:
+    process.env.CLUSTER_SECRET ?? process.env.CHARTMESH_SECRET ?? randomBytes(32).toString('hex'),
 };
 const instances: Instance[] = [];
 let isStopping = false;

@@ -3,14 +3,14 @@ import { rooms } from 'chartmesh/sharding';
 import { machine } from './room.ts';
 import { scheduler } from './scheduler.ts';
 
-const { NODE_NAME = 'rooms', NODE_PORT, SEEDS, CLUSTER_SECRET } = process.env;
+const { NODE_NAME = 'rooms', NODE_PORT, SEEDS, CHARTMESH_SECRET } = process.env;
 
 await Cluster.start({
   nodeName: NODE_NAME,
   host: '127.0.0.1',
   port: Number(NODE_PORT),
   seeds: SEEDS,
-  clusterSecret: CLUSTER_SECRET,
+  clusterSecret: process.env.CLUSTER_SECRET ?? CHARTMESH_SECRET,
   // Add `stopOnSignals: true`, unless you call `Cluster.stop()` on SIGTERM as server.ts does.
 });
 

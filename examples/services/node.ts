@@ -2,7 +2,7 @@ import { createWebSocketInspector } from '@statelyai/inspect';
 import { Cluster } from 'chartmesh';
 import { filter, firstValueFrom } from 'rxjs';
 
-const { NODE_NAME, NODE_PORT, SEEDS, CLUSTER_SECRET, VERSION, INSPECTOR_URL } = process.env;
+const { NODE_NAME, NODE_PORT, SEEDS, CHARTMESH_SECRET, VERSION, INSPECTOR_URL } = process.env;
 
 export async function startNode(role: string): Promise<void> {
   await Cluster.start({
@@ -10,7 +10,7 @@ export async function startNode(role: string): Promise<void> {
     host: '127.0.0.1',
     port: Number(NODE_PORT),
     seeds: SEEDS,
-    clusterSecret: CLUSTER_SECRET,
+    clusterSecret: process.env.CLUSTER_SECRET ?? CHARTMESH_SECRET,
     metadata: { role, version: VERSION },
     stopOnSignals: true,
     inspect: INSPECTOR_URL ? createWebSocketInspector({ url: INSPECTOR_URL }).inspect : undefined,

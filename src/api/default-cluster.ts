@@ -66,7 +66,7 @@ class DefaultCluster extends LocalCluster {
  * await Cluster.start({
  *   nodeName: 'api',
  *   seeds: ['10.0.0.5:4369'],
- *   clusterSecret: process.env.CLUSTER_SECRET,
+ *   clusterSecret: process.env.CHARTMESH_SECRET,
  *   stopOnSignals: true,
  * });
  * ```

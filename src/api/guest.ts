@@ -71,7 +71,7 @@ export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
  *
  * const guest = await createGuest({
  *   seeds: ['10.0.0.5:4369', '10.0.0.6:4369'],
- *   clusterSecret: process.env.CLUSTER_SECRET,
+ *   clusterSecret: process.env.CHARTMESH_SECRET,
  * });
  * console.log(guest.getNodeIds());
  * await guest.stop();

@@ -54,6 +54,32 @@ export type ConsoleHandler<TExtra = unknown> = (
  * all that match takes up to 100,000 entities, and runs while its dialog is open. The path of an
  * entity has the edges that its history recorded.
  *
+ * **Views.**
+ *
+ * - While a store is slow, a view has its last answer with its age, or says that there is none.
+ * - A kind's heading links to its entities of an older version. No index covers versions, so that
+ *   list may scan the whole kind.
+ * - A kind with a schedule lists its latest runs first, unless you filter for unfinished or old
+ *   runs.
+ * - An entity is blocked if it waits for a halted one, directly or through others. It is held if
+ *   its node does not run its work yet, or if the handler of a feed fails for it.
+ * - The cluster view marks a kind on a node that has an older version, or whose chart lacks events
+ *   that another node has.
+ * - If a halt has kept the output of a step, Retry asks whether to use it. Cancel run asks whether
+ *   to wait for the current step of a sequence.
+ *
+ * **Charts.**
+ *
+ * - A transition on the root of a machine starts at a frame around all states. A transition that
+ *   stays in its state has no arrow. Inline guards are called `guard`, `guard 2` and so on.
+ * - While a chart has the focus, `+`, `-` and `0` zoom and fit it, and the arrow keys scroll it.
+ * - Each process lays a chart out once. If that fails or takes over 90 seconds, the view says so,
+ *   the error goes to `logger`, and the layout is not repeated for ten minutes.
+ * - The colors of a kind's states come from its first 200 halted entities, and from the parents of
+ *   ten of them. The table and an entity's view check each entity that they show.
+ * - An edge that a deploy has removed or changed is not drawn. The timeline marks such gaps with
+ *   "path not fully known".
+ *
  * @example
  * ```ts
  * import { createServer } from 'node:http';

@@ -9,7 +9,7 @@ import type { Program } from '../support/program.ts';
 import { replaced, sourceOf } from './load-source.ts';
 
 const clusterSecret = 'a secret of thirty-two characters or more';
-const env = { ...process.env, CLUSTER_SECRET: clusterSecret };
+const env = { ...process.env, CHARTMESH_SECRET: clusterSecret };
 
 /** Runs a block, with these ports in place of 4001 and 4002. */
 function run(block: string, ports: readonly number[], imported: readonly string[] = []): Program {

@@ -113,6 +113,28 @@ test('jobs: the removal ends after a day, the report runs nightly, and the envel
   expect(await of(mailKind).count({ status: 'done' })).toBe(1);
 });
 
+test('jobs: a sweep is skipped only while another run is active', () => {
+  const main = `// overlap.ts
+    import { Cluster } from 'chartmesh';
+    import { entities, memoryStore } from 'chartmesh/durable';
+    import { sweepKind } from './sweeps.ts';
+    await Cluster.start({ store: memoryStore() });
+    const sweeps = entities(Cluster, sweepKind);
+    const run = async (key) => (await (await sweeps.create(key, { scheduledAt: 0 })).result()).outcome;
+    globalThis.sweep = () => {
+      globalThis.sweep = () => {};
+      return run('second').then((outcome) => console.log(outcome)); // ended
+    };
+    console.log(await run('first')); // done
+    console.log(await run('third')); // done
+    await Cluster.stop();`;
+  // Without the schedule, the real clock adds no run.
+  const sweeps = blockOf('docs/entities/jobs.md', '// sweeps.ts')
+    .replace(/schedule: .*/, '')
+    .replace("console.log('sweeping')", 'globalThis.sweep()');
+  return expectComments([sweeps, main], 'overlap.ts');
+});
+
 test('terms: the welcome sequence waits a week', async () => {
   const { welcomeKind } = await loadBlock(blockOf('docs/start/terms.md', '// welcome.ts'));
   const { of, skip } = await started({ kinds: [welcomeKind], steps: { welcome() {}, tips() {} } });

@@ -16,6 +16,7 @@ describeBrowser('Mermaid', () => {
       page.evaluate(`mermaid.render('drawn', ${JSON.stringify(code)}).then(({ svg }) => svg)`);
     const diagrams = [
       ...everyBlockOf('README.md', 'mermaid'),
+      ...everyBlockOf('docs/start/concepts.md', 'mermaid'),
       ...everyBlockOf('ARCHITECTURE.md', 'mermaid'),
       ...everyBlockOf('docs/internals/state-charts.md', 'mermaid'),
     ];

@@ -23,7 +23,7 @@ export async function expectNodesMeet(
   const env = {
     ...process.env,
     ...runtime.env,
-    CLUSTER_SECRET: 'a secret of thirty-two characters or more',
+    CHARTMESH_SECRET: 'a secret of thirty-two characters or more',
   };
   const [a, b] = [`a@127.0.0.1:${await freePort()}`, `b@127.0.0.1:${await freePort()}`];
   const run = (id: string, ...seeds: readonly string[]) => {

@@ -24,7 +24,7 @@ test('the cluster of the README prints what the README shows', { tags: 'slow' },
     .replaceAll(/\b4001\b/g, `${await freePort()}`)
     .replaceAll(/\b4002\b/g, `${await freePort()}`);
   const [first = '', second = ''] = session.match(/(?<=^\$ node cluster\.mjs ).*(?= &)/gm) ?? [];
-  const env = { ...process.env, CLUSTER_SECRET: 'as long as a secret ought to be' };
+  const env = { ...process.env, CHARTMESH_SECRET: 'as long as a secret ought to be' };
   const a = runProgram(source, { args: first.split(' '), env });
   await a.until(/running/);
   const b = runProgram(source, { args: second.split(' '), env });
@@ -41,7 +41,7 @@ test('the first service of the guide prints what its page shows', { tags: 'slow'
     .replaceAll(/\b4003\b/g, `${await freePort()}`)
     .replaceAll(/\b4004\b/g, `${await freePort()}`);
   const [first = '', second = ''] = session.match(/(?<=^\$ node greet\.mjs )[^&\n]*\d/gm) ?? [];
-  const env = { ...process.env, CLUSTER_SECRET: 'as long as a secret ought to be' };
+  const env = { ...process.env, CHARTMESH_SECRET: 'as long as a secret ought to be' };
   const greeter = runProgram(source, { args: first.split(' '), env });
   await greeter.until(/ready\n/);
   const caller = runProgram(source, { args: second.split(' '), env });
@@ -85,7 +85,7 @@ test('the limits that the overview names are the limits', () => {
   const text = read('docs/start/overview.md').replace(/\s+/g, ' ');
   expect(text).toContain(
     `${LIMITS.maxNodes.toLocaleString('en')} known nodes, ` +
-      `${FIXED.maxRecordBytes / 1_024} KiB in a record, ` +
+      `${FIXED.maxRecordBytes / 1_024} KiB in each chunk of a message, ` +
       `${LIMITS.maxPendingHandshakes} handshakes at once`,
   );
 });

@@ -116,6 +116,11 @@ export function createCore(input: CoreInput): Core {
     environment: config.environment,
     isLeaving: () => sessionLifecycle.isLeaving,
     isSuspect: (id) => (sessions.with(id)?.liveness.verdict ?? 'fresh') !== 'fresh',
+    redials: {
+      hasLeft: (id) => peers.get(id)?.getSnapshot().matches({ disconnected: 'left' }) ?? true,
+      dial: (id, failed) =>
+        sessionLifecycle.isHungUp(id) ? undefined : dialling.dialPeer(id, failed),
+    },
     links,
     nodes: () => nodes.withSessions(),
   });

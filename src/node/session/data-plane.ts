@@ -58,6 +58,14 @@ export interface LinkMaker {
   closeUnused(): void;
 }
 
+/** Restores a broken link sooner than the peer's backoff would. */
+export interface Redials {
+  /** Whether the node has said goodbye, or is forgotten. */
+  hasLeft(id: NodeId): boolean;
+  /** Dials once, unless the node was hung up on. The result cancels the dial. */
+  dial(id: NodeId, failed: () => void): (() => void) | undefined;
+}
+
 /** The services of a node for its data plane. */
 export interface DataPlaneHost {
   readonly clusterName: string;
@@ -96,6 +104,7 @@ export interface DataPlaneHost {
   isLeaving(): boolean;
   /** Whether a connected node has missed heartbeats. */
   isSuspect(id: NodeId): boolean;
+  readonly redials?: Redials | undefined;
   /** Set only on a guest. */
   readonly links?: LinkMaker | null | undefined;
   /** This node first, then every node with a session. */

@@ -73,7 +73,7 @@ export class RoomClient {
     try {
       reply = await this.#send(to, type, data, options);
     } catch (error) {
-      throw this.#error(to, type, failureOf(error));
+      throw this.#error(to, type, failureOf(error, this.name));
     }
     const outcome = codec.decode(reply);
     if (Array.isArray(outcome)) {

@@ -2,6 +2,7 @@
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { ShardingError } from '../../errors/sharding.ts';
 import { thrownText } from '../../errors/short-text.ts';
+import { preview } from '../../errors.ts';
 import { type Failure, failure } from './protocol.ts';
 
 const WORDINGS: {
@@ -22,7 +23,6 @@ const WORDINGS: {
 };
 
 const REASONS: Readonly<Record<string, EntityErrorReason>> = {
-  NO_SHARD_SUBSCRIBER: 'not_served',
   SHARDS_DIFFER: 'not_served',
   SHARD_OWNER_LOST: 'timeout',
   REQUEST_TIMEOUT: 'timeout',
@@ -50,7 +50,11 @@ export function roomError(room: string, call: string, failed: Failure): EntityEr
 }
 
 /** Translates the error of a keyed request, and throws any other error again. */
-export function failureOf(error: unknown): Failure {
+export function failureOf(error: unknown, kind: string): Failure {
   if (!(error instanceof ShardingError)) throw error;
+  if (error.code === 'NO_SHARD_SUBSCRIBER') {
+    const problem = `check the name of the kind ${preview(kind)}, and that a connected node passes its machine to rooms()`;
+    return failure('not_served', problem, error.delivered);
+  }
   return failure(REASONS[error.code] ?? 'unreadable', error, error.delivered);
 }

@@ -35,6 +35,7 @@ export class RoomServer implements RoomHost, Adopter {
   readonly machine: AnyStateMachine;
   readonly codec: RoomCodec;
   readonly rooms = new Map<string, Room>();
+  readonly outwaitsRequests = true;
   readonly #kind: RoomKind;
   readonly #sweep: Pause;
 

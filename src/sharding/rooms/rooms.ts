@@ -35,6 +35,10 @@ const byCluster = new WeakMap<
  * after a crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can
  * create the same key, and afterwards the key's owner keeps its own room.
  *
+ * A broken link is a partition if it is not restored within 2 s. Until then, no room is lost, also
+ * during a move, and calls wait even if they time out. The stop of a node must outlast that wait:
+ * it gets 5 s for its rooms, or `leaveTimeoutMs` if that is set.
+ *
  * The inspector, `chartmesh ls`, `show` and the console name a room by kind and key, as
  * `lots/vase`.
  *

@@ -1,6 +1,6 @@
 /** Nodes join, stop and stall, and links are reset, while rooms are asked, followed and listed. */
 import { expect, test } from 'vitest';
-import { createMachine, sendTo } from 'xstate';
+import { createMachine, fromCallback, sendTo } from 'xstate';
 import { type Rooms, rooms } from '../../../src/sharding/index.ts';
 import { seededRandom } from '../../../src/testing/index.ts';
 import { inGate } from '../../support/gate.ts';
@@ -25,19 +25,33 @@ const child = createMachine({
     },
   },
 });
+const copies = new Map<string, { live: number; most: number }>();
+const census = fromCallback<{ type: string }, string>(({ input: key }) => {
+  const count = copies.get(key) ?? { live: 0, most: 0 };
+  copies.set(key, count);
+  count.live += 1;
+  count.most = Math.max(count.most, count.live);
+  return () => {
+    count.live -= 1;
+  };
+});
 const machine = counter(
   {
-    invoke: {
-      id: 'child',
-      src: 'child',
-      input: ({ self }: { self: object }) => ({ parent: self }),
-    },
+    invoke: [
+      {
+        id: 'child',
+        src: 'child',
+        input: ({ self }: { self: object }) => ({ parent: self }),
+      },
+      { src: 'census', input: ({ context }: { context: { key: string } }) => context.key },
+    ],
     on: { pass: { actions: sendTo('child', ({ event }) => event) } },
   },
-  { child },
+  { child, census },
 );
 
 test.each(SEEDS)('seed %i loses no room, child or subscriber', { tags: 'slow' }, async (seed) => {
+  copies.clear();
   const random = seededRandom(seed);
   const pick = <T>(all: readonly T[]) => all[Math.floor(random.float() * all.length)] as T;
   const network = { latencyMs: { min: 0.1, max: pick([1, 10, 40]) } };
@@ -49,7 +63,7 @@ test.each(SEEDS)('seed %i loses no room, child or subscriber', { tags: 'slow' },
     ['a', lots],
     ['b', await join('b')],
   ]);
-  for (const key of KEYS) await create({}, key);
+  for (const key of KEYS) await create({ key }, key);
   const all = KEYS.map((key) => ({
     key,
     seen: follow(lots.get(key)),
@@ -77,32 +91,38 @@ test.each(SEEDS)('seed %i loses no room, child or subscriber', { tags: 'slow' },
     timer = sim.clock.setTimeout(call, pick([1, 20, 300]));
   }
   let timer = sim.clock.setTimeout(call, 0);
-  /** Stalls a node a few messages into the change that follows. */
-  function stallSoon(names: readonly string[]) {
-    const [name, delayMs] = [pick(names), random.float() * 4 * network.latencyMs.max];
+  const soon = (messages: number) => random.float() * messages * network.latencyMs.max;
+  /** Resets one link up to three times, also while it is being restored. */
+  function resetSoon(names: readonly string[]) {
+    const one = pick(names);
+    const other = pick(['gate', ...names.filter((name) => name !== one)]);
+    for (const delayMs of [soon(4), soon(12), soon(24)].slice(0, pick([1, 2, 3])))
+      sim.clock.setTimeout(() => sim.resetLinks(one, other), delayMs);
+  }
+  /** Stalls a node, and may reset a link, a few messages into the change that follows. */
+  function disturbSoon(names: readonly string[]) {
+    const [name, delayMs] = [pick(names), soon(4)];
+    // A stalled node cannot reconnect, and a link that is down for two seconds is a partition.
+    const stallMs = pick(isResetting ? [1, 500] : [1, 500, 3_000]);
     sim.clock.setTimeout(() => sim.node(name).status === 'running' && sim.freeze(name), delayMs);
-    sim.clock.setTimeout(() => sim.thaw(), delayMs + pick([1, 500, 3_000]));
+    sim.clock.setTimeout(() => sim.thaw(), delayMs + stallMs);
+    if (isResetting) resetSoon(names);
   }
 
   for (let round = 0; round < 8; round += 1) {
     const [name, names] = [pick(NAMES), [...serving.keys()]];
-    isResetting = serving.has(name) && (serving.size === 2 || random.float() < 0.3);
-    if (isResetting) sim.resetLinks(name, pick(['gate', ...names.filter((each) => each !== name)]));
+    const isStaying = serving.has(name) && (serving.size === 2 || random.float() < 0.3);
+    isResetting = isStaying || random.float() < 0.6;
+    if (isStaying) disturbSoon(names);
     else if (serving.delete(name)) {
-      stallSoon(names);
+      disturbSoon(names);
       await stop(name);
     } else {
       await start(name);
-      stallSoon([...names, name]);
+      disturbSoon([...names, name]);
       serving.set(name, rooms(sim.node(name).cluster, { name: 'lots', machine }));
     }
     await sim.advance(4_000);
-    // A link that is reset again within 15 s is redialled with a backoff, which is a partition.
-    if (isResetting) {
-      sim.clock.clearTimeout(timer);
-      await sim.advance(13_000);
-      call();
-    }
   }
   sim.clock.clearTimeout(timer);
   await sim.settle(Promise.all(calls));
@@ -113,6 +133,7 @@ test.each(SEEDS)('seed %i loses no room, child or subscriber', { tags: 'slow' },
   );
   for (const { key, seen, replies, inDoubt } of all) {
     const { n } = await context(key);
+    expect(copies.get(key)).toEqual({ live: 1, most: 1 });
     expect(new Set(replies).size).toBe(replies.length);
     expect(n).toBeGreaterThanOrEqual(replies.length);
     expect(n).toBeLessThanOrEqual(replies.length + inDoubt);

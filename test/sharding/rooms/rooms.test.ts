@@ -275,3 +275,13 @@ test('malformed replies fail their calls as unreadable', async () => {
     expect(seen).toEqual(['unreadable']);
   }
 });
+
+test('the error for a mistyped kind names it, and the remedy', async () => {
+  const { sim } = await site({ machine: counter() });
+  const mistyped = rooms(sim.node('gate').cluster, { name: 'lost' });
+  const { reason, message } = await sim.settle(mistyped.list().catch((error) => error));
+  expect(reason).toBe('not_served');
+  expect(message).toBe(
+    'list of lost failed: no node serves it: check the name of the kind "lost", and that a connected node passes its machine to rooms()',
+  );
+});

@@ -14,7 +14,8 @@ const SHARD = v.pipe(COUNT, v.maxValue(SHARDING.maxShards - 1));
 
 export const MOVE_MESSAGE = v.variant('type', [
   // The sender owns the shard. The receiver answers with its states, and then `released`.
-  v.object({ type: v.literal('claim'), shard: SHARD, claim: COUNT }),
+  // `ledger` identifies its record of received states. 0.5.0 has none, and gets no state twice.
+  v.object({ type: v.literal('claim'), shard: SHARD, claim: COUNT, ledger: v.optional(COUNT) }),
   // The sender has released the shard. The receiver answers its open claim at once.
   v.object({ type: v.literal('unclaim'), shard: SHARD }),
   v.object({
@@ -23,6 +24,11 @@ export const MOVE_MESSAGE = v.variant('type', [
     key: v.pipe(v.string(), v.nonEmpty()),
     bytes: v.custom<Uint8Array>((value) => value instanceof Uint8Array),
     ageMs: v.pipe(v.number(), v.finite(), v.minValue(0)),
+    serial: v.optional(COUNT),
+    // All earlier states are confirmed, so the receiver can forget their serial numbers.
+    isFirst: v.optional(v.boolean()),
+    // The state is sent again. Only this ledger shows whether it has arrived before.
+    retryOf: v.optional(COUNT),
   }),
   // `keys` had a handler on the sender. Null stands for all keys of the shard.
   v.object({
@@ -34,10 +40,24 @@ export const MOVE_MESSAGE = v.variant('type', [
     passedTo: v.optional(v.pipe(v.string(), v.maxLength(1_024))),
   }),
   // Confirms a `state`, so that a stopping node knows when it may leave.
-  v.object({ type: v.literal('taken'), shard: SHARD, key: v.string() }),
+  v.object({
+    type: v.literal('taken'),
+    shard: SHARD,
+    key: v.string(),
+    serial: v.optional(COUNT),
+    // The ledger of a retry is gone, so the state was discarded.
+    isInDoubt: v.optional(v.boolean()),
+  }),
 ]);
 
 export type MoveMessage = v.InferOutput<typeof MOVE_MESSAGE>;
+type MessageOf<TType> = Extract<MoveMessage, { type: TType }>;
+
+interface SentState {
+  message: MessageOf<'state'>;
+  readonly savedAt: number;
+  readonly ledger: number | undefined;
+}
 
 export interface PeerHost {
   readonly clock: Clock;
@@ -45,19 +65,30 @@ export interface PeerHost {
   /** The number of this transport's endpoint. */
   readonly from: number;
   readonly maxBytes: number;
+  /** Returns a number that this endpoint has not used before. */
+  nextSerial(): number;
   lost(key: string, cause: unknown): void;
 }
 
-/** An endpoint of another node that takes part in moves. */
+/**
+ * An endpoint of another node that takes part in moves. It outlasts a reset of the link. A state
+ * that it has not confirmed may already run there, so that state is retried only with this peer.
+ */
 export class MovePeer implements Target {
-  readonly association: Association;
+  association: Association;
   readonly number: number;
-  /** The shards of its last announcement. Null before the first one. */
+  /** The shards of its last announcement. Null before the first one over the present link. */
   shards: ReadonlySet<number> | null = null;
   /** When its last state arrived. */
   lastStateAt = Number.NEGATIVE_INFINITY;
-  /** The keys of the states that it has not confirmed yet, by shard. */
-  readonly unconfirmed = new Map<number, Set<string>>();
+  /** When its link broke. Null once it has announced itself again. */
+  absentSince: number | null = null;
+  /** The states that it has not confirmed yet, by shard and key. */
+  readonly unconfirmed = new Map<number, Map<string, SentState>>();
+  /** The serial numbers of the states that it has sent, and may send again. */
+  #ledger: { readonly id: number; readonly serials: Set<number> };
+  #remoteLedger: number | undefined;
+  #returnedAt = Number.NEGATIVE_INFINITY;
   /** When it stopped announcing each shard that it has served. */
   readonly #releasedAt = new Map<number, number>();
   readonly #host: PeerHost;
@@ -69,6 +100,7 @@ export class MovePeer implements Target {
     this.association = association;
     this.number = number;
     this.#host = host;
+    this.#ledger = { id: host.nextSerial(), serials: new Set() };
     this.#retry = pauseBefore(() => this.#flush(), host.clock, MOVES.pollMs);
   }
 
@@ -78,11 +110,35 @@ export class MovePeer implements Target {
       if (!shards.has(shard) && shard < SHARDING.maxShards) this.#releasedAt.set(shard, now);
     }
     this.shards = shards;
+    if (this.absentSince !== null) this.#returnedAt = now;
+    this.absentSince = null;
   }
 
-  /** Whether it has announced the shard at any time from `since` on. */
-  hasServed(shard: number, since: number): boolean {
-    return this.shards?.has(shard) || (this.#releasedAt.get(shard) ?? -Infinity) >= since;
+  unlinked(): void {
+    this.absentSince = this.#host.clock.now();
+    this.shards = null;
+  }
+
+  relinked(association: Association): void {
+    this.association = association;
+    this.#queue.clear();
+    this.#bytes = 0;
+    if (this.#remoteLedger === undefined) this.#giveUp(LOSSES.unconfirmed);
+  }
+
+  /** When it last released the shard. It may have released any shard while it was absent. */
+  releasedAt(shard: number): number {
+    return Math.max(this.#returnedAt, this.#releasedAt.get(shard) ?? -Infinity);
+  }
+
+  sendClaim(shard: number, claim: number): void {
+    this.send({ type: 'claim', shard, claim, ledger: this.#ledger.id });
+  }
+
+  /** The answer to a claim must not overtake states that a broken link has lost. */
+  claimed({ shard, ledger }: MessageOf<'claim'>): void {
+    this.#remoteLedger = ledger;
+    this.retryStates(shard);
   }
 
   send(message: MoveMessage): void {
@@ -93,20 +149,56 @@ export class MovePeer implements Target {
   }
 
   sendState(shard: number, key: string, { bytes, savedAt }: SavedState): void {
-    this.unconfirmed.set(shard, (this.unconfirmed.get(shard) ?? new Set()).add(key));
-    this.send({ type: 'state', shard, key, bytes, ageMs: this.#host.clock.now() - savedAt });
+    const ageMs = this.#host.clock.now() - savedAt;
+    const [serial, isFirst] = [this.#host.nextSerial(), this.unconfirmed.size === 0];
+    const message = { type: 'state', shard, key, bytes, ageMs, serial, isFirst } as const;
+    const sent = { message, savedAt, ledger: this.#remoteLedger };
+    this.unconfirmed.set(shard, (this.unconfirmed.get(shard) ?? new Map()).set(key, sent));
+    this.send(message);
   }
 
-  confirmed(shard: number, key: string): void {
-    const keys = this.unconfirmed.get(shard);
-    if (keys?.delete(key) && keys.size === 0) this.unconfirmed.delete(shard);
+  retryStates(shard: number): void {
+    for (const sent of this.unconfirmed.get(shard)?.values() ?? []) {
+      if (sent.ledger === undefined || this.#queue.has(sent.message)) continue;
+      const ageMs = this.#host.clock.now() - sent.savedAt;
+      sent.message = { ...sent.message, ageMs, isFirst: false, retryOf: sent.ledger };
+      this.send(sent.message);
+    }
+  }
+
+  /** Confirms a state. Returns whether it certainly arrives for the first time. */
+  acceptState({ shard, key, serial, isFirst, retryOf }: MessageOf<'state'>): boolean {
+    this.lastStateAt = this.#host.clock.now();
+    if (this.#ledger.serials.size >= MOVES.maxRememberedStates)
+      this.#ledger = { id: this.#host.nextSerial(), serials: new Set() };
+    const { id, serials } = this.#ledger;
+    const isInDoubt = retryOf !== undefined && retryOf !== id;
+    this.send({ type: 'taken', shard, key, serial, isInDoubt });
+    if (serial === undefined) return true;
+    if (isInDoubt || serials.has(serial)) return false;
+    if (isFirst) serials.clear();
+    serials.add(serial);
+    return true;
+  }
+
+  confirmed({ shard, key, serial, isInDoubt }: Omit<MessageOf<'taken'>, 'type'>): void {
+    const states = this.unconfirmed.get(shard);
+    if (serial !== undefined && serial !== states?.get(key)?.message.serial) return;
+    if (!states?.delete(key)) return;
+    if (states.size === 0) this.unconfirmed.delete(shard);
+    if (isInDoubt) this.#host.lost(key, LOSSES.unconfirmed);
   }
 
   /** Reports the unconfirmed states with this cause. */
   close(cause: string): void {
     this.#retry.stop();
-    for (const keys of this.unconfirmed.values())
-      for (const key of keys) this.#host.lost(key, cause);
+    this.#giveUp(cause);
+  }
+
+  #giveUp(cause: string): void {
+    for (const states of this.unconfirmed.values())
+      for (const key of states.keys()) this.#host.lost(key, cause);
+    this.unconfirmed.clear();
   }
 
   /** Leaves room in the link's send queue, which the requests and replies need too. */
@@ -130,7 +222,7 @@ export class MovePeer implements Target {
   /** Without any message but a state, a claim times out, which its node reports. */
   #drop(message: MoveMessage): void {
     if (message.type !== 'state') return;
-    this.confirmed(message.shard, message.key);
+    this.confirmed(message);
     this.#host.lost(message.key, LOSSES.full);
   }
 }

@@ -1,0 +1,73 @@
+/**
+ * The nodes whose link has just broken without a goodbye. Such a node may still run its machines,
+ * so moves wait for it. It is dialled meanwhile, since its backoff may be longer than that wait.
+ * Only `poll` causes traffic, so a node without movable machines reconnects as configured.
+ */
+import { MOVES } from '../../limits/moves.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+import type { DataPlaneHost } from '../../node/session/data-plane.ts';
+import type { Association } from '../association/association.ts';
+import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
+
+interface AbsenceHost extends Pick<PartHost, 'ports'> {
+  readonly host: Pick<DataPlaneHost, 'redials'>;
+  association(nodeId: NodeId): Association | undefined;
+}
+
+interface Absence {
+  readonly until: number;
+  /** When to dial again. Infinite during a dial. */
+  dialAt: number;
+  cancelDial?: (() => void) | undefined;
+  /** Whether the node is linked again, and only its announcements are missing. */
+  isBack: boolean;
+}
+
+export class Absences extends NodePart<AbsenceHost> implements ServicePart {
+  readonly #absences = new Map<NodeId, Absence>();
+
+  lost({ nodeId, isGuest }: Association): void {
+    if (isGuest) return;
+    const now = this.node.ports.clock.now();
+    for (const [id, { until, isBack }] of this.#absences) {
+      if (id === nodeId || (now >= until && !isBack)) this.#end(id);
+    }
+    this.#absences.set(nodeId, { until: now + MOVES.holdMs, dialAt: now, isBack: false });
+  }
+
+  stopped(): void {
+    for (const id of this.#absences.keys()) this.#end(id);
+  }
+
+  /** Dials the absent nodes, and returns them. Call it regularly until none is left. */
+  poll(): readonly NodeId[] {
+    const { host, ports } = this.node;
+    const now = ports.clock.now();
+    for (const [id, absence] of this.#absences) {
+      if (absence.isBack) continue;
+      const association = this.node.association(id);
+      if (association) this.#awaitAnnouncements(association, absence);
+      else if (now >= absence.until || host.redials?.hasLeft(id)) this.#end(id);
+      else if (now >= absence.dialAt) {
+        absence.dialAt = Infinity;
+        absence.cancelDial = host.redials?.dial(id, () => {
+          absence.dialAt = now + MOVES.redialMs;
+        });
+      }
+    }
+    return [...this.#absences.keys()];
+  }
+
+  #awaitAnnouncements(association: Association, absence: Absence): void {
+    const { nodeId } = association;
+    absence.isBack = true;
+    association.callService(['station.all'], MOVES.holdMs, () => {
+      if (this.#absences.get(nodeId) === absence) this.#end(nodeId);
+    });
+  }
+
+  #end(id: NodeId): void {
+    this.#absences.get(id)?.cancelDial?.();
+    this.#absences.delete(id);
+  }
+}

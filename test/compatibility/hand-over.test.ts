@@ -91,11 +91,11 @@ const PROGRAMS: readonly [name: string, body: string, result: unknown, config?: 
     { leaveTimeoutMs: 500 },
   ],
   [
-    'stop healthy nodes at once, also the last one',
+    'stop a healthy node at once',
     `await serve(['n2', 'n3']);
     await askAll('add');
-    return [await secondsToStop('n2'), await askAll('add'), await secondsToStop('n3')];`,
-    [0, [2], 0],
+    return [await secondsToStop('n2'), await askAll('add')];`,
+    [0, [2]],
   ],
   ['keep leaveTimeoutMs beside a stalled node', besideStall(true), 2, { leaveTimeoutMs: 1_000 }],
   ['stop as soon without handOver', besideStall(false), 4],

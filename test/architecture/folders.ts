@@ -28,18 +28,11 @@ export function circleProblems(files: ReadonlyMap<string, string>): readonly str
     );
 }
 
-/**
- * The only allowed cyclic import. A `TestClock` makes each `NodeClock`, whose public constructor
- * takes a whole `TestClock`. A narrower type would lose members that released programs may name.
- */
-const WAY_BACK = { from: 'src/testing/clock/node-clock.ts', to: 'src/testing/clock/clock.ts' };
-
 /** Files that import themselves through other files. Types count. */
 export function fileCircleProblems(files: ReadonlyMap<string, string>): readonly string[] {
   const targets = new Map(
     [...files].map(([path, text]) => [path, new Set(filesImported(path, text))]),
   );
-  targets.get(WAY_BACK.from)?.delete(WAY_BACK.to);
   return [...targets].flatMap(([path, imported]) =>
     [...imported]
       // `circleProblems` and the layers report a cycle through several folders.

@@ -1,20 +1,8 @@
 import type { Clock, Timer } from '../../ports.ts';
-import { type Due, EventHeap } from './event-heap.ts';
-import { NodeClock, timerDelayMs } from './node-clock.ts';
+import { EventHeap } from './event-heap.ts';
+import { type ClockEvent, type EventKind, NodeClock, timerDelayMs } from './node-clock.ts';
 import { SimulationError } from './simulation-error.ts';
 import { assertValid, CALLBACK, LIMIT, SHIFT, SPAN } from './simulation-schema.ts';
-
-/** After a pause, a process runs its timers before reading its sockets. */
-export type EventKind = 'timer' | 'io';
-
-export interface ClockEvent extends Due {
-  atMs: number;
-  order: number;
-  readonly kind: EventKind;
-  readonly node: NodeClock | null;
-  readonly fire: () => void;
-  state: 'waiting' | 'held' | 'over';
-}
 
 /** Called with the clock of the event's node, or with null for an event of the network. */
 export type EventWatcher = (node: NodeClock | null) => void;

@@ -1,6 +1,26 @@
 import type { Clock, Timer } from '../../ports.ts';
-import type { ClockEvent, EventKind, TestClock } from './clock.ts';
+import type { Due } from './event-heap.ts';
 import { assertValid, SHIFT } from './simulation-schema.ts';
+
+/** After a pause, a process runs its timers before reading its sockets. */
+export type EventKind = 'timer' | 'io';
+
+export interface ClockEvent extends Due {
+  atMs: number;
+  order: number;
+  readonly kind: EventKind;
+  readonly node: NodeClock | null;
+  readonly fire: () => void;
+  state: 'waiting' | 'held' | 'over';
+}
+
+/** The members of `TestClock` that a node's clock uses. */
+interface SharedClock extends Pick<Clock, 'now' | 'wallNow' | 'clearTimeout'> {
+  schedule(fire: () => void, delayMs: number, kind: EventKind, node: NodeClock): Timer;
+  queueTurn(run: () => void, node: NodeClock): void;
+  release(event: ClockEvent): void;
+  disown(count: number): void;
+}
 
 /** A node's clock on a shared `TestClock`. It can be frozen, thawed and stopped like a process. */
 export class NodeClock implements Clock {
@@ -8,7 +28,7 @@ export class NodeClock implements Clock {
   readonly name: string;
   /** When the node's host booted. Each simulated node runs on its own host. */
   readonly machineStartedAt: number;
-  readonly #clock: TestClock;
+  readonly #clock: SharedClock;
   #wallOffsetMs: number;
   #state: 'running' | 'frozen' | 'stopped' = 'running';
   /** Numbers instead of sets, because sets would cost more time than the rest of the clock. */
@@ -19,7 +39,7 @@ export class NodeClock implements Clock {
   #held: ClockEvent[] = [];
   #heldTurns: (() => void)[] = [];
 
-  constructor(clock: TestClock, wallOffsetMs: number, name: string) {
+  constructor(clock: SharedClock, wallOffsetMs: number, name: string) {
     this.#clock = clock;
     this.#wallOffsetMs = wallOffsetMs;
     this.name = name;

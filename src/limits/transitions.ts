@@ -52,12 +52,12 @@ export const FEEDS = {
    * Transitions per transaction. Each takes a savepoint, and more than 64 savepoints slow down all
    * PostgreSQL readers.
    */
-  maxStepsInTransaction: 50,
+  maxEntriesInTransaction: 50,
   /** Transitions of one entity that are delivered before the other entities are served. */
-  stepsPerEntity: 25,
+  entriesPerEntity: 25,
   /**
-   * Entities per page. A consumer holds `stepsPerEntity` transition ids for each of them, but only
-   * the bodies that its current transaction has fetched.
+   * Entities per page. A consumer holds `entriesPerEntity` transition ids for each of them, but
+   * only the bodies that its current transaction has fetched.
    */
   keysInPage: 50,
   /**

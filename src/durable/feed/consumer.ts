@@ -115,7 +115,7 @@ export class Consumer {
         after = page.next;
         if (page.keys.length === 0 || this.#isStopped) continue;
         isEmpty = false;
-        const { ready, waitMs } = await this.#readySteps(page.keys, isParked);
+        const { ready, waitMs } = await this.#readyEntries(page.keys, isParked);
         dueMs = Math.min(dueMs, waitMs);
         const delivery = new Delivery(this.#delivery, ready);
         taken += await delivery.run();
@@ -141,20 +141,20 @@ export class Consumer {
    * Returns the transitions that can be delivered now: for each entity, those before the first one
    * that is waiting for a retry. It also returns the time until the earliest of those retries.
    */
-  async #readySteps(cursors: readonly InboxPosition[], isParked: boolean) {
+  async #readyEntries(cursors: readonly InboxPosition[], isParked: boolean) {
     const { store, queue, clock } = this.#host;
     const keys = [...new Set(cursors.map(({ key }) => key))];
     const ready: WaitingEntry[] = [];
     const held = new Set<string>();
     let waitMs = Number.POSITIVE_INFINITY;
     // Read more transitions of each entity if there are too few entities to fill a batch.
-    const limit = Math.max(FEEDS.stepsPerEntity, Math.ceil(this.#batchSize / keys.length));
-    for (const step of await store.firstSteps(queue, keys, limit)) {
-      if (held.has(step.key)) continue;
-      const ownMs = waitMsOf(step, clock.wallNow());
-      if (step.note === null || (isParked && ownMs === 0)) ready.push(step);
+    const limit = Math.max(FEEDS.entriesPerEntity, Math.ceil(this.#batchSize / keys.length));
+    for (const entry of await store.firstSteps(queue, keys, limit)) {
+      if (held.has(entry.key)) continue;
+      const ownMs = waitMsOf(entry, clock.wallNow());
+      if (entry.note === null || (isParked && ownMs === 0)) ready.push(entry);
       else {
-        held.add(step.key);
+        held.add(entry.key);
         waitMs = Math.min(waitMs, ownMs);
       }
     }

@@ -71,12 +71,12 @@ export class Delivery {
   hasYielded = false;
 
   /**
-   * `steps` are the transitions to deliver. They must be grouped by entity, and each group must
+   * `entries` are the transitions to deliver. They must be grouped by entity, and each group must
    * start with the entity's oldest waiting transition.
    */
-  constructor(host: DeliveryHost, steps: readonly WaitingEntry[]) {
+  constructor(host: DeliveryHost, entries: readonly WaitingEntry[]) {
     this.#host = host;
-    this.#remaining = [...steps];
+    this.#remaining = [...entries];
   }
 
   /**
@@ -111,55 +111,55 @@ export class Delivery {
       await this.#isolate(taken, cause);
     }
     this.#taken += taken.size;
-    for (const [step, failure] of taken) if (failure !== null) this.#failed(step, failure);
+    for (const [waiting, failure] of taken) if (failure !== null) this.#failed(waiting, failure);
   }
 
   async #fill(transaction: FeedTransaction, taken: Taken): Promise<void> {
     const { clock, isLocking, isStopped } = this.#host;
     if (!(await this.#lockFeedIfExclusive(transaction))) return;
     const until = clock.now() + (isLocking ? FEEDS.lockingSliceMs : FEEDS.sliceMs);
-    for (let count = 0; count < FEEDS.maxStepsInTransaction && !isStopped(); count += 1) {
-      const [step] = this.#remaining;
+    for (let count = 0; count < FEEDS.maxEntriesInTransaction && !isStopped(); count += 1) {
+      const [waiting] = this.#remaining;
       // A transition with a `note` (retry state) has failed before. It may abort the whole
       // transaction, so it gets a transaction of its own.
-      if (step === undefined || (step.note !== null && taken.size > 0)) return;
-      const following = this.#remaining.slice(1, FEEDS.maxStepsInTransaction - count);
-      const body = await transaction.take(step, following);
+      if (waiting === undefined || (waiting.note !== null && taken.size > 0)) return;
+      const following = this.#remaining.slice(1, FEEDS.maxEntriesInTransaction - count);
+      const body = await transaction.take(waiting, following);
       // Remove the transition from the list only now, after `take` has returned. If it were removed
       // earlier and `take` threw, the delivery could continue with the entity's next transition,
       // which would then overtake this one.
       this.#remaining.shift();
-      if (body) this.#bodies.set(step, body);
-      const failure = body && (await this.#handle(step, body, transaction));
-      if (transaction.hasConflict) return this.#giveWay(step, transaction, taken);
-      if (body) taken.set(step, failure);
-      if (failure) await transaction.putBack(step, nextNote(step, clock.wallNow()));
+      if (body) this.#bodies.set(waiting, body);
+      const failure = body && (await this.#handle(waiting, body, transaction));
+      if (transaction.hasConflict) return this.#giveWay(waiting, transaction, taken);
+      if (body) taken.set(waiting, failure);
+      if (failure) await transaction.putBack(waiting, nextNote(waiting, clock.wallNow()));
       const isLate = clock.now() >= until;
       // Leave the entity's later transitions for a later scan. If this transition has failed or
       // another consumer has taken it, they must not overtake it. If the transaction is out of time
       // (`isLate`), skipping them keeps one slow entity from starving the others.
-      if (!body || failure || isLate) this.#skip(step.key);
-      if (isLate || (body && step.note !== null)) return;
+      if (!body || failure || isLate) this.#skip(waiting.key);
+      if (isLate || (body && waiting.note !== null)) return;
     }
   }
 
   /** The next transitions that may share a call. One that has failed before is retried alone. */
   #nextBatch(): readonly WaitingEntry[] {
-    const steps = this.#remaining.slice(0, this.#host.batch?.size ?? 0);
-    const failedAt = steps.findIndex(({ note }) => note !== null);
-    return failedAt < 0 ? steps : steps.slice(0, failedAt);
+    const entries = this.#remaining.slice(0, this.#host.batch?.size ?? 0);
+    const failedAt = entries.findIndex(({ note }) => note !== null);
+    return failedAt < 0 ? entries : entries.slice(0, failedAt);
   }
 
   /** Passes a batch to one call of the handler, and throws if that call fails. */
-  async #fillAtOnce(transaction: FeedTransaction, taken: Taken, steps: readonly WaitingEntry[]) {
+  async #fillAtOnce(transaction: FeedTransaction, taken: Taken, entries: readonly WaitingEntry[]) {
     const { queue, batch, conflicted, report } = this.#host;
     if (!(await this.#lockFeedIfExclusive(transaction))) return;
-    const bodies = await this.#takeBatch(transaction, taken, steps);
+    const bodies = await this.#takeBatch(transaction, taken, entries);
     const [first] = taken.keys();
     if (first === undefined) return;
     const failure = await this.#call(null, transaction, () => {
-      const entries = bodies.map(({ key, body }) => readEntry(key, body));
-      return (tx) => batch?.handle(entries, tx);
+      const decoded = bodies.map(({ key, body }) => readEntry(key, body));
+      return (tx) => batch?.handle(decoded, tx);
     });
     if (failure === null && !transaction.hasConflict) return;
     if (transaction.hasConflict || isDeadlock(failure?.cause)) conflicted();
@@ -171,7 +171,7 @@ export class Delivery {
       const error = new FeedError(queue, reason, { ...rest, detail });
       withQuotable(
         error,
-        [...taken.keys()].flatMap((step) => this.#secretsOf(step)),
+        [...taken.keys()].flatMap((waiting) => this.#secretsOf(waiting)),
       );
       report(null, error);
     }
@@ -182,24 +182,26 @@ export class Delivery {
    * Takes transitions until the batch is full. If another consumer has one, the later transitions
    * of that entity are left for a later scan, so that they cannot overtake it.
    */
-  async #takeBatch(transaction: FeedTransaction, taken: Taken, steps: readonly WaitingEntry[]) {
-    const locked = await transaction.lockBatch?.(steps);
+  async #takeBatch(transaction: FeedTransaction, taken: Taken, entries: readonly WaitingEntry[]) {
+    const locked = await transaction.lockBatch?.(entries);
     const bodies: { readonly key: string; readonly body: Uint8Array }[] = [];
     const skipped = new Set<string>();
     let bytes = 0;
-    for (const step of steps) {
+    for (const waiting of entries) {
       if (bytes >= FEEDS.fullBatchBytes) break;
-      const isFree = !skipped.has(step.key) && (locked?.has(step.id) ?? true);
-      const body = isFree ? await transaction.take(step) : null;
-      if (body === null) skipped.add(step.key);
+      const isFree = !skipped.has(waiting.key) && (locked?.has(waiting.id) ?? true);
+      const body = isFree ? await transaction.take(waiting) : null;
+      if (body === null) skipped.add(waiting.key);
       else {
-        taken.set(step, null);
-        this.#bodies.set(step, body);
-        bodies.push({ key: step.key, body });
+        taken.set(waiting, null);
+        this.#bodies.set(waiting, body);
+        bodies.push({ key: waiting.key, body });
         bytes += body.length;
       }
     }
-    this.#remaining = this.#remaining.filter((step) => !taken.has(step) && !skipped.has(step.key));
+    this.#remaining = this.#remaining.filter(
+      (waiting) => !taken.has(waiting) && !skipped.has(waiting.key),
+    );
     return bodies;
   }
 
@@ -223,16 +225,20 @@ export class Delivery {
    * error. A later scan retries the transition without backoff, and no failure is counted. The
    * handler is not at fault: the lock timeout is deliberately short, to avoid deadlocks.
    */
-  async #giveWay(step: WaitingEntry, transaction: FeedTransaction, taken: Taken): Promise<void> {
-    taken.set(step, null);
-    this.#skip(step.key);
+  async #giveWay(waiting: WaitingEntry, transaction: FeedTransaction, taken: Taken): Promise<void> {
+    taken.set(waiting, null);
+    this.#skip(waiting.key);
     this.#host.conflicted();
-    await transaction.putBack(step, BLAMELESS);
+    await transaction.putBack(waiting, BLAMELESS);
   }
 
-  #handle(step: WaitingEntry, body: Uint8Array, shared: FeedTransaction): Promise<Failure | null> {
-    return this.#call(step.key, shared, () => {
-      const entry = readEntry(step.key, body);
+  #handle(
+    waiting: WaitingEntry,
+    body: Uint8Array,
+    shared: FeedTransaction,
+  ): Promise<Failure | null> {
+    return this.#call(waiting.key, shared, () => {
+      const entry = readEntry(waiting.key, body);
       const { handle } = this.#host;
       return (tx) => handle(entry, tx);
     });
@@ -267,12 +273,12 @@ export class Delivery {
     const isAlone = taken.size === 1;
     const transaction = await store.beginFeed(queue, limitMs);
     try {
-      for (const [step, own] of taken) {
+      for (const [waiting, own] of taken) {
         const failure = own ?? (isAlone ? ({ reason: 'commit', cause } as const) : null);
-        const isThere = (await transaction.take(step)) !== null;
-        taken.set(step, isThere ? failure : own);
-        const note = failure === null ? BLAMELESS : nextNote(step, clock.wallNow());
-        if (isThere) await transaction.putBack(step, note);
+        const isThere = (await transaction.take(waiting)) !== null;
+        taken.set(waiting, isThere ? failure : own);
+        const note = failure === null ? BLAMELESS : nextNote(waiting, clock.wallNow());
+        if (isThere) await transaction.putBack(waiting, note);
       }
       await transaction.commit();
     } finally {
@@ -281,25 +287,25 @@ export class Delivery {
     parked();
   }
 
-  #failed(step: WaitingEntry, { reason, ...rest }: Failure): void {
+  #failed(waiting: WaitingEntry, { reason, ...rest }: Failure): void {
     const { queue, limitMs, parked, failed, report } = this.#host;
     parked();
-    const attempt = failuresOf(step) + 1;
+    const attempt = failuresOf(waiting) + 1;
     if (attempt === 1 && isTransient(rest.cause)) return;
     const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
     const error = new FeedError(queue, reason, { ...rest, detail });
-    const secrets = this.#secretsOf(step);
+    const secrets = this.#secretsOf(waiting);
     withQuotable(error, secrets);
     // The views name the feed, so what the handler threw says all.
-    failed(step.key, reason === 'threw' ? withQuotable(rest.cause, secrets) : error);
-    report(step.key, error);
+    failed(waiting.key, reason === 'threw' ? withQuotable(rest.cause, secrets) : error);
+    report(waiting.key, error);
   }
 
-  #secretsOf(step: WaitingEntry): readonly string[] {
-    const body = this.#bodies.get(step);
+  #secretsOf(waiting: WaitingEntry): readonly string[] {
+    const body = this.#bodies.get(waiting);
     try {
       // The names of states are no field names.
-      const { from: _from, to: _to, ...data } = fieldsOf(body && readEntry(step.key, body));
+      const { from: _from, to: _to, ...data } = fieldsOf(body && readEntry(waiting.key, body));
       return secretsIn(data, this.#host.isSecret);
     } catch {
       // The handler has not seen an entry that cannot be decoded.
@@ -308,7 +314,7 @@ export class Delivery {
   }
 
   #skip(key: string): void {
-    this.#remaining = this.#remaining.filter((step) => step.key !== key);
+    this.#remaining = this.#remaining.filter((waiting) => waiting.key !== key);
   }
 }
 

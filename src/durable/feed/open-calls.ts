@@ -21,7 +21,7 @@ export function watchCalls(tx: Transaction): ReadonlySet<Promise<void>> {
  * If `tx` is a feed handler's transaction, makes that transaction wait for `call` before it
  * commits. The returned promise settles like `call`, and the caller must still handle a rejection.
  */
-export function withinStep(tx: Transaction, call: Promise<void>): Promise<void> {
+export function withinDelivery(tx: Transaction, call: Promise<void>): Promise<void> {
   const calls = openCalls.get(tx);
   if (calls === undefined) return call;
   const leave = () => void calls.delete(ended);

@@ -20,8 +20,8 @@ export function failuresOf({ note }: WaitingEntry): number {
  * Returns the retry note after one more failure, such as '3 1767225600000': the number of failures,
  * and the time of the next attempt in ms since 1970. The backoff doubles with each failure.
  */
-export function nextNote(step: WaitingEntry, wallNow: number): string {
-  const failures = failuresOf(step);
+export function nextNote(entry: WaitingEntry, wallNow: number): string {
+  const failures = failuresOf(entry);
   const backoffMs = Math.min(FEEDS.firstRetryMs * 2 ** failures, FEEDS.lastRetryMs);
   return `${failures + 1} ${Math.ceil(wallNow + backoffMs)}`;
 }

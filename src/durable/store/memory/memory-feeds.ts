@@ -29,7 +29,7 @@ interface Holder {
 }
 
 interface Taken {
-  readonly step: WaitingEntry;
+  readonly entry: WaitingEntry;
   /** The retry state to store if the handler failed on this transition; null if it did not fail. */
   note: string | null;
   statements: CommittedStatement[];
@@ -79,17 +79,17 @@ export class MemoryFeeds {
 
   /** Returns false, and changes nothing, if the transaction has timed out or lost a lock. */
   commit(queue: string, taken: readonly Taken[], holder: Holder, now: number): boolean {
-    const isHeld = ({ step }: Taken) => {
-      const row = this.#inbox.find(queue, step.key, step.id);
+    const isHeld = ({ entry }: Taken) => {
+      const row = this.#inbox.find(queue, entry.key, entry.id);
       return row !== null && this.#locks.get(row) === holder;
     };
     const isOpen = holder.until > now && taken.every(isHeld);
     holder.until = Number.NEGATIVE_INFINITY;
     if (!isOpen) return false;
-    for (const { step, note, posts } of taken) {
+    for (const { entry, note, posts } of taken) {
       for (const row of posts) this.#inbox.add(row.kind, { ...row, event: null }, now);
-      if (note === null) this.#inbox.take(queue, step.key, step.id);
-      else this.#inbox.hold(queue, step.key, step.id, note);
+      if (note === null) this.#inbox.take(queue, entry.key, entry.id);
+      else this.#inbox.hold(queue, entry.key, entry.id, note);
     }
     return true;
   }
@@ -116,14 +116,14 @@ export class MemoryFeedTransaction implements FeedTransaction {
     this.#idleMs = limitMs + FEEDS.graceMs;
   }
 
-  async take(step: WaitingEntry): Promise<Uint8Array | null> {
+  async take(entry: WaitingEntry): Promise<Uint8Array | null> {
     const holder = this.#holder;
     const body = await this.#host.run((feeds, now) => {
       if (holder.until <= now) return null;
       holder.until = now + this.#idleMs;
-      return feeds.lock(this.#queue, step, holder, now);
+      return feeds.lock(this.#queue, entry, holder, now);
     });
-    if (body !== null) this.#taken.push({ step, note: null, statements: [], posts: [] });
+    if (body !== null) this.#taken.push({ entry, note: null, statements: [], posts: [] });
     return body;
   }
 

@@ -16,8 +16,8 @@ import { NOW, WAITING_KINDS } from './sql.ts';
 import { DURABLE_COMMIT, type Row } from './statement.ts';
 
 export const LAG = `
-select q.kind, steps.waiting, ${NOW}
-    - (select at from chartmesh_inbox where id = steps.oldest), held.keys
+select q.kind, entries.waiting, ${NOW}
+    - (select at from chartmesh_inbox where id = entries.oldest), held.keys
 from (
   select distinct kind from (${WAITING_KINDS}) k
   where strpos(kind, '/') > 0 and strpos(kind, '//') = 0
@@ -27,7 +27,7 @@ cross join lateral (
     select id from chartmesh_inbox where key <> '' and cluster = $1 and kind = q.kind
     order by key, id limit ${FEEDS.maxCounted}
   ) i
-) steps
+) entries
 cross join lateral (
   select count(*) keys from (select distinct shard, key from (
     select shard, key from chartmesh_inbox
@@ -43,7 +43,7 @@ export function lagIn([queue, waiting, oldestMs, heldUp]: Row): readonly FeedLag
   return [{ ...names, waiting: Number(waiting), oldestMs: age, heldUp: Number(heldUp) }];
 }
 
-export const FIRST_STEPS = `
+export const FIRST_ENTRIES = `
 select k.key, i.id, i.once from unnest($3::text[]) with ordinality k (key, n) cross join lateral (
   select id, once from chartmesh_inbox
   where key <> '' and cluster = $1 and kind = $2 and key between k.key and k.key
@@ -75,7 +75,7 @@ from page`;
  * waits. If that handler succeeds, its transaction deletes the row. Otherwise a later run of this
  * statement does.
  */
-export const DROP_STEPS = `
+export const DROP_ENTRIES = `
 with dropped as (
   delete from chartmesh_inbox where id = any (array(
     select id from chartmesh_inbox where key <> '' and cluster = $1 and kind = $2
@@ -165,10 +165,10 @@ export class PostgresFeedTransaction implements FeedTransaction {
     return isLocked === 't';
   }
 
-  async lockBatch(steps: readonly WaitingEntry[]): Promise<ReadonlySet<number>> {
+  async lockBatch(entries: readonly WaitingEntry[]): Promise<ReadonlySet<number>> {
     this.#isBatch = true;
     // A large body is left out here, and `take` reads it if the batch still has room.
-    const rows = await this.#lockRows(steps, `case when ${IS_SMALL} then body end`, 'true');
+    const rows = await this.#lockRows(entries, `case when ${IS_SMALL} then body end`, 'true');
     for (const [id, body] of rows) if (body.length > 0) this.#bodies.set(id, body);
     return new Set(rows.map(([id]) => id));
   }
@@ -179,45 +179,45 @@ export class PostgresFeedTransaction implements FeedTransaction {
    * they would be handled out of order.
    */
   async take(
-    step: WaitingEntry,
+    entry: WaitingEntry,
     following: readonly WaitingEntry[] = [],
   ): Promise<Uint8Array | null> {
     if (this.#savepoint === 'current') this.#savepoint = 'previous';
-    if (!this.#bodies.get(step.id)) await this.#lock(step, following);
-    const body = this.#bodies.get(step.id);
+    if (!this.#bodies.get(entry.id)) await this.#lock(entry, following);
+    const body = this.#bodies.get(entry.id);
     if (!body) return null;
-    this.#bodies.set(step.id, null);
-    this.#toDelete.add(step.id);
+    this.#bodies.set(entry.id, null);
+    this.#toDelete.add(entry.id);
     this.#taken += 1;
     return body;
   }
 
   /**
-   * Locks and reads the inbox row of the transition `step`. To save round trips, it also locks and
+   * Locks and reads the inbox row of the transition `entry`. To save round trips, it also locks and
    * reads the small rows among the `following` transitions. Other consumers cannot take those rows
    * meanwhile. So that a slow handler blocks only a few, the number of prefetched rows starts at
    * zero, and grows with each transition that this transaction has taken.
    */
-  async #lock(step: WaitingEntry, following: readonly WaitingEntry[]): Promise<void> {
+  async #lock(entry: WaitingEntry, following: readonly WaitingEntry[]): Promise<void> {
     const prefetched = following
       .slice(0, this.#taken * FEEDS.prefetchFactor)
       .filter(({ id }) => !this.#bodies.has(id));
-    const steps = [step, ...prefetched];
-    const rows = await this.#lockRows(steps, 'body', `id = ${step.id} or ${IS_SMALL}`);
-    for (const { id } of steps) this.#bodies.set(id, null);
+    const entries = [entry, ...prefetched];
+    const rows = await this.#lockRows(entries, 'body', `id = ${entry.id} or ${IS_SMALL}`);
+    for (const { id } of entries) this.#bodies.set(id, null);
     for (const [id, body] of rows) this.#bodies.set(id, body);
   }
 
   /**
-   * Locks the inbox rows of `steps` that meet the SQL `condition`, unless another transaction has
+   * Locks the inbox rows of `entries` that meet the SQL `condition`, unless another transaction has
    * locked them. Returns the id of each, and the value of the SQL expression `bytes`.
    *
    * A row must match in cluster, queue and key as well as in id, because ids are reused after a
    * database restore. The entries of a kind that is being moved are left to its new database.
    */
-  async #lockRows(steps: readonly WaitingEntry[], bytes: string, condition: string) {
+  async #lockRows(entries: readonly WaitingEntry[], bytes: string, condition: string) {
     const { cluster, queue, table } = this.#target;
-    const keysById = JSON.stringify(Object.fromEntries(steps.map(({ id, key }) => [id, key])));
+    const keysById = JSON.stringify(Object.fromEntries(entries.map(({ id, key }) => [id, key])));
     // As subqueries, the names are decoded once, and not for each row.
     const names = [cluster, queue].map((name) => `(select ${literal(name)})`);
     const kind = literal(feedOfQueue(queue)?.kind ?? queue);

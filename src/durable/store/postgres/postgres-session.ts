@@ -56,7 +56,14 @@ import { bytesIn, numberIn, statusIn } from './columns.ts';
 import { type Connections, quoted } from './connections.ts';
 import { byShard, readDue } from './due-pages.ts';
 import { environmentRow } from './environment-row.ts';
-import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction } from './feeds.ts';
+import {
+  DROP_ENTRIES,
+  END_FEED,
+  FIRST_ENTRIES,
+  LAG,
+  lagIn,
+  PostgresFeedTransaction,
+} from './feeds.ts';
 import { CLEAN_HISTORY, KEEP_HISTORY, readHistory } from './history.ts';
 import * as letters from './letters.ts';
 import { PostgresLimits } from './limit-rows.ts';
@@ -469,7 +476,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     limit: number,
   ): Promise<readonly WaitingEntry[]> {
     const values = [this.#cluster, queue, textArray(keys), `${limit}`];
-    const rows = await this.#feeds.run(FIRST_STEPS, values, DURABLE.slowStatementMs);
+    const rows = await this.#feeds.run(FIRST_ENTRIES, values, DURABLE.slowStatementMs);
     return rows.map(([key, id, note = null]) => ({ key: key ?? '', id: Number(id), note }));
   }
 
@@ -479,7 +486,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async dropSteps(queue: string): Promise<number> {
-    const [row] = await this.#poll(DROP_STEPS, [queue]);
+    const [row] = await this.#poll(DROP_ENTRIES, [queue]);
     return Number(row?.[0]);
   }
 

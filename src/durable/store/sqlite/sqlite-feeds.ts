@@ -15,7 +15,7 @@ import { withNames } from './handler-sql.ts';
 import type { Statements } from './statements.ts';
 
 const OF_QUEUE = 'cluster = :cluster and kind = :queue';
-const OF_STEP = `id = :id and ${OF_QUEUE} and key = :key`;
+const OF_ENTRY = `id = :id and ${OF_QUEUE} and key = :key`;
 const BY_KEY = 'chartmesh_inbox indexed by chartmesh_inbox_key';
 
 const LAG = `
@@ -29,7 +29,7 @@ from (
   select count(*) as waiting, min(id) as oldest
   from (select id from ${BY_KEY} where ${OF_QUEUE} limit ${FEEDS.maxCounted}))`;
 
-const FIRST_STEPS = `
+const FIRST_ENTRIES = `
 select key, id, once as note from ${BY_KEY} where ${OF_QUEUE} and key = :key
 order by id limit :limit`;
 
@@ -44,15 +44,15 @@ update chartmesh_entity
 set tag = :tag, feeds = nullif(trim(replace('/' || feeds || '/', :name, '/'), '/'), '')
 where ${AFTER} and key <= :last and instr('/' || feeds || '/', :name) > 0`;
 
-const DROP_STEPS = `
+const DROP_ENTRIES = `
 delete from chartmesh_inbox
 where id in (select id from ${BY_KEY} where ${OF_QUEUE} limit ${DURABLE.maxCleaned})`;
 
 const TAKE = `
 delete from chartmesh_inbox
-where ${OF_STEP} and ${isUnmoved(':cluster', `substr(:queue, 1, instr(:queue, '/') - 1)`)}
+where ${OF_ENTRY} and ${isUnmoved(':cluster', `substr(:queue, 1, instr(:queue, '/') - 1)`)}
 returning body`;
-const PARK = `update chartmesh_inbox set parked = 1, once = :note where ${OF_STEP}`;
+const PARK = `update chartmesh_inbox set parked = 1, once = :note where ${OF_ENTRY}`;
 
 export function feedLag(
   statements: Statements,
@@ -70,7 +70,7 @@ export function firstSteps(
   keys: readonly string[],
   limit: number,
 ): readonly WaitingEntry[] {
-  return keys.flatMap((key) => statements.all<WaitingEntry>(FIRST_STEPS, { queue, key, limit }));
+  return keys.flatMap((key) => statements.all<WaitingEntry>(FIRST_ENTRIES, { queue, key, limit }));
 }
 
 export function endFeed(
@@ -84,7 +84,7 @@ export function endFeed(
 }
 
 export function dropSteps(statements: Statements, queue: string): number {
-  return statements.run(DROP_STEPS, { queue });
+  return statements.run(DROP_ENTRIES, { queue });
 }
 
 export interface FeedFile {

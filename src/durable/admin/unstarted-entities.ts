@@ -1,7 +1,6 @@
 /**
- * Finds the singletons of a kind that have no record. Singletons are the entities in the option
- * `keepAwake`, which should start by themselves. One that fails on its first start is halted
- * without a row in the store, so a count of halted rows would miss it.
+ * Finds the entities in a kind's option `keepAwake` that have no record. One that fails on its
+ * first start is halted without a row in the store, so a count of halted rows would miss it.
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
@@ -11,7 +10,7 @@ import type { StoreSession, Tag } from '../store/entity-store.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { LATE_MS } from './kind-health.ts';
 
-export class MissingSingletons {
+export class UnstartedEntities {
   readonly #kind: EntityKind;
   readonly #store: Pick<StoreSession, 'read'>;
   readonly #keys: CachedResult<readonly string[]>;

@@ -1,6 +1,7 @@
 /** Creates and connects the parts that serve the entities of one store. */
 
 import type { NodeRun } from '../../actors/actors.ts';
+import { oncePerTurn } from '../../actors/association/planned.ts';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { NewEventError } from '../../errors/new-event.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
@@ -40,7 +41,6 @@ import { missingLimitSession } from '../store/limit-session.ts';
 import { measured } from '../store/measured.ts';
 import { hasMoveMarks } from '../store/move-marks.ts';
 import { CachedResult } from '../support/cached-result.ts';
-import { oncePerTurn } from '../support/timers.ts';
 import { LargeStates } from './large-states.ts';
 import { MoveGuard } from './move-guard.ts';
 

@@ -64,18 +64,3 @@ export class Alarm {
 export function backoffMs(failures: number): number {
   return 25 * 2 ** Math.min(failures, 5);
 }
-
-/** Returns a function whose calls in one turn share one call of `run`, at the end of that turn. */
-export function oncePerTurn(clock: Clock, run: () => void): () => Promise<void> {
-  let pending: Promise<void> | null = null;
-  return () => {
-    pending ??= new Promise((resolve) =>
-      clock.endOfTurn(() => {
-        pending = null;
-        resolve();
-        run();
-      }),
-    );
-    return pending;
-  };
-}

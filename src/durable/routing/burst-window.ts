@@ -3,6 +3,9 @@
  * over many jobs. Sent at once, they would block the receiving node, and time out together. So each
  * destination has a window of calls in flight, and further calls wait in this process.
  *
+ * Each kind has its own lane in a window, because one kind may be stuck at its `maxAwake` or its
+ * store. A lane may always use an equal share of the window, even if other lanes have filled it.
+ *
  * Asks have no window, because a reply may depend on a later ask.
  */
 import { Deadlines } from '../../actors/association/deadlines.ts';
@@ -11,10 +14,16 @@ import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import { Deferred } from '../support/deferred.ts';
+import { atMost } from '../support/timers.ts';
 import { BurstDeadline, type Progress, type Tick, Ticks } from './burst-deadline.ts';
 
 /** The entities with calls in flight to one destination. They fill one statement of the store. */
 const WINDOW = DURABLE.maxBatch;
+/**
+ * A stop waits for delayed calls for up to 10 s, and gives up after 2 s without progress. It counts
+ * checks instead of time, so that a blocked event loop does not look like an outage.
+ */
+const DRAIN = { checkMs: 250, maxIdleChecks: 8, maxMs: 10_000 };
 /** Failures that do not show a working destination, unlike a refusal such as `exists`. */
 const NO_PROGRESS: readonly EntityErrorReason[] = [
   'timeout',
@@ -26,11 +35,10 @@ const NO_PROGRESS: readonly EntityErrorReason[] = [
 ];
 
 /** The cause of a timeout in the queue. Calls share it, because a stack trace is slow to create. */
-const UNSENT = new Error(
-  `the call was not sent, because ${WINDOW} earlier calls were still pending`,
-);
+const UNSENT = new Error('the call was not sent, because earlier calls were still pending');
 
 export interface BurstCall {
+  readonly kind: string;
   /** The receiver, as `kind/key`. */
   readonly entity: string;
   readonly deadline: BurstDeadline;
@@ -45,8 +53,17 @@ export interface BurstCall {
   failure(reason: EntityErrorReason, cause?: unknown): Error;
 }
 
+interface Destination {
+  readonly name: string;
+  /** The lanes with pending calls, by kind. */
+  readonly lanes: Map<string, Lane>;
+  /** The slots that all lanes have taken. */
+  taken: number;
+}
+
 class Lane implements Progress {
-  readonly destination: string;
+  readonly destination: Destination;
+  readonly kind: string;
   progressAt = Number.NEGATIVE_INFINITY;
   /** The calls in flight, by entity. One entity's calls run in order, and take one slot. */
   readonly sent = new Map<string, number>();
@@ -54,12 +71,19 @@ class Lane implements Progress {
   readonly bursts = new Map<Tick, { calls: Set<Held>; oldest: Iterator<Held, undefined> }>();
   willRefill = false;
 
-  constructor(destination: string) {
+  constructor(destination: Destination, kind: string) {
     this.destination = destination;
+    this.kind = kind;
   }
 
+  /** Whether a new call is sent at once. Shares are unknown until the caller's loop has ended. */
   get hasRoom(): boolean {
-    return this.sent.size < WINDOW && this.bursts.size === 0;
+    return this.bursts.size === 0 && (this.destination.taken < WINDOW || this.sent.size === 0);
+  }
+
+  get isFull(): boolean {
+    const { taken, lanes } = this.destination;
+    return taken >= WINDOW && this.sent.size >= WINDOW / lanes.size;
   }
 }
 
@@ -76,7 +100,7 @@ export class BurstWindow {
   readonly #clock: Clock;
   readonly #ticks: Ticks;
   readonly #deadlines: Deadlines;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #destinations = new Map<string, Destination>();
   /** The waiting calls of each entity, in call order. */
   readonly #waiting = new Map<string, Set<Held>>();
   /** The pending calls that wait or have waited. */
@@ -113,11 +137,22 @@ export class BurstWindow {
       if (entity.startsWith(`${kind}/`)) this.flush(entity);
   }
 
-  /** Resolves when the calls that were delayed so far have settled. Null if there are none. */
-  drained(): Promise<unknown> | null {
-    if (this.#delayed.size === 0) return null;
-    for (const held of this.#delayed) held.settled ??= new Deferred();
-    return Promise.all([...this.#delayed].map(({ settled }) => settled?.promise));
+  /** Waits for the calls that were delayed so far, while they progress. Null if there are none. */
+  drained(): Promise<void> | null {
+    return this.#delayed.size === 0 ? null : this.#drain([...this.#delayed]);
+  }
+
+  async #drain(calls: readonly Held[]): Promise<void> {
+    for (const held of calls) held.settled ??= new Deferred();
+    const all = Promise.all(calls.map(({ settled }) => settled?.promise));
+    const until = this.#clock.now() + DRAIN.maxMs;
+    let [pending, idleChecks] = [calls, 0];
+    while (pending.length > 0 && idleChecks < DRAIN.maxIdleChecks && this.#clock.now() < until) {
+      const since = this.#clock.now();
+      await atMost(this.#clock, DRAIN.checkMs, all);
+      idleChecks = pending.some(({ lane }) => lane.progressAt >= since) ? 0 : idleChecks + 1;
+      pending = pending.filter((held) => this.#delayed.has(held));
+    }
   }
 
   /** Fails the waiting calls. */
@@ -127,11 +162,13 @@ export class BurstWindow {
   }
 
   #laneOf(call: BurstCall): Lane {
-    const destination = call.destination();
-    let lane = this.#lanes.get(destination);
+    const name = call.destination();
+    const destination = this.#destinations.get(name) ?? { name, lanes: new Map(), taken: 0 };
+    let lane: Lane | undefined = destination.lanes.get(call.kind);
     if (lane === undefined) {
-      lane = new Lane(destination);
-      this.#lanes.set(destination, lane);
+      lane = new Lane(destination, call.kind);
+      destination.lanes.set(call.kind, lane);
+      this.#destinations.set(name, destination);
     }
     call.deadline.follow(lane);
     return lane;
@@ -198,6 +235,7 @@ export class BurstWindow {
 
   #send(call: BurstCall, lane: Lane): Promise<void> {
     const { entity } = call;
+    if (!lane.sent.has(entity)) lane.destination.taken += 1;
     lane.sent.set(entity, (lane.sent.get(entity) ?? 0) + 1);
     return call.send().then(
       () => this.#ended(entity, lane, true),
@@ -212,26 +250,30 @@ export class BurstWindow {
   #ended(entity: string, lane: Lane, isProgress: boolean): void {
     const left = (lane.sent.get(entity) ?? 0) - 1;
     if (left > 0) lane.sent.set(entity, left);
-    else lane.sent.delete(entity);
+    else if (lane.sent.delete(entity)) lane.destination.taken -= 1;
     if (isProgress) lane.progressAt = this.#clock.now();
     this.#changed(lane);
   }
 
   /** Schedules a refill if the lane needs one, and deletes the lane if it is idle. */
   #changed(lane: Lane): void {
-    if (lane.willRefill || lane.sent.size >= WINDOW) return;
+    if (lane.willRefill || lane.isFull) return;
     if (lane.bursts.size > 0) {
       lane.willRefill = true;
       // The refill yields to I/O and timers, so that a synchronous store cannot starve the lease's
       // renewal. It also covers all replies of a batch, so the next calls share statements too.
       this.#clock.afterPoll(() => this.#refill(lane));
-    } else if (lane.sent.size === 0) this.#lanes.delete(lane.destination);
+    } else if (lane.sent.size === 0) {
+      const { name, lanes } = lane.destination;
+      lanes.delete(lane.kind);
+      if (lanes.size === 0) this.#destinations.delete(name);
+    }
   }
 
   /** The bursts take turns, one call at a time, so that a single call passes a long burst. */
   #refill(lane: Lane): void {
     for (const [tick, burst] of lane.bursts) {
-      if (lane.sent.size >= WINDOW) break;
+      if (lane.isFull) break;
       // A burst that is added again goes to the end, where this loop visits it again.
       lane.bursts.delete(tick);
       lane.bursts.set(tick, burst);

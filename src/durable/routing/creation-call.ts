@@ -40,9 +40,8 @@ export class CreationCall implements BurstCall {
     this.signal = call.signal;
   }
 
-  /** Each kind has its own windows, because one may be stuck at its `maxAwake` or its store. */
   destination(): string {
-    return `${this.kind}/${this.#host.mesh()?.routes.ownerOf(this.kind, shardOf(this.key)) ?? ''}`;
+    return this.#host.mesh()?.routes.ownerOf(this.kind, shardOf(this.key)) ?? '';
   }
 
   /**

@@ -5,6 +5,7 @@ import { assign, createMachine } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { pause } from '../../../src/durable/support/timers.ts';
+import type { Clock } from '../../../src/ports.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { upTo } from './site.ts';
 
@@ -40,6 +41,20 @@ async function start({ nodes = 1, latencyMs = 5 } = {}) {
     return Promise.all(upTo(size).map(create));
   };
   return { sim, cluster, notes, outcomes, burst };
+}
+
+/** Makes the store take 10 ms for each row, one after another. */
+function slowDown(clock: Clock, method: 'write' | 'post') {
+    const store = MemorySession.prototype[method];
+    let queue = Promise.resolve();
+    const slow = vi.spyOn(MemorySession.prototype, method).mockImplementation(function (
+      this: MemorySession,
+      ...args: unknown[]
+    ) {
+      queue = queue.then(() => pause(clock, 10));
+      return queue.then(() => Reflect.apply(store, this, args));
+    });
+    onTestFinished(() => slow.mockRestore());
 }
 
 describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o', (options) => {
@@ -84,20 +99,34 @@ describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o',
     expect(outcomes).toEqual({ stored: 1_100 });
   });
 
+  test('delays a stop in an outage by two seconds, and fails with `no` if unsent', async () => {
+    const stopAfter = async (size: number) => {
+      const { sim, cluster, outcomes, burst } = await start();
+      sim.store.cut();
+      const [began, calls] = [sim.clock.now(), burst(size, options)];
+      await sim.settle(cluster.stop());
+      const ms = sim.clock.now() - began;
+      await sim.settle(calls);
+      return { ms, unsent: outcomes['stopped no'] ?? 0 };
+    };
+    const [small, large] = [await stopAfter(500), await stopAfter(1_100)];
+    expect(large.ms - small.ms).toBeLessThan(2_100);
+    expect(large.ms).toBeLessThan(10_000);
+    expect(large.unsent).toBeGreaterThanOrEqual(600);
+  });
+
+  test.each([1, 20])('over %i kinds that are still starting is stored slowly', async (count) => {
+    const { sim, cluster } = await start({ latencyMs: 100 });
+    slowDown(sim.clock, options.wait ? 'write' : 'post');
+    const kinds = upTo(count).map((n) => entities(cluster, defineKind({ name: `k${n}`, machine })));
+    const calls = upTo(1_500).map((n) => kinds[n % count]?.create(`k${n}`, { n }, options));
+    const outcomes = await sim.settle(Promise.allSettled(calls));
+    expect(outcomes.filter(({ status }) => status === 'fulfilled').length).toBe(1_500);
+  });
+
   test('is stored by a slow store, although that takes over ten seconds', async () => {
     const { sim, outcomes, burst } = await start();
-    const method = options.wait ? 'write' : 'post';
-    const store = MemorySession.prototype[method];
-    // The store takes 10 ms for each row, one after another.
-    let queue = Promise.resolve();
-    const slow = vi.spyOn(MemorySession.prototype, method).mockImplementation(function (
-      this: MemorySession,
-      ...args: unknown[]
-    ) {
-      queue = queue.then(() => pause(sim.clock, 10));
-      return queue.then(() => Reflect.apply(store, this, args));
-    });
-    onTestFinished(() => slow.mockRestore());
+    slowDown(sim.clock, options.wait ? 'write' : 'post');
     const began = sim.clock.now();
     await sim.settle(burst(1_100, options));
     expect(sim.clock.now() - began).toBeGreaterThan(10_000);

@@ -5,6 +5,7 @@ import { EntityError, type EntityErrorReason } from '../../../src/errors/durable
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
 interface Options {
+  readonly kind?: string;
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   readonly to?: () => string;
@@ -17,8 +18,8 @@ function lab() {
   const failed: string[] = [];
   const pending: ((reason?: EntityErrorReason) => void)[] = [];
   /** A name such as `a:2` is the second call for the entity `a`. */
-  const call = (name: string, { timeoutMs, signal, to = () => 'n1' }: Options = {}) => {
-    const entity = `jobs/${name.split(':')[0]}`;
+  const call = (name: string, { kind = 'jobs', timeoutMs, signal, to = () => 'n1' }: Options = {}) => {
+    const entity = `${kind}/${name.split(':')[0]}`;
     const deadline = window.deadline(timeoutMs);
     const send = () =>
       new Promise<void>((resolve, reject) => {
@@ -32,7 +33,7 @@ function lab() {
       failed.push(`${name} ${reason} at ${clock.now()}`);
       return new Error(reason);
     };
-    window.run({ entity, deadline, signal, destination: to, send, failure }).catch(() => {});
+    window.run({ kind, entity, deadline, signal, destination: to, send, failure }).catch(() => {});
     return deadline;
   };
   const burst = (count: number, options?: Options) => {
@@ -53,6 +54,32 @@ test('a destination gets 500 calls at a time, in order, and delays no other', as
   call('other', { to: () => 'n2' });
   await reply(2);
   expect(sent.slice(499)).toEqual(['j499', 'other', 'j500', 'j501']);
+});
+
+test('kinds share a window, and each gets its share beside a kind that has filled it', async () => {
+  const { sent, call, burst, reply } = lab();
+  burst(600);
+  for (const kind of ['a', 'b', 'c']) for (let n = 0; n < 600; n += 1) call(`${kind}${n}`, { kind });
+  expect(sent.slice(499)).toEqual(['j499', 'a0', 'b0', 'c0']);
+  await reply(0);
+  expect(sent).toHaveLength(875);
+  await reply(500);
+  expect(sent).toHaveLength(975);
+});
+
+test.each([
+  [0, 2_000],
+  [3, 5_500],
+  [12, 10_000],
+])('with %i successes 1.1 s apart, a stop waits for %i ms', async (successes, ms) => {
+  const { clock, window, burst, reply } = lab();
+  burst(600);
+  const endedAt = window.drained()?.then(() => clock.now());
+  for (let at = 50; at <= 12_000; at += 50) {
+    await clock.advance(50);
+    await reply(at % 1_100 === 0 && at / 1_100 <= successes ? 1 : 0);
+  }
+  expect(await endedAt).toBe(ms);
 });
 
 test('the bursts of different ticks take turns', async () => {

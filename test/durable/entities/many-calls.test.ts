@@ -45,16 +45,16 @@ async function start({ nodes = 1, latencyMs = 5 } = {}) {
 
 /** Makes the store take 10 ms for each row, one after another. */
 function slowDown(clock: Clock, method: 'write' | 'post') {
-    const store = MemorySession.prototype[method];
-    let queue = Promise.resolve();
-    const slow = vi.spyOn(MemorySession.prototype, method).mockImplementation(function (
-      this: MemorySession,
-      ...args: unknown[]
-    ) {
-      queue = queue.then(() => pause(clock, 10));
-      return queue.then(() => Reflect.apply(store, this, args));
-    });
-    onTestFinished(() => slow.mockRestore());
+  const store = MemorySession.prototype[method];
+  let queue = Promise.resolve();
+  const slow = vi.spyOn(MemorySession.prototype, method).mockImplementation(function (
+    this: MemorySession,
+    ...args: unknown[]
+  ) {
+    queue = queue.then(() => pause(clock, 10));
+    return queue.then(() => Reflect.apply(store, this, args));
+  });
+  onTestFinished(() => slow.mockRestore());
 }
 
 describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o', (options) => {
@@ -100,17 +100,18 @@ describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o',
   });
 
   test('delays a stop in an outage by two seconds, and fails with `no` if unsent', async () => {
-    const stopAfter = async (size: number) => {
+    const stopAfter = async (size: number, delayMs = 0) => {
       const { sim, cluster, outcomes, burst } = await start();
       sim.store.cut();
       const [began, calls] = [sim.clock.now(), burst(size, options)];
+      await sim.advance(delayMs);
       await sim.settle(cluster.stop());
       const ms = sim.clock.now() - began;
       await sim.settle(calls);
       return { ms, unsent: outcomes['stopped no'] ?? 0 };
     };
-    const [small, large] = [await stopAfter(500), await stopAfter(1_100)];
-    expect(large.ms - small.ms).toBeLessThan(2_100);
+    const [small, large] = [await stopAfter(500, 2_000), await stopAfter(1_100)];
+    expect(large.ms - small.ms).toBeLessThan(100);
     expect(large.ms).toBeLessThan(10_000);
     expect(large.unsent).toBeGreaterThanOrEqual(600);
   });

@@ -18,7 +18,10 @@ function lab() {
   const failed: string[] = [];
   const pending: ((reason?: EntityErrorReason) => void)[] = [];
   /** A name such as `a:2` is the second call for the entity `a`. */
-  const call = (name: string, { kind = 'jobs', timeoutMs, signal, to = () => 'n1' }: Options = {}) => {
+  const call = (
+    name: string,
+    { kind = 'jobs', timeoutMs, signal, to = () => 'n1' }: Options = {},
+  ) => {
     const entity = `${kind}/${name.split(':')[0]}`;
     const deadline = window.deadline(timeoutMs);
     const send = () =>
@@ -59,7 +62,8 @@ test('a destination gets 500 calls at a time, in order, and delays no other', as
 test('kinds share a window, and each gets its share beside a kind that has filled it', async () => {
   const { sent, call, burst, reply } = lab();
   burst(600);
-  for (const kind of ['a', 'b', 'c']) for (let n = 0; n < 600; n += 1) call(`${kind}${n}`, { kind });
+  for (const kind of ['a', 'b', 'c'])
+    for (let n = 0; n < 600; n += 1) call(`${kind}${n}`, { kind });
   expect(sent.slice(499)).toEqual(['j499', 'a0', 'b0', 'c0']);
   await reply(0);
   expect(sent).toHaveLength(875);

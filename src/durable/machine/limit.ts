@@ -61,6 +61,9 @@ export interface Limit<TRate extends Rate | readonly Rate[] = Rate> extends Limi
 
 export type AnyLimit = Limit<Rate | readonly Rate[]>;
 
+/** Stands for all limits in a list of names. It is no valid name. */
+export const ALL_LIMITS = '*';
+
 const OPTIONS = ['concurrency', 'rate', 'perGroup', 'groupRate', 'pauseOnRetryAfter', 'graceMs'];
 const NAME = /^[\w.:/-]{1,100}$/;
 
@@ -87,8 +90,7 @@ const NAME = /^[\w.:/-]{1,100}$/;
  *
  * For 250 ms after it gets a permit, a node reuses it for its own queue without writing that row.
  * This makes short jobs faster. It requires a limit without `rate` and `pauseOnRetryAfter`, whose
- * steps have no `group` or `priority`. If only some nodes serve a step with such an option, they
- * notify the others when it queues. A lost notification delays that step by up to 250 ms.
+ * steps have no `group` or `priority` on any node.
  *
  * An entity with queued steps sleeps, and only its position in the queue stays in memory. It stays
  * awake if it has more than eight of them, or if its kind sets `maxAwake`. After a takeover, the

@@ -40,6 +40,8 @@ export interface LimitHost extends LedgerHost {
    * the compare-and-swap. If the request is lost, the next conflict sends it again.
    */
   requestPause(node: string, limit: string, pauseMs: number): void;
+  /** Whether all nodes allow turns (`turns.ts`), even those without an entry in the ledger. */
+  allowsTurns(limit: string): boolean;
   /** Reports a pause after a `retryAfterMs`. `until` is in milliseconds since 1970. */
   paused(limit: string, until: number, isLong: boolean): void;
   troubled(subject: string, error: unknown): void;
@@ -189,6 +191,7 @@ export class SharedPermits extends Permits {
   #mayPass({ phase, turnEndsAt }: Permit): boolean {
     if (!this.#offersTurns || !this.#ledgerAllowsTurns || this.#isStopped) return false;
     if (phase !== 'running' || this.#host.clock.now() >= turnEndsAt) return false;
+    if (!this.#host.allowsTurns(this.#name)) return false;
     return this.#held.size < PERMITS.maxUnstarted || this.#unstarted < PERMITS.maxUnstarted;
   }
 

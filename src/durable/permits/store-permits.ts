@@ -6,6 +6,7 @@
 import type { AnyActorLogic } from 'xstate';
 import { PERMITS } from '../../limits/steps.ts';
 import type { AttemptRules } from '../machine/attempts.ts';
+import { ALL_LIMITS } from '../machine/limit.ts';
 import type { PermitClock } from '../machine/local-permits.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { Permits } from '../machine/permits.ts';
@@ -43,6 +44,11 @@ export class StorePermits implements PermitSource {
       if (typeof step.limit === 'function') this.#forbidsAllTurns = true;
       else if (step.limit) this.#withoutTurns.add(step.limit.name);
     }
+  }
+
+  /** The limits on which other nodes must take no turns either. */
+  get withoutTurns(): readonly string[] {
+    return this.#forbidsAllTurns ? [ALL_LIMITS] : [...this.#withoutTurns];
   }
 
   of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits {

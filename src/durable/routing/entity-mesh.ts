@@ -156,9 +156,14 @@ export class EntityMesh implements EndpointHandler {
     return this.#node.endpoints.whenAnnounced();
   }
 
-  /** Announces to all nodes which kinds this node serves. */
-  announce(served: StoreIds): void {
-    const notice = { kinds: [...served.keys()], stores: [...served.values()], namesCursors: true };
+  /** Announces which kinds this node serves, and on which limits they forbid turns. */
+  announce(served: StoreIds, withoutTurns: readonly string[]): void {
+    const notice = {
+      kinds: [...served.keys()],
+      stores: [...served.values()],
+      namesCursors: true,
+      withoutTurns,
+    };
     this.#endpoint.announce(Buffer.from(JSON.stringify(notice)));
   }
 
@@ -282,7 +287,7 @@ export class EntityMesh implements EndpointHandler {
     const { nodeId } = endpoint.association;
     const isNew = this.routes.endpointOf(nodeId)?.association !== endpoint.association;
     const served = servedIn(endpoint.notice);
-    this.routes.set(endpoint, served, nodeId === this.self);
+    this.routes.set(endpoint, served, nodeId === this.self, fieldsIn(endpoint.notice).withoutTurns);
     if (isNew && endpoint.association.isGuest) {
       for (const [owner, shards] of this.routes.owners())
         sendOwner(endpoint, ownerMessage(0, shards), owner);

@@ -1,7 +1,8 @@
 /** This node's cache of shard owners. A request sent to the wrong node returns with a redirect. */
 import type { Endpoint } from '../../actors/endpoints/endpoints.ts';
+import { ALL_LIMITS } from '../machine/limit.ts';
 import { readMessage } from '../ownership/messages.ts';
-import type { ShardClaim } from '../store/entity-store.ts';
+import type { LeaseRow, ShardClaim } from '../store/entity-store.ts';
 
 /**
  * Maps each kind that a node serves to the id of the kind's store. The id is null if the node runs
@@ -14,6 +15,13 @@ interface Route {
   readonly epoch: number;
 }
 
+interface Announced {
+  readonly endpoint: Endpoint;
+  readonly kinds: StoreIds;
+  /** The limits whose permits no node may reuse (`permits/turns.ts`). */
+  readonly withoutTurns: ReadonlySet<unknown>;
+}
+
 export class Routes {
   /**
    * Returns an error that says why this node is cut off from the other nodes that use its store, or
@@ -23,10 +31,7 @@ export class Routes {
   /** The known owners, by kind and shard. */
   readonly #routes = new Map<string, Map<number, Route>>();
   /** The endpoints of all nodes, and the kinds that each serves. */
-  readonly #endpoints = new Map<
-    string,
-    { readonly endpoint: Endpoint; readonly kinds: StoreIds }
-  >();
+  readonly #endpoints = new Map<string, Announced>();
   /**
    * For each kind: the id of the store that it is served from, according to the latest announcement
    * by any node.
@@ -82,9 +87,22 @@ export class Routes {
     return this.isServed(kind) ? undefined : (this.#problems.get(kind) ?? this.whyApart());
   }
 
-  set(endpoint: Endpoint, kinds: StoreIds, isOwn: boolean): void {
+  /**
+   * Whether all nodes that serve a kind allow turns on the limit. A node with a lease but without a
+   * link forbids them, because its steps are unknown.
+   */
+  allowsTurns(limit: string, leases: readonly LeaseRow[]): boolean {
+    for (const { kinds, withoutTurns } of this.#endpoints.values()) {
+      if (kinds.size > 0 && (withoutTurns.has(limit) || withoutTurns.has(ALL_LIMITS))) return false;
+    }
+    return leases.every(({ name }) => this.#endpoints.has(name));
+  }
+
+  /** Releases up to 0.5.0 announce no `limits`, and their `pause()` does not wait for turns. */
+  set(endpoint: Endpoint, kinds: StoreIds, isOwn: boolean, limits?: unknown): void {
+    const withoutTurns = new Set(Array.isArray(limits) ? limits : [ALL_LIMITS]);
     const { nodeId } = endpoint.association;
-    this.#endpoints.set(nodeId, { endpoint, kinds });
+    this.#endpoints.set(nodeId, { endpoint, kinds, withoutTurns });
     for (const [kind, id] of kinds) if (id !== null) this.#lastStores.set(kind, id);
     if (isOwn) this.#self = nodeId;
   }

@@ -132,6 +132,7 @@ export class StoreParts {
       random,
       notify: (to, limit) => mesh.offerPermits(to, limit),
       requestPause: (to, limit, pauseMs) => mesh.requestPause(to, limit, pauseMs),
+      allowsTurns: (limit) => mesh.routes.allowsTurns(limit, this.ownership.leases),
       paused: (limit, until, isLong) => reporter.limitPaused(limit, until, isLong),
       troubled,
     };

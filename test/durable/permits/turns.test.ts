@@ -5,6 +5,7 @@ import { limits } from '../../../src/durable/index.ts';
 import { EMPTY_LEDGER, type Member } from '../../../src/durable/permits/ledger-state.ts';
 import { StorePermits } from '../../../src/durable/permits/store-permits.ts';
 import { allowsTurns } from '../../../src/durable/permits/turns.ts';
+import { EntityMesh } from '../../../src/durable/routing/entity-mesh.ts';
 import { limit, type StepOptions, step } from '../../../src/machine.ts';
 import { keysOf, startProvider, tenantOf } from './provider.ts';
 
@@ -45,6 +46,11 @@ function otherKind(options: StepOptions, run = async () => {}) {
   return [{ name: 'others', machine }];
 }
 
+function loseNotifications() {
+  const lost = vi.spyOn(StorePermits.prototype, 'notified').mockImplementation(() => {});
+  onTestFinished(() => lost.mockRestore());
+}
+
 describe('short jobs', { tags: 'slow' }, () => {
   test('share the writes of the ledger', async () => {
     const others = () => otherKind({ limit: limit('other', { concurrency: 1 }), priority: 9 });
@@ -67,6 +73,19 @@ describe('short jobs', { tags: 'slow' }, () => {
     expect(await writesOf(() => ({ limit: api }), { others })).toBeGreaterThanOrEqual(60);
   });
 
+  test('each write the ledger beside an idle node that announces itself as 0.5.0 does', async () => {
+    const others = (node: string) => (node === 'n2' ? otherKind({}) : []);
+    const writes = () => writesOf(() => ({ limit: api }), { nodes: 2, workers: ['n1'], others });
+    expect(await writes()).toBeLessThan(10);
+    const { announce } = EntityMesh.prototype;
+    const old = vi.spyOn(EntityMesh.prototype, 'announce');
+    old.mockImplementation(function (this: EntityMesh, served, withoutTurns) {
+      Reflect.apply(announce, this, served.has('others') ? [served] : [served, withoutTurns]);
+    });
+    onTestFinished(() => old.mockRestore());
+    expect(await writes()).toBeGreaterThanOrEqual(60);
+  });
+
   test('keep a rate, although several would fit into a turn', async () => {
     const rated = limit('api', { concurrency: 1, rate: { count: 2, perMs: 1_000 } });
     const { untilCalled, mostWithin } = await draining(() => ({ limit: rated }), { callMs: 60 });
@@ -84,26 +103,35 @@ describe('short jobs', { tags: 'slow' }, () => {
     expect([calls.length, mostAtOnce()]).toEqual([100, 1]);
   });
 
-  test('let the urgent step of a node without an entry in the ledger pass', async () => {
+  test.each([
+    ['notifications are lost', api, false],
+    ['it chooses its limit', () => api, false],
+    ['it has no link', api, true],
+  ])('let the urgent step of another node go next, although %s', async (_, limit, isCut) => {
     let startedBefore = Number.POSITIVE_INFINITY;
-    const urgent = otherKind({ limit: api, priority: 9 }, async () => {
+    const urgent = otherKind({ limit, priority: 9 }, async () => {
       startedBefore = calls.length;
     });
-    const { sim, site, calls } = await draining(() => ({ limit: api }), {
+    const { sim, site, calls, send, untilCalled } = await startProvider(() => ({ limit: api }), {
+      callMs: 10,
       nodes: 2,
       workers: ['n1'],
       others: (node) => (node === 'n2' ? urgent : []),
     });
+    loseNotifications();
+    if (isCut) sim.cut('n1', 'n2');
+    await sim.advance(30_000);
+    await send('go', keysOf('a', 100));
+    await untilCalled(1);
     await sim.settle(site.get('others', 'x', 'n2').ask({ type: 'go' }));
     const before = calls.length;
-    await sim.advance(500);
+    await sim.advance(2_000);
     expect(startedBefore - before).toBeLessThanOrEqual(2);
   });
 
   test('stop for the whole of a pause once it resolves, even if no node is notified', async () => {
     const { sim, calls, operator, untilCalled } = await draining(() => ({ limit: api }));
-    const lost = vi.spyOn(StorePermits.prototype, 'notified').mockImplementation(() => {});
-    onTestFinished(() => lost.mockRestore());
+    loseNotifications();
     await sim.settle(operator.pause('api', { ms: 1_000 }));
     const before = calls.length;
     await sim.advance(950);

@@ -152,7 +152,7 @@ export class EntityRef<
    *
    * Posts to one entity are stored one after the other, in call order. On PostgreSQL, concurrent
    * posts to different entities share a statement. Without `tx`, a post that the database refuses
-   * fails no other. A process posts to 500 entities of a kind at a time, and further posts wait as
+   * fails no other. A process posts to about 500 entities at a time, and further posts wait as
    * the calls of `create` do.
    *
    * @throws EntityError, NotSerializableError, TransactionError

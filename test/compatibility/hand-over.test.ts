@@ -58,6 +58,24 @@ const besideStall = (handOver: boolean) => `
 const PROGRAMS: readonly [name: string, body: string, result: unknown, config?: object][] = [
   ['answer within a short timeout after a crash', afterCrash('{ timeoutMs: 300 }'), [1]],
   ['answer within a short TTL after a crash', afterCrash('withTtl(300)'), [1]],
+  ...['n2', 'n4'].map((name): [string, string, unknown] => [
+    `apply 30,000 notifications after a crash of ${name}, and a stop`,
+    `await serve(['n2', 'n3']);
+    sim.kill('${name}');
+    await sim.advance(50);
+    if ('${name}' !== 'n2') await secondsToStop('n2');
+    for (let at = 1; at <= 1500; at += 1) {
+      for (const key of keys) client.key(key).notify(message('add'), {});
+      if (at % 25 === 0) await sim.advance(25);
+    }
+    return askAll('add');`,
+    [1501],
+  ]),
+  [
+    'answer after a crash although the last node stops soon',
+    `sim.clock.setTimeout(() => sim.node('n3').cluster.stop(), 1550); ${afterCrash('{}')}`,
+    [1],
+  ],
   [
     'answer for new keys while a node is frozen in its stop',
     `await serve(['n2', 'n3']);

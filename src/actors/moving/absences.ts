@@ -21,6 +21,8 @@ interface Absence {
   cancelDial?: (() => void) | undefined;
   /** Whether the node is linked again, and only its announcements are missing. */
   isBack: boolean;
+  /** Whether a dial has failed, or was not allowed. */
+  hasFailed: boolean;
 }
 
 export class Absences extends NodePart<AbsenceHost> implements ServicePart {
@@ -32,7 +34,8 @@ export class Absences extends NodePart<AbsenceHost> implements ServicePart {
     for (const [id, { until, isBack }] of this.#absences) {
       if (id === nodeId || (now >= until && !isBack)) this.#end(id);
     }
-    this.#absences.set(nodeId, { until: now + MOVES.holdMs, dialAt: now, isBack: false });
+    const until = now + MOVES.holdMs;
+    this.#absences.set(nodeId, { until, dialAt: now, isBack: false, hasFailed: false });
   }
 
   stopped(): void {
@@ -52,10 +55,18 @@ export class Absences extends NodePart<AbsenceHost> implements ServicePart {
         absence.dialAt = Infinity;
         absence.cancelDial = host.redials?.dial(id, () => {
           absence.dialAt = now + MOVES.redialMs;
+          absence.hasFailed = true;
         });
+        absence.hasFailed ||= absence.cancelDial === undefined;
       }
     }
     return [...this.#absences.keys()];
+  }
+
+  /** Whether the node has probably crashed. After a mere reset, the first dial succeeds. */
+  isUnreachable(id: NodeId): boolean {
+    const absence = this.#absences.get(id);
+    return absence?.hasFailed === true && !absence.isBack;
   }
 
   #awaitAnnouncements(association: Association, absence: Absence): void {

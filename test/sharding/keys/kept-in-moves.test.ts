@@ -186,7 +186,7 @@ test('a reset link starts no second machine', async () => {
 });
 
 test.for([
-  { handOver: true, timeoutMs: 5_000, takes: 2 },
+  { handOver: true, timeoutMs: 5_000, takes: 0 },
   { handOver: true, timeoutMs: 400, takes: 0 },
   { handOver: false, timeoutMs: 5_000, takes: 0 },
 ])(

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { createActor, createMachine, setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { sequence, startEntity } from '../../../src/machine.ts';
+import { explore } from '../../../src/testing/index.ts';
 import { KindSite } from '../entities/kind-site.ts';
 
 const mails = defineKind({
@@ -43,7 +44,7 @@ test('an existing key is ignored with the same input, and is a dead letter with 
   expect(await site.snapshot(orders, 'o')).not.toHaveProperty('halted');
 });
 
-test.for([{ key: '' }, { key: 7 }, { key: 'a\0' }, { to: 'ada' }, null])(
+test.for([{ key: '' }, { key: 7 }, { key: 'a\0' }, { to: 'ada' }, { ifExists: 'replace' }, null])(
   'the start %j refuses its whole event',
   async (wrong) => {
     const { keys, start } = await started();
@@ -72,4 +73,40 @@ test('in plain XState, the machine continues', () => {
   const actor = createActor(machine).start();
   actor.send({ type: 'start', starts: {} });
   expect(actor.getSnapshot().status).toBe('active');
+});
+
+test.for([
+  ['keep', 'finished', 1],
+  ['replaceFinished', 'running', 1],
+  ['replaceFinished', 'finished', 2],
+] as const)('ifExists %s leaves a %s entity with the input %i', async ([ifExists, phase, n]) => {
+  const machine = sequence<{ n: number }>().sleep('rest', 60_000).done();
+  const jobs = defineKind({ name: 'mails', machine });
+  const site = await KindSite.start([orders, jobs]);
+  await site.create(jobs, 'm', { n: 1 });
+  if (phase === 'finished') await site.sim.advance(61_000);
+  await site.ask(orders, 'o', 'start', { starts: { key: 'm', input: { n: 2 }, ifExists } });
+  expect((await site.snapshot(jobs, 'm')).context).toMatchObject({ input: { n } });
+  expect(await site.letters()).toEqual([]);
+});
+
+test('explore runs the replacement that a sequence starts', async () => {
+  const job = sequence<{ n: number }>().step('run', ({ input }) => input.n);
+  const jobs = defineKind({ name: 'jobs', machine: job.done() });
+  const chain = sequence()
+    .start('first', jobs, () => ({ key: 'j', input: { n: 1 } }))
+    .sleep('rest', 3_600_000)
+    .start('second', jobs, () => ({ key: 'j', input: { n: 2 }, ifExists: 'replaceFinished' }));
+  const chains = defineKind({ name: 'chains', machine: chain.done() });
+  const results = new Set();
+  await explore(
+    {
+      kinds: [chains, jobs],
+      steps: { run: ({ input }) => input.n },
+      start: ({ of }) => of(chains).create('c'),
+      atEnd: { noted: ({ state }) => results.add(state(jobs, 'j')?.context.results.run).size > 0 },
+    },
+    { faults: 0 },
+  );
+  expect([...results]).toEqual([2]);
 });

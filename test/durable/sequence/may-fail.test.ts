@@ -1,0 +1,87 @@
+import { expect, test } from 'vitest';
+import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
+import { sequence, step } from '../../../src/machine.ts';
+import { explore } from '../../../src/testing/index.ts';
+import { KindSite } from '../entities/kind-site.ts';
+
+const ALWAYS = { mayFail: 'always', retries: 1, maxDelayMs: 1_000, timeoutMs: 2_000 } as const;
+const corrupt = () => Promise.reject(new Error('bad header'));
+const jobOf = (run: () => unknown, options: object = {}) =>
+  sequence()
+    .sleep('rest', 100)
+    .step('resize', run, { ...ALWAYS, ...options })
+    .done();
+
+async function ran(machine: AnyKind['machine']) {
+  const kind = defineKind({ name: 'jobs', machine, feeds: ['ends'], forgetAfterMs: 120_000 });
+  const site = await KindSite.start([kind]);
+  const lastErrors: string[] = [];
+  site.sim.node('n1').cluster.events$.subscribe((event) => {
+    if (event.type === 'step.failed' && event.retryAt === null)
+      lastErrors.push(String(event.error));
+  });
+  await site.create(kind, 'j');
+  await site.sim.advance(10_000);
+  return { site, kind, lastErrors, state: () => site.snapshot(kind, 'j') };
+}
+
+test.for([
+  ['an error', corrupt, 'bad header'],
+  ['a timeout', () => new Promise(() => {}), 'timed out'],
+] as const)('%s in the last attempt ends the run, and is reported', async ([, run, text]) => {
+  const { state, lastErrors } = await ran(jobOf(run));
+  const error = expect.stringContaining(text);
+  expect((await state()).output).toEqual({ outcome: 'failed', step: 'resize', error });
+  expect(lastErrors).toEqual([error]);
+});
+
+test.for([
+  ['mayFail: true', { mayFail: true }],
+  ['a function limit that throws', { limit: () => JSON.parse('{') }],
+] as const)('a run with %s halts', async ([, options]) => {
+  const { state } = await ran(jobOf(corrupt, options));
+  expect(await state()).toMatchObject({ value: 'resize', halted: expect.anything() });
+});
+
+test('a failed run reaches its feed, and expires', async () => {
+  const { site, kind } = await ran(jobOf(corrupt));
+  const states: unknown[] = [];
+  entities(site.sim.node('n1').cluster, kind).feed('ends', ({ to }) => void states.push(to));
+  await site.sim.advance(300_000);
+  expect(states).toContain('failed');
+  expect(await site.run(site.of(kind).count())).toBe(0);
+});
+
+test.for(['reopen', 'create'])('%s runs a failed job again', async (way) => {
+  let isFixed = false;
+  const { site, kind, state } = await ran(jobOf(() => isFixed || corrupt()));
+  expect((await state()).value).toBe('failed');
+  isFixed = true;
+  const back = { from: 'failed', to: 'resize', accept: ['resize'] };
+  if (way === 'reopen') await site.run(site.of(kind).reopen('j', back));
+  else await site.create(kind, 'j', undefined, { ifExists: 'replaceFinished' });
+  expect((await state()).value).toBe('done');
+});
+
+test('a step with atMostOnce refuses it', () => {
+  const once = step(corrupt, { atMostOnce: true });
+  const definitions = [
+    () => jobOf(corrupt, { atMostOnce: true }),
+    () => sequence().invoke('resize', () => ({}), once, { mayFail: 'always' }),
+  ];
+  for (const define of definitions) expect(define).toThrow("'resize' has atMostOnce");
+});
+
+test('explore finds no halt', async () => {
+  const kind = defineKind({ name: 'jobs', machine: jobOf(corrupt) });
+  const { halts } = await explore(
+    {
+      kinds: [kind],
+      steps: { resize: corrupt },
+      start: ({ of }) => of(kind).create('j'),
+      atEnd: { failed: ({ state }) => state(kind, 'j')?.value === 'failed' },
+    },
+    { faults: 1 },
+  );
+  expect(halts).toEqual([]);
+});

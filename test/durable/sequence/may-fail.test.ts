@@ -40,7 +40,7 @@ test.for([
   ['a function limit that throws', { limit: () => JSON.parse('{') }],
 ] as const)('a run with %s halts', async ([, options]) => {
   const { state } = await ran(jobOf(corrupt, options));
-  expect(await state()).toMatchObject({ value: 'resize', halted: expect.anything() });
+  expect(await state()).toMatchObject({ status: 'active', halted: expect.any(String) });
 });
 
 test('a failed run reaches its feed, and expires', async () => {

@@ -101,8 +101,9 @@ export function checkQuery(query: EntityQuery): void {
 
 /** Checks the strings in a search. @throws UnstorableTextError */
 export function checkSearch(search: AnySearch): void {
-  const { kind, fields, skippedStates } = search;
-  checkKind(kind);
+  checkKind(search.kind);
+  if (search.order === 'minute') return void checkString('state', search.state);
+  const { fields, skippedStates } = search;
   for (const state of skippedStates) checkString('state', state);
   checkString('key', search.keyPrefix ?? '', maxKeyBytes);
   if (search.order === 'since') {

@@ -65,6 +65,19 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       }
     });
 
+    test('count the latest entities of a state by minute', async () => {
+      const { store, put } = await shop();
+      for (const since of [59_999, 60_000, 119_999, 120_000, 300_000])
+        await put(`k${since}`, { state: 'sent', since });
+      await put('other', { state: 'lost', since: 120_000 });
+      const counts = async (limit: number) => {
+        const search = { order: 'minute', kind: KIND, state: 'sent', from: 60_000, limit } as const;
+        return (await store.find(search)).minutes?.map(({ minute, count }) => `${minute}:${count}`);
+      };
+      expect(await counts(9)).toEqual(['5:1', '2:1', '1:2']);
+      expect(await counts(3)).toEqual(['5:1', '2:1', '1:1']);
+    });
+
     test('stop a descending scan at its step limit, and return the key reached', async () => {
       const { store, put } = await shop();
       for (const key of 'abcd') await put(key, { fields: of('ann') });

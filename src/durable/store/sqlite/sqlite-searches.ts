@@ -3,6 +3,7 @@
  * index and sort values.
  */
 import type { WriteRequest } from '../entity-store.ts';
+import { minutesSql } from '../minute-counts.ts';
 import {
   type AnySearch,
   type FinalState,
@@ -10,6 +11,7 @@ import {
   type FoundEntry,
   type FoundKey,
   type FoundRow,
+  type MinuteCount,
   type SignatureNote,
   type SignatureNotes,
   type SignatureScan,
@@ -71,6 +73,10 @@ export class SqliteSearches {
   }
 
   find(search: AnySearch): Found {
+    if (search.order === 'minute') {
+      const minutes = this.#query<MinuteCount>((to) => minutesSql(search, to));
+      return { minutes, keys: [], totals: [], reached: null };
+    }
     if (search.order === 'since') {
       const rows = this.#query<FoundRow>((to) => sql.oldest(search, to));
       return { rows, keys: [], totals: [], reached: null };

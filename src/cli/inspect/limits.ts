@@ -25,8 +25,7 @@ export async function listLimits({ guest, kind, options, printer, note }: Call):
     all.filter(({ kinds }) => kind === '' || kinds.includes(kind)),
     {
       limit: ({ name }) => name,
-      running: ({ running, concurrency }) =>
-        concurrency === null ? (running ?? '') : `${running} of ${concurrency}`,
+      running: runningText,
       queued: ({ queued }) => queued,
       rate: ({ rates }) => rates.map((each) => `${each.used} of ${rateText(each)}`).join(', '),
       paused: ({ paused }) => (paused ? pauseText(paused) : ''),
@@ -37,6 +36,11 @@ export async function listLimits({ guest, kind, options, printer, note }: Call):
   for (const gap of gaps) {
     if (kind === '' || kind === gap.kind) note(new UnlistedLimitsError(gap.text));
   }
+}
+
+function runningText({ running, concurrency, perNode }: LimitStatus): string | number {
+  const total = concurrency === null ? (running ?? '') : `${running} of ${concurrency}`;
+  return perNode === undefined ? total : `${total}, up to ${perNode} per node`;
 }
 
 function pauseText({ until, by }: NonNullable<LimitStatus['paused']>): string {

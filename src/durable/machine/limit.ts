@@ -24,6 +24,18 @@ export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
    * A backlog drains a few percent slower than the rate, and more so on a busy machine.
    */
   readonly rate?: TRate | undefined;
+  /**
+   * The most attempts that run at once on one node, over all kinds of a store. Each node applies
+   * its own value. Default: no limit.
+   *
+   * When a step has waited 250 ms on a full node, a node with room takes over its shard, and
+   * returns an idle one. So any entity of the kind may change nodes between two steps or attempts.
+   * A shard stays while one of its entities runs a step, a promise, a callback or an observable.
+   * The parallel steps of an entity therefore run on one node.
+   *
+   * While all nodes are full, priorities and groups order only the queue of each node.
+   */
+  readonly perNode?: number | undefined;
   /** The most attempts of one `group` that run at once. Default: no limit. */
   readonly perGroup?: number | undefined;
   /**
@@ -64,17 +76,25 @@ export type AnyLimit = Limit<Rate | readonly Rate[]>;
 /** Stands for all limits in a list of names. It is no valid name. */
 export const ALL_LIMITS = '*';
 
-const OPTIONS = ['concurrency', 'rate', 'perGroup', 'groupRate', 'pauseOnRetryAfter', 'graceMs'];
+const OPTIONS = [
+  'concurrency',
+  'rate',
+  'perNode',
+  'perGroup',
+  'groupRate',
+  'pauseOnRetryAfter',
+  'graceMs',
+];
 const NAME = /^[\w.:/-]{1,100}$/;
 
 /**
  * Defines a limit for the whole cluster. All steps that have a limit of this name share it, on all
  * nodes that use the same store. In plain XState, the limit applies only within the process.
  *
- * While nodes disagree about its settings, as during a deploy, the strictest ones apply. On each
- * node, the steps of one group and priority run oldest first, even after a restart, and a retry
- * goes behind them. Attempts that get their permits at the same moment may start in any order.
- * Among the steps of different nodes, age does not count.
+ * While nodes disagree about its settings, as during a deploy, the strictest ones apply, except for
+ * `perNode`. On each node, the steps of one group and priority run oldest first, even after a
+ * restart, and a retry goes behind them. Attempts that get their permits at the same moment may
+ * start in any order. Among the steps of different nodes, age does not count.
  *
  * A step that a post, a message or a stored creation starts is as old as that event, unless its
  * entity has since started a limited step and stayed loaded. The events of one statement have no
@@ -90,7 +110,7 @@ const NAME = /^[\w.:/-]{1,100}$/;
  *
  * For 250 ms after it gets a permit, a node reuses it for its own queue without writing that row.
  * This makes short jobs faster. It requires a limit without `rate` and `pauseOnRetryAfter`, whose
- * steps have no `group` or `priority` on any node.
+ * steps have no `group` or `priority` on any node. A limit with only `perNode` may have both.
  *
  * An entity with queued steps sleeps, and only its position in the queue stays in memory. It stays
  * awake if it has more than eight of them, or if its kind sets `maxAwake`. After a takeover, the
@@ -130,11 +150,11 @@ export function limit(name: string, options: LimitOptions<Rate | readonly Rate[]
     throw new InvalidArgumentError(`the name of a limit ${rule}, got ${preview(name)}`, 'name');
   }
   checkNames('the options of limit', options, OPTIONS);
-  const { concurrency, rate, perGroup, groupRate, pauseOnRetryAfter } = options;
+  const { concurrency, rate, perNode, perGroup, groupRate, pauseOnRetryAfter } = options;
   const { graceMs = PERMITS.graceMs } = options;
-  if ([concurrency, rate, perGroup, groupRate].every((each) => each === undefined)) {
+  if ([concurrency, rate, perNode, perGroup, groupRate].every((each) => each === undefined)) {
     throw new InvalidArgumentError(
-      `the limit '${name}' needs concurrency, rate, perGroup or groupRate`,
+      `the limit '${name}' needs concurrency, rate, perGroup or groupRate, unless it has perNode`,
     );
   }
   if (pauseOnRetryAfter !== undefined && typeof pauseOnRetryAfter !== 'boolean') {
@@ -142,6 +162,7 @@ export function limit(name: string, options: LimitOptions<Rate | readonly Rate[]
     throw new InvalidArgumentError(reason, 'pauseOnRetryAfter');
   }
   if (concurrency !== undefined) checkWhole('concurrency', concurrency, 1);
+  if (perNode !== undefined) checkWhole('perNode', perNode, 1);
   if (perGroup !== undefined) checkWhole('perGroup', perGroup, 1);
   checkWhole('graceMs', graceMs, PERMITS.minGraceMs, FIXED.maxTimerMs);
   const rules = {
@@ -150,6 +171,7 @@ export function limit(name: string, options: LimitOptions<Rate | readonly Rate[]
     rate: rate === undefined ? undefined : checkedRates(rate),
     perGroup,
     graceMs,
+    ...(perNode !== undefined && { perNode }),
     ...(groupRate !== undefined && {
       groupRate: checkedRate('groupRate', groupRate, PERMITS.maxGroupWindowMs),
     }),

@@ -10,7 +10,7 @@ export interface PermitClock extends Timers<unknown> {
   now(): number;
 }
 
-type Rules = Pick<AnyLimit, 'concurrency' | 'rate' | 'perGroup' | 'groupRate'>;
+type Rules = Pick<AnyLimit, 'concurrency' | 'rate' | 'perNode' | 'perGroup' | 'groupRate'>;
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
@@ -120,7 +120,8 @@ export class LocalPermits extends Permits {
   }
 
   #hasRoom(): boolean {
-    return this.#running.size < (this.#rules.concurrency ?? NO_LIMIT) && this.#rateWaitMs() === 0;
+    const { concurrency = NO_LIMIT, perNode = NO_LIMIT } = this.#rules;
+    return this.#running.size < Math.min(concurrency, perNode) && this.#rateWaitMs() === 0;
   }
 
   #hasRoomFor(group: string): boolean {

@@ -4,6 +4,8 @@ import type { Timers } from './attempts.ts';
 import { type Position, type Queued, TicketQueue } from './ticket-queue.ts';
 
 export interface TicketHolder {
+  /** The shard of the attempt's entity, if a node runs it. */
+  readonly home?: { readonly kind: string; readonly shard: number } | undefined;
   /**
    * Called when a queued attempt gets its permit. It is not called if `enter` granted it at once.
    */

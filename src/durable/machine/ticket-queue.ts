@@ -52,6 +52,13 @@ export class TicketQueue<T extends Queued> {
     }
   }
 
+  /** Yields all items by priority. Within a group, older items tend to come first. */
+  *items(): Iterable<T> {
+    for (const groups of this.#byPriority.toReversed()) {
+      for (const heap of groups?.values() ?? []) yield* heap;
+    }
+  }
+
   /** An upper bound for the number of items that would be served before a new one. */
   countAhead({ group, priority }: Position): number {
     const groups = this.#byPriority[priority];

@@ -8,6 +8,7 @@ import type { LeaseTable } from './lease-table.ts';
 import type { Peers } from './peers.ts';
 import { evenOut, preferredSuccessor } from './placement.ts';
 import { candidatesFor } from './ranks.ts';
+import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
 
@@ -18,7 +19,10 @@ export interface BalancerNeeds {
   readonly shards: ShardTable;
   readonly leases: LeaseTable;
   readonly peers: Peers;
+  readonly host: ShardHost;
   readonly handOver: HandOver;
+  /** Whether nodes with room are taking shards of the kind (`work-stealing.ts`). */
+  readonly isStolenFrom: (kind: string) => boolean;
   /**
    * Called for a kind whose shards must be kept away from nodes of old chartmesh releases (see
    * `ranks.ts`). That is the case once a node of a new release has owned one of the shards, because
@@ -217,6 +221,7 @@ export class Balancer {
     // Otherwise that node would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.leaseId);
     const targets = evenOut(kind, owners, candidates);
+    if (!mustMove && this.#needs.isStolenFrom(kind)) return this.#sendIdle(kind, targets, leaseId);
     // A leaving node hands shards only to other processes. `isReachable` is not enough for that: it
     // also accepts this process's own leases (one per store object), which are all about to end.
     const isAvailable = (to: LeaseId) =>
@@ -228,5 +233,25 @@ export class Balancer {
       else if (this.#isLeaving) handOver.send(shard, null, mustMove);
       else if (shard.state === 'preparing') handOver.keep(shard);
     }
+  }
+
+  /**
+   * Gives away as many shards as `targets` says, but picks idle ones. Stealing makes the shares
+   * uneven again and again, so evening them out must neither interrupt work nor send it back.
+   */
+  #sendIdle(kind: string, targets: readonly LeaseId[], own: LeaseId): void {
+    const { shards, handOver, host, timing } = this.#needs;
+    const all = shards.ofKind(kind);
+    for (const shard of all) if (shard.state === 'preparing') handOver.keep(shard);
+    const receivers = targets.filter((to, index) => to !== own && all[index]?.state === 'owned');
+    for (const to of new Set(receivers)) {
+      const idle = handOver
+        .movableOf(kind)
+        .map((shard) => ({ shard, rank: host.moveRankOf?.(kind, shard.shard) ?? 0 }))
+        .sort((a, b) => a.rank - b.rank)
+        .map(({ shard }) => shard);
+      handOver.sendNow(idle.slice(0, receivers.filter((each) => each === to).length), to);
+    }
+    if (receivers.length > 0) this.#nextRebalance.setWithin(timing.retryMs);
   }
 }

@@ -1,4 +1,5 @@
 import { StoreError } from '../../errors/stores.ts';
+import { STEALING } from '../../limits/stealing.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
 import { Alarm, atMost } from '../support/timers.ts';
@@ -73,6 +74,27 @@ export class HandOver {
     if (departure === known) return;
     this.#needs.shards.send(shard.kind, shard.shard, 'surplus');
     this.#nextBatch.setWithin(0);
+  }
+
+  isMovable({ kind, shard, state }: Shard): boolean {
+    return state === 'owned' && this.#needs.host.isMovable?.(kind, shard) === true;
+  }
+
+  movableOf(kind: string): readonly Shard[] {
+    return this.#needs.shards.ofKind(kind).filter((shard) => this.isMovable(shard));
+  }
+
+  /**
+   * Hands over one batch of shards that `isMovable` has just accepted, unless the receiver is still
+   * warming up. The shards stop serving within this call, so no code can start before they move.
+   */
+  sendNow(movable: readonly Shard[], to: LeaseId): void {
+    if (movable.length === 0 || this.#departures.isWarmingUp(to) || !this.#isAvailable(to)) return;
+    const batch = movable
+      .slice(0, STEALING.maxShards)
+      .map((each) => this.#departures.add(each, to));
+    for (const { kind, shard } of batch) this.#needs.shards.send(kind, shard, 'surplus');
+    void this.#transferBatch(batch).then((isDone) => this.#batchFinished(isDone));
   }
 
   /** Cancels the hand-over of a shard, if the shard is still serving requests. */

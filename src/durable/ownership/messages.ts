@@ -9,6 +9,8 @@ const isNatural = (value: unknown) => Number.isSafeInteger(value) && (value as n
 const isClaim = (each: unknown) =>
   Array.isArray(each) && typeof each[0] === 'string' && isNatural(each[1]) && isNatural(each[2]);
 
+const queue = { life: natural, kind: v.string(), limit: v.string() };
+
 const MESSAGE = v.variant('type', [
   /**
    * Announces the sender's lease id (`life`), which is null while the sender is joining. The
@@ -38,6 +40,10 @@ const MESSAGE = v.variant('type', [
    * message renews its lease rapidly, to show that it is alive.
    */
   v.object({ type: v.literal('suspected'), life: natural }),
+  /** Steps wait because the sender has reached its `perNode`. The numbers describe the first. */
+  v.object({ type: v.literal('backlog'), ...queue, priority: natural, queuedAt: v.number() }),
+  /** Answers `backlog`: the sender has room for `count` of those steps. */
+  v.object({ type: v.literal('steal'), ...queue, count: natural }),
 ]);
 
 export type OwnershipMessage = v.InferOutput<typeof MESSAGE>;

@@ -9,6 +9,7 @@ import type { ReachWatch } from './reach-watch.ts';
 import type { RenewalLoop } from './renewal-loop.ts';
 import type { ShardTable } from './shard-table.ts';
 import type { Suspicion } from './suspicion.ts';
+import type { WorkStealing } from './work-stealing.ts';
 
 export interface OwnershipProtocolNeeds {
   readonly clock: Clock;
@@ -22,6 +23,7 @@ export interface OwnershipProtocolNeeds {
   readonly renewals: RenewalLoop;
   readonly balancer: Balancer;
   readonly suspicion: Suspicion;
+  readonly stealing: WorkStealing | undefined;
 }
 
 /** Sends ownership messages to the other nodes, and handles theirs. */
@@ -123,6 +125,9 @@ export class OwnershipProtocol {
         return balancer.scheduleRebalance();
       case 'ended':
         return this.ended(message.life);
+      case 'backlog':
+      case 'steal':
+        return this.#needs.stealing?.receive(message);
       case 'suspected':
         return this.#handleSuspicion(message.life, from);
     }

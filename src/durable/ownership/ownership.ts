@@ -33,6 +33,7 @@ import { ShardTable } from './shard-table.ts';
 import type { Stall } from './stall-watch.ts';
 import { Suspicion } from './suspicion.ts';
 import { GRACE_PERIOD_SHARE, OWNERSHIP_TIMING, type OwnershipTiming } from './timing.ts';
+import { type Load, WorkStealing } from './work-stealing.ts';
 
 export interface OwnershipOptions {
   /** The id of this node. */
@@ -43,6 +44,7 @@ export interface OwnershipOptions {
   readonly random: Random;
   readonly mesh: OwnershipMesh;
   readonly host: ShardHost;
+  readonly load?: Load;
   /** The number of shards of each kind; the same on all nodes. */
   readonly shards: number;
   readonly timing?: OwnershipTiming;
@@ -82,6 +84,7 @@ export interface ShardOwner {
 }
 
 export class Ownership {
+  readonly stealing: WorkStealing | undefined;
   readonly missingLinks: MissingLinks;
   readonly clonedStores: ClonedStoreDetector;
   /** By kind. A kind whose logic has no states has no entry. */
@@ -161,9 +164,13 @@ export class Ownership {
         finished: () => this.#balancer.scheduleRebalance(),
       },
     });
+    const { load } = options;
+    this.stealing =
+      load && new WorkStealing({ ...shared, load, reach: this.#reach, handOver: this.#handOver });
     this.#balancer = new Balancer({
       ...shared,
       handOver: this.#handOver,
+      isStolenFrom: (kind) => this.stealing?.concerns(kind) === true,
       marked: (kind) => this.#registration.upgraded(kind),
       mapRefreshed: () => this.#mapRefreshed(),
     });
@@ -193,6 +200,7 @@ export class Ownership {
       renewals: this.#renewals,
       balancer: this.#balancer,
       suspicion: this.#suspicion,
+      stealing: this.stealing,
     });
     this.#started = new Promise((resolve) => {
       this.#resolveStarted = resolve;
@@ -488,6 +496,7 @@ export class Ownership {
     this.#renewals.stop();
     this.#suspicion.stop();
     this.#handOver.clear();
+    this.stealing?.stop();
     if (this.#leases.own !== null) this.#siblings.delete(this.#leases.own);
     this.#leases.own = null;
     this.#shards.setOwnLease(null);

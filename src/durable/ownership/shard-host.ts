@@ -28,6 +28,10 @@ export interface ShardHost {
    * hand-over waits for this, but only until its grace period expires.
    */
   isQuiet(kind: string, shard: number): boolean;
+  /** True if the shard could move now without interrupting any code. */
+  isMovable?(kind: string, shard: number): boolean;
+  /** If any movable shard will do, the one with the lowest rank moves. */
+  moveRankOf?(kind: string, shard: number): number;
   /** True if at least one entity of the shard is loaded in memory. */
   isAwake(kind: string, shard: number): boolean;
   /** The hand-over was cancelled and the shard stays here. This may be called after `finish`. */

@@ -22,7 +22,7 @@ export interface Report {
   /**
    * The options with which the node's steps have defined this limit. Normally there is one set, but
    * several calls of `limit()` may use the same name. If the options differ, within a node or
-   * between nodes as during a deploy, all of them are enforced.
+   * between nodes as during a deploy, all of them are enforced. `perNode` binds only its node.
    */
   readonly rules: readonly Rules[];
   /**
@@ -106,7 +106,7 @@ export function graceMsOf({ rules }: Pick<Report, 'rules'>): number {
 }
 
 export function limitsConcurrency(rules: readonly Rules[]): boolean {
-  return rules.some(({ concurrency, perGroup }) => (concurrency ?? perGroup) !== undefined);
+  return rules.some((each) => (each.concurrency ?? each.perNode ?? each.perGroup) !== undefined);
 }
 
 export function limitsRate(rules: readonly Rules[]): boolean {

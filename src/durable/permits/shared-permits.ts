@@ -25,8 +25,9 @@ import {
   type Report,
   type Rules,
 } from './ledger-state.ts';
+import { withinSlots } from './node-share.ts';
 import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
-import { allowsTurns } from './turns.ts';
+import { allowsTurns, hasOnlyPerNode } from './turns.ts';
 
 export interface LimitHost extends LedgerHost {
   readonly node: string;
@@ -41,7 +42,11 @@ export interface LimitHost extends LedgerHost {
    */
   requestPause(node: string, limit: string, pauseMs: number): void;
   /** Whether all nodes allow turns (`turns.ts`), even those without an entry in the ledger. */
-  allowsTurns(limit: string): boolean;
+  allowsTurns(limit: string, hasOnlyPerNode: boolean): boolean;
+  /** Called while attempts wait because this node has reached a limit's `perNode`. */
+  full(): void;
+  /** Called while this node has room under a limit's `perNode`. */
+  freed(): void;
   /** Reports a pause after a `retryAfterMs`. `until` is in milliseconds since 1970. */
   paused(limit: string, until: number, isLong: boolean): void;
   troubled(subject: string, error: unknown): void;
@@ -66,6 +71,8 @@ interface Permit {
   readonly turnEndsAt: number;
 }
 
+const NO_LIMIT = Number.POSITIVE_INFINITY;
+
 export class SharedPermits extends Permits {
   readonly #name: string;
   readonly #host: LimitHost;
@@ -80,6 +87,9 @@ export class SharedPermits extends Permits {
   readonly #rules = new Map<string, Rules>();
   /** The latest limit in `#rules`. Most attempts repeat it. */
   #lastUsed: AnyLimit | null = null;
+  /** The lowest `perNode` in `#rules`. */
+  #perNode = NO_LIMIT;
+  #hasOnlyPerNode = false;
   /** False if a step that has added to `#rules` forbids turns. */
   #takesTurns = true;
   /** Whether the ledger allowed turns when this node last saw it, and no change is known since. */
@@ -129,6 +139,21 @@ export class SharedPermits extends Permits {
     return this.queue.size + this.#held.size === 0 && this.#stored === null && !this.#syncing;
   }
 
+  /** How many more attempts could start under `perNode`. It is 0 without that option. */
+  get room(): number {
+    if (this.#perNode === NO_LIMIT) return 0;
+    return Math.max(0, this.#perNode - this.#held.size - this.queue.size);
+  }
+
+  /** Whether attempts wait because this node has reached its `perNode`. */
+  get hasBacklog(): boolean {
+    return this.queue.size > 0 && this.#held.size >= this.#perNode;
+  }
+
+  get backlog(): Iterable<Ticket> {
+    return this.hasBacklog ? this.queue.items() : [];
+  }
+
   /**
    * Registers the options of a step's `limit()`. Call it before the step asks for a permit with
    * `enter`. If several `limit()` calls use this name with different options, the strictest values
@@ -140,6 +165,8 @@ export class SharedPermits extends Permits {
     if (isUnused) this.#rules.clear();
     else if (limit === this.#lastUsed) return;
     this.#lastUsed = limit;
+    this.#perNode = Math.min(isUnused ? NO_LIMIT : this.#perNode, limit.perNode ?? NO_LIMIT);
+    this.#hasOnlyPerNode = this.#perNode !== NO_LIMIT && hasOnlyPerNode(limit);
     const { name: _, ...options } = limit;
     for (const rate of options.rate ? ratesOf(options) : [undefined]) {
       const rules = { ...options, rate };
@@ -180,7 +207,8 @@ export class SharedPermits extends Permits {
     this.#host.clock.clearTimeout(permit?.timer ?? null);
     this.#held.delete(ticket);
     if (permit && this.#mayPass(permit)) {
-      this.#give(ticket.group, permit.turnEndsAt);
+      const [next] = this.#hasOnlyPerNode ? this.queue.lanes() : [];
+      this.#give(next?.[0] ?? ticket.group, permit.turnEndsAt);
       // With fewer permits, `maxUnstarted` cannot have kept the node from asking for more.
       if (this.queue.size > 0 && this.#held.size < PERMITS.maxUnstarted) return;
     }
@@ -191,7 +219,7 @@ export class SharedPermits extends Permits {
   #mayPass({ phase, turnEndsAt }: Permit): boolean {
     if (!this.#offersTurns || !this.#ledgerAllowsTurns || this.#isStopped) return false;
     if (phase !== 'running' || this.#host.clock.now() >= turnEndsAt) return false;
-    if (!this.#host.allowsTurns(this.#name)) return false;
+    if (!this.#host.allowsTurns(this.#name, this.#hasOnlyPerNode)) return false;
     return this.#held.size < PERMITS.maxUnstarted || this.#unstarted < PERMITS.maxUnstarted;
   }
 
@@ -248,6 +276,10 @@ export class SharedPermits extends Permits {
 
   #changed(): void {
     this.watchHolders();
+    if (this.#perNode !== NO_LIMIT) {
+      if (this.hasBacklog) this.#host.full();
+      else if (this.room > 0) this.#host.freed();
+    }
     this.#hasChanged = true;
     if (!this.#isStopped) this.#syncing ??= this.#syncWhileChanged();
   }
@@ -363,9 +395,9 @@ export class SharedPermits extends Permits {
     if (groups.length > 0) this.#changed();
   }
 
-  /** If no attempt of the group waits any more, the next write gives the permit back. */
+  /** If the node is full, or the group no longer waits, the next write gives the permit back. */
   #give(group: string, turnEndsAt: number): void {
-    const ticket = this.queue.take(group);
+    const ticket = this.#held.size < this.#perNode ? this.queue.take(group) : undefined;
     if (ticket === undefined) return;
     this.#held.set(ticket, { phase: 'granted', timer: null, turnEndsAt });
     ticket.holder.granted();
@@ -397,7 +429,7 @@ export class SharedPermits extends Permits {
       queued: this.queue.size,
       ...(this.#offersTurns && { takesTurns: true }),
     };
-    if (ledger === null || room <= 0) return report;
+    if (ledger === null || room <= 0 || this.#held.size >= this.#perNode) return report;
     const lanes = this.#wantedLanes(ledger, report, room, now);
     const urgent = lanes.filter(([, priority]) => priority > 0);
     const wants = [...merged(lanes.map(([group, , count]) => [group, count]))];
@@ -433,7 +465,11 @@ export class SharedPermits extends Permits {
       if ((held.get(group) ?? 0) < perGroup && !rates.isFull(group)) left -= 1;
       if (left === 0) break;
     }
-    return lanes;
+    if (this.#perNode === NO_LIMIT) return lanes;
+    const current = heldByGroup([own, ...members.filter(({ id }) => id !== own.id)]);
+    return withinSlots(lanes, Math.min(most, this.#perNode - this.#held.size), (group) =>
+      rates.isFull(group) ? 0 : perGroup - (current.get(group) ?? 0),
+    );
   }
 }
 

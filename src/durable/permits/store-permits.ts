@@ -9,11 +9,11 @@ import type { AttemptRules } from '../machine/attempts.ts';
 import { ALL_LIMITS } from '../machine/limit.ts';
 import type { PermitClock } from '../machine/local-permits.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
-import type { Permits } from '../machine/permits.ts';
+import type { Permits, Ticket } from '../machine/permits.ts';
 import { ChosenLimits } from './chosen-limits.ts';
 import { type LimitHost, SharedPermits } from './shared-permits.ts';
 import { stepsIn } from './steps-in.ts';
-import { forbidsTurns } from './turns.ts';
+import { forbidsTurns, hasOnlyPerNode } from './turns.ts';
 
 export class StorePermits implements PermitSource {
   readonly #local: PermitSource;
@@ -22,8 +22,13 @@ export class StorePermits implements PermitSource {
   readonly #chosenByKind = new Map<string, ChosenLimits>();
   /** The limits for which a served step forbids turns, even while that step waits elsewhere. */
   readonly #withoutTurns = new Set<string>();
-  /** Set in `explore`, or if such a step chooses its limit, and so could choose any. */
-  #forbidsAllTurns: boolean;
+  /** Set if such a step chooses its limit, and so could choose any. */
+  #mayForbidAny = false;
+  /** Set in `explore`. */
+  readonly #forbidsAllTurns: boolean;
+  /** The `perNode` of the fixed limits of served steps, or 0 if a limit has none. */
+  readonly #declared = new Map<string, number>();
+  #choosesLimits = false;
   /** The number of limits at which the idle ones are dropped. Steps can choose any number. */
   #dropsAt: number = PERMITS.maxIdleLimits;
 
@@ -40,15 +45,39 @@ export class StorePermits implements PermitSource {
 
   declare(machine: AnyActorLogic): void {
     for (const step of stepsIn(machine)) {
-      if (!forbidsTurns(step)) continue;
-      if (typeof step.limit === 'function') this.#forbidsAllTurns = true;
-      else if (step.limit) this.#withoutTurns.add(step.limit.name);
+      const { limit } = step;
+      if (typeof limit === 'function') {
+        this.#choosesLimits = true;
+        this.#mayForbidAny ||= forbidsTurns(step);
+      } else if (limit) {
+        this.#declared.set(limit.name, limit.perNode ?? 0);
+        if (forbidsTurns(step)) this.#withoutTurns.add(limit.name);
+      }
     }
   }
 
   /** The limits on which other nodes must take no turns either. */
   get withoutTurns(): readonly string[] {
-    return this.#forbidsAllTurns ? [ALL_LIMITS] : [...this.#withoutTurns];
+    return [...this.#withoutTurns, ...(this.#mayForbidAny ? [ALL_LIMITS] : [])];
+  }
+
+  /** The limits under which steps wait because this node has reached its `perNode`. */
+  get fullLimits(): readonly string[] {
+    return [...this.#limits.values()].filter((each) => each.hasBacklog).map(({ limit }) => limit);
+  }
+
+  backlogOf(limit: string): Iterable<Ticket> {
+    return this.#limits.get(limit)?.backlog ?? [];
+  }
+
+  /**
+   * How many more attempts this node could start under the limit's `perNode`. The value of a chosen
+   * limit is unknown before its first use, but at least 1. A node with a backlog does not count on
+   * that, since its function might choose one of the full limits instead.
+   */
+  roomOf(limit: string): number {
+    const known = this.#limits.get(limit)?.room ?? this.#declared.get(limit);
+    return known ?? (this.#choosesLimits && this.fullLimits.length === 0 ? 1 : 0);
   }
 
   of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits {
@@ -60,7 +89,10 @@ export class StorePermits implements PermitSource {
       chosen.note(limit);
     }
     const permits = this.#limits.get(limit.name) ?? this.#add(limit.name);
-    const isForbidden = this.#forbidsAllTurns || this.#withoutTurns.has(limit.name);
+    const isForbidden =
+      this.#forbidsAllTurns ||
+      this.#withoutTurns.has(limit.name) ||
+      (this.#mayForbidAny && !hasOnlyPerNode(limit));
     permits.use(limit, !isForbidden && !forbidsTurns(step));
     return permits;
   }

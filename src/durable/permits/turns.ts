@@ -6,11 +6,21 @@
  */
 import { PERMITS } from '../../limits/steps.ts';
 import type { StepRules } from '../machine/attempts.ts';
+import type { AnyLimit } from '../machine/limit.ts';
 import { heldByGroup, type Ledger, lowest, sum } from './ledger-state.ts';
+
+/** Nodes do not compete for the permits of such a limit, so each orders its own queue. */
+export function hasOnlyPerNode(limit: AnyLimit): boolean {
+  const { perNode, concurrency, rate, perGroup, groupRate, pauseOnRetryAfter } = limit;
+  return (
+    perNode !== undefined && !(concurrency ?? rate ?? perGroup ?? groupRate ?? pauseOnRetryAfter)
+  );
+}
 
 /** Whether the step has a rule that the ledger must apply to each start on any node. */
 export function forbidsTurns({ limit, group, priority = 0 }: StepRules): boolean {
-  if (group !== undefined || priority !== 0) return true;
+  if (group !== undefined || priority !== 0)
+    return typeof limit !== 'object' || !hasOnlyPerNode(limit);
   return typeof limit === 'object' && Boolean(limit.rate ?? limit.pauseOnRetryAfter);
 }
 

@@ -7,6 +7,7 @@
  */
 import { FIXED } from '../../limits.ts';
 import type { Clock, Timer } from '../../ports.ts';
+import { shardOf } from '../entity/kind/shard-of.ts';
 import type { QueuedSteps } from '../executor/queued-work.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import { Ticket, type TicketHolder } from '../machine/permits.ts';
@@ -59,6 +60,10 @@ export class Sleeper implements TicketHolder {
     this.#timer = this.#host.clock.setTimeout(ring, boundedMs);
   }
 
+  get home(): TicketHolder['home'] {
+    return { kind: this.#kind, shard: shardOf(this.#key) };
+  }
+
   get tickets(): QueuedSteps['tickets'] {
     return this.#tickets;
   }
@@ -106,6 +111,10 @@ export class Sleepers {
 
   get(kind: string, shard: number, key: string): Sleeper | undefined {
     return this.#sleepers.get(kind, shard, key);
+  }
+
+  hasAny(kind: string, shard: number): boolean {
+    return this.#sleepers.of(kind, shard).length > 0;
   }
 
   add(kind: string, shard: number, key: string, steps: QueuedSteps): void {

@@ -83,6 +83,7 @@ export class StepQueue {
   admissionsOf({ kind: { name }, shard, key }: EntityAssignment): Admissions {
     const { clock, permitSource, counters } = this.#host;
     const queues: Admissions['queues'] = {
+      home: { kind: name, shard },
       permitsOf: (rules, step) => permitSource.of(rules, step, clock, name),
       claim: (path) => this.#sleepers.get(name, shard, key)?.claim(path),
       waited: (step, waitedMs) => counters.probe?.stepWaited(name, step, waitedMs),
@@ -96,6 +97,10 @@ export class StepQueue {
 
   sleeperOf({ kind, shard, key }: EntityAssignment): Sleeper | undefined {
     return this.#sleepers.get(kind.name, shard, key);
+  }
+
+  hasSleepers(kind: string, shard: number): boolean {
+    return this.#sleepers.hasAny(kind, shard);
   }
 
   /** Replaces the tickets that are kept for an entity. Null releases them. */

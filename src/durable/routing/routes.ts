@@ -19,7 +19,7 @@ interface Announced {
   readonly endpoint: Endpoint;
   readonly kinds: StoreIds;
   /** The limits whose permits no node may reuse (`permits/turns.ts`). */
-  readonly withoutTurns: ReadonlySet<unknown>;
+  readonly withoutTurns: ReadonlySet<unknown> | null;
 }
 
 export class Routes {
@@ -89,18 +89,21 @@ export class Routes {
 
   /**
    * Whether all nodes that serve a kind allow turns on the limit. A node with a lease but without a
-   * link forbids them, because its steps are unknown.
+   * link forbids them, because its steps are unknown. `ALL_LIMITS` comes from a step with groups or
+   * priorities that could choose any limit, which is no obstacle for one with only `perNode`.
    */
-  allowsTurns(limit: string, leases: readonly LeaseRow[]): boolean {
+  allowsTurns(limit: string, leases: readonly LeaseRow[], hasOnlyPerNode: boolean): boolean {
     for (const { kinds, withoutTurns } of this.#endpoints.values()) {
-      if (kinds.size > 0 && (withoutTurns.has(limit) || withoutTurns.has(ALL_LIMITS))) return false;
+      if (kinds.size === 0) continue;
+      if (withoutTurns === null || withoutTurns.has(limit)) return false;
+      if (withoutTurns.has(ALL_LIMITS) && !hasOnlyPerNode) return false;
     }
     return leases.every(({ name }) => this.#endpoints.has(name));
   }
 
   /** Releases up to 0.5.0 announce no `limits`, and their `pause()` does not wait for turns. */
   set(endpoint: Endpoint, kinds: StoreIds, isOwn: boolean, limits?: unknown): void {
-    const withoutTurns = new Set(Array.isArray(limits) ? limits : [ALL_LIMITS]);
+    const withoutTurns = Array.isArray(limits) ? new Set(limits) : null;
     const { nodeId } = endpoint.association;
     this.#endpoints.set(nodeId, { endpoint, kinds, withoutTurns });
     for (const [kind, id] of kinds) if (id !== null) this.#lastStores.set(kind, id);

@@ -29,6 +29,7 @@ import { Ownership } from '../ownership/ownership.ts';
 import { timingFor } from '../ownership/timing.ts';
 import type { LimitHost } from '../permits/shared-permits.ts';
 import { StorePermits } from '../permits/store-permits.ts';
+import { offersOf } from '../queue/offered-shards.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
 import { storedReferences } from '../record/stored-references.ts';
 import { Retentions } from '../retention/retentions.ts';
@@ -132,7 +133,10 @@ export class StoreParts {
       random,
       notify: (to, limit) => mesh.offerPermits(to, limit),
       requestPause: (to, limit, pauseMs) => mesh.requestPause(to, limit, pauseMs),
-      allowsTurns: (limit) => mesh.routes.allowsTurns(limit, this.ownership.leases),
+      allowsTurns: (limit, hasOnlyPerNode) =>
+        mesh.routes.allowsTurns(limit, this.ownership.leases, hasOnlyPerNode),
+      full: () => this.ownership.stealing?.announceSoon(),
+      freed: () => this.ownership.stealing?.askSoon(),
       paused: (limit, until, isLong) => reporter.limitPaused(limit, until, isLong),
       troubled,
     };
@@ -201,6 +205,11 @@ export class StoreParts {
       clock,
       random,
       host: this.table,
+      load: {
+        fullLimits: () => this.permits.fullLimits,
+        offersOf: (limit) => offersOf(limit, this.permits.backlogOf(limit)),
+        roomFor: (kind, limit) => (this.table.isCongested(kind) ? 0 : this.permits.roomOf(limit)),
+      },
       shards: DURABLE.shards,
       timing,
       siblings: host.leaseIds,

@@ -12,6 +12,10 @@ test.each<[string, unknown, string]>([
   ['a', { concurency: 1 }, 'concurrency'],
   ['a', { concurrency: 0 }, 'concurrency must be a number from 1'],
   ['a', { perGroup: 1.5 }, 'perGroup must be a number from 1, without a fraction'],
+  ['a', { perNode: 0 }, 'perNode must be a number from 1'],
+  ['a', { perNode: 1.5 }, 'perNode must be a number from 1, without a fraction, got 1.5'],
+  ['a', { perNode: '2' }, 'perNode must be a number from 1'],
+  ['a', { perNode: Number.NaN }, 'perNode must be a number from 1'],
   ['a', { rate: 5 }, 'the settings of rate are an object'],
   ['a', { rate: { count: 5 } }, 'rate.perMs must be a number from 1'],
   ['a', { rate: [] }, 'rate must have 1 to 5 windows'],
@@ -71,6 +75,21 @@ async function startsOf(options: StepOptions<string>, inputs: readonly string[],
   }
   return starts;
 }
+
+test.each([{ perNode: 2 }, { perNode: 2, concurrency: 3 }, { perNode: 3, concurrency: 2 }])(
+  'a process runs two steps under %j',
+  async (options) => {
+    const [clock, shared] = [new SimulatedClock(), limit('cpu', options)];
+    const ends: (() => void)[] = [];
+    const run = () => new Promise<void>((resolve) => ends.push(resolve));
+    for (const _ of 'abcd') createActor(step(run, { limit: shared }), { clock }).start();
+    await tick();
+    expect(ends).toHaveLength(2);
+    ends[0]?.();
+    await tick();
+    expect(ends).toHaveLength(3);
+  },
+);
 
 test('the highest priority goes first', async () => {
   const options = { concurrency: 1, priority: ({ input }: { input: string }) => Number(input) };

@@ -102,11 +102,18 @@ function Status({ paused, queued }: LimitRow) {
   );
 }
 
-function rulesOf({ concurrency, perGroup, rates, groupRate }: LimitRow): readonly string[] {
+function rulesOf({
+  concurrency,
+  perNode,
+  perGroup,
+  rates,
+  groupRate,
+}: LimitRow): readonly string[] {
   const rateOf = ({ count, perMs }: { count: number; perMs: number }) =>
     `${number(count)} in ${duration(perMs)}`;
   return [
     ...(concurrency === null ? [] : [`${number(concurrency)} at once`]),
+    ...(perNode === undefined ? [] : [`up to ${number(perNode)} at once on each node`]),
     ...rates.map((rate) => `${rateOf(rate)}, ${number(rate.used)} used`),
     ...(perGroup === null ? [] : [`${number(perGroup)} at once for each group`]),
     ...(groupRate === null ? [] : [`${rateOf(groupRate)} for each group`]),

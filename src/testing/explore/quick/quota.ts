@@ -66,8 +66,11 @@ export class Quota {
         uses.map((use) => leavesAtMs(use, rate)),
         rate.count,
       );
+    // The permits of a crashed process have an end by now, and do not count against `perNode`.
+    const onNode = all.filter(({ endsAtMs }) => endsAtMs === NEVER);
     const times = [...this.#rules].flatMap((rules) => [
       held(all, rules.concurrency),
+      held(onNode, rules.perNode),
       held(own, rules.perGroup),
       ...ratesOf(rules).map((rate) => started(all, rate)),
       rules.groupRate ? started(own, rules.groupRate) : 0,

@@ -15,6 +15,8 @@ export interface Clock {
   readonly machineStartedAt: number;
   /** The host's wall-clock time in milliseconds since 1970. It may jump. */
   wallNow(): number;
+  /** How long the event loop has run code instead of waiting, in total. Missing if unknown. */
+  readonly busyMs?: (() => number) | undefined;
   setTimeout(fire: () => void, delayMs: number): Timer;
   clearTimeout(timer: Timer): void;
   /**

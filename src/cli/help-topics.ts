@@ -472,6 +472,8 @@ minutes after the last attempt.
 \`ls\` warns of the last two as well, which fails it with --strict.
 
 A node keeps the latest five different NOT_DURABLE warnings for as long as it serves the kind.
+\`doctor\` names the steps that have lengthened the lease by blocking the event loop. That
+does not change its exit code either.
 
 \`ls\` counts each final state up to 10,000. Above that it prints 10000+, and --json adds
 \`isCapped\`. If the store of a kind does not answer, both commands say so, and fail.

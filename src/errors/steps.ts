@@ -49,6 +49,14 @@ export class StepError extends ReasonError<StepErrorReason> {
   }
 }
 
+/** The `cause` of an interruption by a crash. `isBounded` is about the step's concurrency. */
+export function crashCause(isBounded: boolean): Error {
+  const remedy = isBounded
+    ? ''
+    : '. If too many ran at once, bound its concurrency with `limit(name, { perNode })`';
+  return new Error(`The process died, or lost its lease, while the step ran${remedy}`);
+}
+
 const ABORT_TEXTS = {
   cancelled: 'The step was cancelled: its state was left, or its entity was forgotten',
   hand_over: 'The node is stopping: the step may run again on the next owner of its entity',

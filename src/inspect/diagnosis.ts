@@ -1,5 +1,6 @@
 /** The report of a node to a program like `chartmesh doctor`. */
 import type { ClusterEvent } from './events.ts';
+import type { LongLease } from './long-lease.ts';
 
 /** The release of this package. */
 export const RELEASE = '0.5.0';
@@ -41,6 +42,8 @@ export interface Diagnosis {
   readonly storeLinks?: readonly string[];
   /** Older releases leave it out. */
   readonly hungPermits?: readonly HungPermits[];
+  /** The longer leases that this node asks for, one for each store. Absent up to 0.5.0. */
+  readonly longLeases?: readonly LongLease[];
   /** Absent if there are none, and up to 0.5.0. */
   readonly lostStates?: LostStates | undefined;
 }

@@ -111,7 +111,7 @@ export function createCore(input: CoreInput): Core {
     clusterName: config.clusterName,
     isGuest: config.isGuest,
     guestsMayManage: config.guestsMayManage,
-    leaseMs: config.leaseMs,
+    leaseMs: config.isLeaseGiven ? config.leaseMs : undefined,
     entityCacheBytes: config.entityCacheBytes,
     environment: config.environment,
     isLeaving: () => sessionLifecycle.isLeaving,

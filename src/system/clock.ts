@@ -19,6 +19,7 @@ export const systemClock: Clock = {
   // `performance.now` counts from the start of the process, `hrtime` from that of the machine.
   machineStartedAt: monotonicMs() - Number(process.hrtime.bigint()) / NS_PER_MS,
   wallNow: () => wallMs(),
+  busyMs: busyTimeReader(),
   setTimeout: (fire, delayMs) => new SystemTimer(fire, delayMs),
   clearTimeout: (timer) => {
     if (timer instanceof SystemTimer) timer.clear();
@@ -29,6 +30,16 @@ export const systemClock: Clock = {
     withoutContext(setImmediate, () => setImmediate(run));
   },
 };
+
+/** Undefined on a runtime that does not implement `eventLoopUtilization`. */
+function busyTimeReader(): Clock['busyMs'] {
+  try {
+    const utilization = performance.eventLoopUtilization.bind(performance);
+    return Number.isFinite(utilization().active) ? () => utilization().active : undefined;
+  } catch {
+    return undefined;
+  }
+}
 
 class SystemTimer {
   #handle: NodeJS.Timeout;

@@ -206,11 +206,19 @@ export interface ClusterConfig {
    * machine then fail unless their `timeoutMs` (default 10,000) is longer than the lease.
    *
    * A step that blocks the event loop, as with `execSync`, also blocks the renewals. The next node
-   * repeats the step and blocks in turn, until the entity halts. After a block of half the lease or
-   * more, the node emits `entity.troubled` with the code `EVENT_LOOP_BLOCKED`, the step and the
-   * duration. If the block came after the step's first `await`, the event lists the steps that were
-   * running. Without a running step, a block of a whole lease gives the warning
-   * `CHARTMESH_BLOCKED`.
+   * repeats the step and blocks in turn. If you set this option too low, the entity halts.
+   *
+   * Without this option, a node that has lost its lease in this way lengthens the leases of all
+   * nodes without it: to twice the block, from 30 s to ten minutes. That lasts until an hour after
+   * its last such block, or until it stops. It warns with `CHARTMESH_LONG_LEASE`, and `doctor`
+   * names the steps. A process that is paused while it computes counts as blocked. Until the first
+   * block ends, another node repeats the step every four or five seconds, so a block of half a
+   * minute can still halt its entity in a cluster of over six nodes.
+   *
+   * After a block of half the lease or more, the node emits `entity.troubled` with the code
+   * `EVENT_LOOP_BLOCKED`, the step and the duration. If the block came after the step's first
+   * `await`, the event lists the steps that were running. Without a running step, a block of a
+   * whole lease gives the warning `CHARTMESH_BLOCKED`.
    */
   readonly leaseMs?: number | undefined;
   /**
@@ -459,6 +467,7 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
     lastPort,
     links,
     hasNameSuffix,
+    ...(values.leaseMs !== undefined && { isLeaseGiven: true }),
     store,
     advertiseHost,
     advertisePort,

@@ -18,6 +18,8 @@ const REPORTED_SHARE = 0.5;
  * names at most this many, so that it fits on one log line.
  */
 const MAX_OTHER_STEPS = 4;
+/** Bounds a node's diagnosis, since spawned machines may have any number of inline steps. */
+const MAX_NAMED_STEPS = 64;
 
 export interface BlockReporter {
   troubled(entity: string, error: unknown): void;
@@ -44,6 +46,12 @@ export class BlockReports {
     attempts.onBlocked((attempt, blockedMs) => {
       if (blockedMs > (this.#longest?.blockedMs ?? 0)) this.#longest = { attempt, blockedMs };
     });
+  }
+
+  /** The steps that have run since `sinceMs`, each as `kind/step`. */
+  stepsSince(sinceMs: number): readonly string[] {
+    const nameOf = ({ entity, step }: AttemptName) => `${entity.split('/')[0]}/${step}`;
+    return [...new Set(this.#attempts.recent(sinceMs).map(nameOf))].slice(0, MAX_NAMED_STEPS);
   }
 
   stalled({ sinceMs, forMs }: Stall, leaseMs: number): void {

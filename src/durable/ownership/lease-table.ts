@@ -20,6 +20,8 @@ interface Watched {
 export class LeaseTable {
   /** The lease of this node; null while it has none. */
   own: LeaseId | null = null;
+  /** The longest lease that a node asks of all nodes (`lease-duration.ts`); 0 if none does. */
+  neededMs = 0;
   readonly #timing: OwnershipTiming;
   #leases: ReadonlyMap<LeaseId, Watched> = new Map();
   #readAtMs = Number.NEGATIVE_INFINITY;
@@ -60,6 +62,7 @@ export class LeaseTable {
     this.#ended = new Set(
       found.map(({ life }) => life).filter((leaseId) => this.#ended.has(leaseId)),
     );
+    this.neededMs = Math.max(0, ...rows.map(({ serves }) => serves[0]?.neededLeaseMs ?? 0));
     const gapMs = nowMs - this.#readAtMs;
     this.#readAtMs = nowMs;
     const before = this.#leases;
@@ -116,13 +119,13 @@ export class LeaseTable {
   expired(nowMs: number): readonly LeaseRow[] {
     return this.#others()
       .filter(({ row }) => nowMs - this.#readAtMs <= this.#maxGapMs(row))
-      .filter(({ row, sinceMs }) => nowMs - sinceMs >= leaseMsOf(row))
+      .filter(({ row, sinceMs }) => nowMs - sinceMs >= this.#durationOf(row))
       .map(({ row }) => row);
   }
 
   /** When the next lease expires unless it is renewed; `Infinity` if there are no other leases. */
   get nextExpiryAtMs(): number {
-    return Math.min(...this.#others().map(({ row, sinceMs }) => sinceMs + leaseMsOf(row)));
+    return Math.min(...this.#others().map(({ row, sinceMs }) => sinceMs + this.#durationOf(row)));
   }
 
   /**
@@ -142,7 +145,13 @@ export class LeaseTable {
    * restarting the countdown, and never see a long lease expire.
    */
   #maxGapMs(row: LeaseRow): number {
-    return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);
+    return this.#timing.gapMs * Math.max(1, this.#durationOf(row) / OWNERSHIP_TIMING.leaseMs);
+  }
+
+  /** A holder that a step already blocks cannot store the longer lease, but gets it anyway. */
+  #durationOf(row: LeaseRow): number {
+    const adapts = row.serves[0]?.neededLeaseMs !== undefined;
+    return Math.max(leaseMsOf(row), adapts ? this.neededMs : 0);
   }
 
   #others(): readonly Watched[] {

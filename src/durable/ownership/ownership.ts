@@ -9,6 +9,7 @@
 
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
+import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock, Random } from '../../ports.ts';
 import type { LeaseId, LeaseRow, Renewal, StoreSession } from '../store/entity-store.ts';
 import type { Served } from '../store/served.ts';
@@ -17,8 +18,9 @@ import { Balancer } from './balancer.ts';
 import { ClonedStoreDetector } from './cloned-store.ts';
 import type { MachineEvents } from './event-lists.ts';
 import { HandOver } from './hand-over.ts';
-import { FIXED_LEASE_MS } from './lease.ts';
+import { FIXED_LEASE_MS, leaseMsOf } from './lease.ts';
 import { type LeaseEvent, leaseMachine } from './lease-chart.ts';
+import { LeaseDuration } from './lease-duration.ts';
 import { LeaseTable } from './lease-table.ts';
 import { MissingLinks } from './missing-links.ts';
 import { NewEvents } from './new-events.ts';
@@ -63,11 +65,15 @@ export interface OwnershipOptions {
    * Called with the id of a node whose release of chartmesh predates the option `leaseMs`. That
    * node ends any lease after `FIXED_LEASE_MS` without a renewal, whatever this node has set.
    */
-  readonly overridden?: (node: string) => void;
+  readonly overridden?: (node: string, leaseMs: number) => void;
   /**
    * Called after the event loop was blocked. `leaseMs` is the lease duration that was in effect.
    */
   readonly stalled?: (stall: Stall, leaseMs: number) => void;
+  /** The names of the steps that have run since this value of `clock.now()`. */
+  readonly stepsSince?: (sinceMs: number) => readonly string[];
+  /** Called when this node asks all nodes for a longer lease. */
+  readonly lengthened?: (warning: Warning) => void;
   /** Called after this node has taken a lease, or changed the kinds that the lease lists. */
   readonly registered?: () => void;
   /** Called when the first event of a kind waits for `node`, whose machine knows its type. */
@@ -87,6 +93,7 @@ export class Ownership {
   readonly stealing: WorkStealing | undefined;
   readonly missingLinks: MissingLinks;
   readonly clonedStores: ClonedStoreDetector;
+  readonly leaseDuration: LeaseDuration;
   /** By kind. A kind whose logic has no states has no entry. */
   readonly newEvents = new Map<string, NewEvents>();
   readonly #options: OwnershipOptions;
@@ -130,9 +137,13 @@ export class Ownership {
       (node) => options.unmet?.(node),
     );
     this.clonedStores = new ClonedStoreDetector(this.#peers);
+    this.leaseDuration = new LeaseDuration(timing, clock, (each) => options.lengthened?.(each));
     this.#reach = new ReachWatch(clock, timing.leaseMs, {
       changed: (reach) => host.reached(reach),
-      stalled: (stall) => options.stalled?.(stall, this.#reach.leaseMs),
+      stalled: (stall) => {
+        this.leaseDuration.stalled(stall, options.stepsSince?.(stall.sinceMs) ?? []);
+        options.stalled?.(stall, this.#reach.leaseMs);
+      },
     });
     this.#renewals = new RenewalLoop(store, clock, timing, {
       renewed: (renewal, sentAtMs) => this.#renewed(renewal, sentAtMs),
@@ -189,6 +200,7 @@ export class Ownership {
       siblings,
       shards: options.shards,
       reach: this.#reach,
+      duration: this.leaseDuration,
       newEvents: this.newEvents,
       registered: options.registered,
     });
@@ -413,11 +425,13 @@ export class Ownership {
     const { node, clock } = this.#options;
     if (!isMine) {
       this.#reach.confirm(sentAtMs);
+      this.leaseDuration.lost();
       return this.#sendToChart({ type: 'ended' });
     }
     const isChanged = this.#leases.read(leases, clock.now());
     for (const each of this.newEvents.values()) each.update(isChanged);
     this.#options.renewed?.(this.#leases.rows);
+    this.leaseDuration.renewed(sentAtMs, this.#leases.neededMs);
     this.#applyLease();
     this.#reach.confirm(sentAtMs);
     this.#suspicion.watch();
@@ -445,10 +459,13 @@ export class Ownership {
    * the store, this node cannot rely on more than that.
    */
   #applyLease(): void {
-    const { leaseMs } = this.#timing;
+    const row = this.#leases.rows.find(({ life }) => life === this.#leases.own);
+    // A longer lease counts only once it is stored, and a shorter one before it is written.
+    const storedMs = Math.min(row ? leaseMsOf(row) : 0, this.leaseDuration.wantedMs);
+    const leaseMs = Math.max(this.#timing.leaseMs, storedMs);
     const older = leaseMs === FIXED_LEASE_MS ? null : this.#leases.withFixedLease;
     this.#reach.leaseMs = older === null ? leaseMs : Math.min(leaseMs, FIXED_LEASE_MS);
-    if (older !== null && !this.#isOverridden) this.#options.overridden?.(older);
+    if (older !== null && !this.#isOverridden) this.#options.overridden?.(older, leaseMs);
     this.#isOverridden = older !== null;
   }
 

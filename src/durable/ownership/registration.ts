@@ -2,6 +2,7 @@ import type { Clock, Random } from '../../ports.ts';
 import { type LeaseId, randomId, type StoreSession } from '../store/entity-store.ts';
 import { type Served, servedIn } from '../store/served.ts';
 import { pause } from '../support/timers.ts';
+import type { LeaseDuration } from './lease-duration.ts';
 import { type LeaseTable, servesSameKinds } from './lease-table.ts';
 import type { NewEvents } from './new-events.ts';
 import { isOld, rankOf } from './ranks.ts';
@@ -18,6 +19,7 @@ export interface RegistrationNeeds {
   readonly timing: OwnershipTiming;
   readonly leases: LeaseTable;
   readonly reach: ReachWatch;
+  readonly duration: LeaseDuration;
   readonly newEvents: ReadonlyMap<string, NewEvents>;
   /**
    * The ids of this node's own leases, one for each store object. At startup, the node ends any
@@ -64,13 +66,15 @@ export class Registration {
    * In a cluster without old nodes, the field thus never changes, which saves rewriting the row.
    */
   get #serves(): readonly Served[] {
-    const { leaseMs } = this.#needs.timing;
+    const { wantedMs: leaseMs, needed } = this.#needs.duration;
+    const request = this.#needs.timing.adaptsLease && { neededLeaseMs: needed?.leaseMs ?? 0 };
     const { rows } = this.#needs.leases;
-    return [...this.#kinds].map(([kind, { version, ...options }]) => {
+    return [...this.#kinds].map(([kind, { version, ...options }], index) => {
       const hasOld = rows.some(({ serves }) => isOld(servedIn(serves, kind)?.version ?? 0));
       const rank = rankOf(version, hasOld && this.#upgraded.has(kind));
       const events = this.#needs.newEvents.get(kind)?.announced;
-      return { kind, version: rank, leaseMs, knowsMoves: true, ...options, ...events };
+      const lease = { leaseMs, ...(index === 0 && request) };
+      return { kind, version: rank, ...lease, knowsMoves: true, ...options, ...events };
     });
   }
 
@@ -101,12 +105,14 @@ export class Registration {
   }
 
   /**
-   * Rewrites the lease row if its list of kinds is outdated, and returns true if it did. Called
+   * Rewrites the lease row if its content is outdated, and returns true if it did. Called
    * after each renewal.
    */
   async update(): Promise<boolean> {
-    const { leases } = this.#needs;
+    const { leases, reach } = this.#needs;
     if (this.#isWriting || leases.own === null || !this.#isOutdated()) return false;
+    // An overdue lease may have ended. If its row is already deleted, the write would revive it.
+    if (reach.reach.state === 'away') return false;
     this.#isWriting = true;
     try {
       await this.#write(leases.own);
@@ -123,7 +129,12 @@ export class Registration {
   #isOutdated(): boolean {
     const { leases } = this.#needs;
     const row = leases.own === null ? undefined : leases.get(leases.own);
-    return row !== undefined && !servesSameKinds(row.serves, this.#serves);
+    if (row === undefined) return false;
+    const serves = this.#serves;
+    const [stored, wanted] = [row.serves[0], serves[0]];
+    const hasSameLease =
+      stored?.leaseMs === wanted?.leaseMs && stored?.neededLeaseMs === wanted?.neededLeaseMs;
+    return !hasSameLease || !servesSameKinds(row.serves, serves);
   }
 
   #write(leaseId: LeaseId): Promise<void> {

@@ -15,6 +15,8 @@ export interface Stall {
   /** When the overdue timer should have fired, by the monotonic `clock.now()`. */
   readonly sinceMs: number;
   readonly forMs: number;
+  /** True if code ran for most of that time. False for an idle process that was paused. */
+  readonly isBlock: boolean;
 }
 
 /** Detects a blocked event loop or a paused process by the lateness of a timer. */
@@ -23,6 +25,7 @@ export class StallWatch {
   readonly #stalled: (stall: Stall) => void;
   readonly #alarm: Alarm;
   #dueAtMs = Number.POSITIVE_INFINITY;
+  #busyMs = 0;
 
   constructor(clock: Clock, stalled: (stall: Stall) => void) {
     this.#clock = clock;
@@ -31,6 +34,7 @@ export class StallWatch {
   }
 
   start(): void {
+    this.#busyMs = this.#clock.busyMs?.() ?? 0;
     this.#dueAtMs = this.#clock.now() + TICK_MS;
     this.#alarm.set(TICK_MS);
   }
@@ -51,7 +55,9 @@ export class StallWatch {
 
   #tick(): void {
     const stall = { sinceMs: this.#dueAtMs, forMs: this.#clock.now() - this.#dueAtMs };
+    const busyBeforeMs = this.#busyMs;
     this.start();
-    if (stall.forMs >= TICK_MS) this.#stalled(stall);
+    const isBlock = this.#busyMs - busyBeforeMs > stall.forMs / 2;
+    if (stall.forMs >= TICK_MS) this.#stalled({ ...stall, isBlock });
   }
 }

@@ -14,6 +14,8 @@ export interface OwnershipTiming {
   readonly renewMs: number;
   /** Other nodes end this node's lease after this time without a renewal. */
   readonly leaseMs: number;
+  /** Whether a step that blocks the event loop may lengthen the lease (`lease-duration.ts`). */
+  readonly adaptsLease: boolean;
   /**
    * The longest gap between two of this node's own renewals that it considers normal. After a
    * longer gap, it restarts its expiry timers for the other nodes' leases: the store may have been
@@ -67,6 +69,7 @@ export interface OwnershipTiming {
 export const OWNERSHIP_TIMING: OwnershipTiming = {
   renewMs: 1_000,
   leaseMs: CLUSTER_DEFAULTS.LEASE_MS,
+  adaptsLease: true,
   gapMs: 1_500,
   suspicionMs: 200,
   rapidRenewMs: 60,
@@ -87,7 +90,8 @@ const RENEWALS_PER_LEASE = 4;
  * one does not lengthen it: each renewal also reads the other nodes' leases, which must stay
  * current.
  */
-export function timingFor(leaseMs = OWNERSHIP_TIMING.leaseMs): OwnershipTiming {
+export function timingFor(leaseMs?: number): OwnershipTiming {
+  if (leaseMs === undefined) return OWNERSHIP_TIMING;
   const renewMs = Math.min(OWNERSHIP_TIMING.renewMs, leaseMs / RENEWALS_PER_LEASE);
-  return { ...OWNERSHIP_TIMING, leaseMs, renewMs };
+  return { ...OWNERSHIP_TIMING, leaseMs, renewMs, adaptsLease: false };
 }

@@ -215,10 +215,12 @@ export class StoreParts {
       siblings: host.leaseIds,
       mesh: { send: host.say, probe: host.probe },
       unmet: (other) => nodeRun.warn?.([missingLinkWarning(nodeId, other, name)]),
-      overridden: (other) => nodeRun.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
+      overridden: (other, leaseMs) => warn(fixedLeaseWarning(other, leaseMs)),
       yielded: (kind, type, other) => troubled(kind, new NewEventError(kind, type, other)),
       renewed: (leases) => retentions.renewed(leases),
       stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
+      stepsSince: (sinceMs) => host.blocks.stepsSince(sinceMs),
+      lengthened: warn,
       registered: () => void this.moves?.recheck(() => this.table.kinds, host.taken),
     });
     // The lag covers the feeds of all kinds, so their concurrent calls share a statement.

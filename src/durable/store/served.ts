@@ -19,6 +19,12 @@ export interface Served {
    */
   readonly leaseMs?: number;
   /**
+   * The lease that this node asks of all nodes, because a step has blocked its event loop;
+   * otherwise 0. Only a node's first kind has it. It is missing if the node's lease never changes:
+   * with an explicit `leaseMs`, and in releases up to 0.5.0.
+   */
+  readonly neededLeaseMs?: number;
+  /**
    * The kind's option `forgetAfterMs` on this node; null if the node keeps finished entities.
    * Releases up to 0.2.0 neither read nor write it.
    */

@@ -40,6 +40,8 @@ export interface NodeConfig {
   /** Whether guests may start, stop, name and link actors of this node. */
   readonly guestsMayManage: boolean;
   readonly leaseMs: number;
+  /** Set if the application has chosen `leaseMs`, which then never changes. */
+  readonly isLeaseGiven?: boolean;
   readonly entityCacheBytes?: number | undefined;
   readonly environment?: string | undefined;
   /** Whether the node delays the nodeUp of a flapping peer. */

@@ -73,7 +73,7 @@ export interface DataPlaneHost {
   readonly isGuest?: boolean | undefined;
   /** Whether guests may start, stop, name and link actors of this node. */
   readonly guestsMayManage?: boolean | undefined;
-  /** How long this node keeps its entities without renewing its lease. */
+  /** How long this node keeps its entities without renewing its lease; undefined by default. */
   readonly leaseMs?: number | undefined;
   /** The memory budget for idle entities. By default it is derived from the heap limit. */
   readonly entityCacheBytes?: number | undefined;

@@ -1,6 +1,7 @@
 /** A node's own report of its release, clock and recent troubles. */
 import { fieldsOf } from '../../fields.ts';
 import type { HungPermits, LostStates, Trouble } from '../../inspect/diagnosis.ts';
+import type { LongLease } from '../../inspect/long-lease.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface Examined {
@@ -13,6 +14,7 @@ export interface Examined {
   readonly troubles: readonly Trouble[];
   readonly storeLinks: readonly string[];
   readonly hungPermits?: readonly HungPermits[];
+  readonly longLeases?: readonly LongLease[];
   readonly lostStates?: LostStates;
 }
 
@@ -25,7 +27,7 @@ export async function examine(
   const askedAt = clock.wallNow();
   const answer = await ask();
   const errorMs = (clock.wallNow() - askedAt) / 2;
-  const { release, troubles, wallMs, hungPermits, lostStates } = fieldsOf(answer);
+  const { release, troubles, wallMs, hungPermits, longLeases, lostStates } = fieldsOf(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return {
     id,
@@ -35,6 +37,7 @@ export async function examine(
     troubles: Array.isArray(troubles) ? troubles.filter(isTrouble) : [],
     storeLinks: storeLinksIn(answer),
     hungPermits: Array.isArray(hungPermits) ? hungPermits.filter(isHungPermits) : [],
+    ...(Array.isArray(longLeases) && { longLeases: longLeases.filter(isLongLease) }),
     ...(isLostStates(lostStates) && { lostStates }),
   };
 }
@@ -49,6 +52,12 @@ function isHungPermits(value: unknown): value is HungPermits {
   const { limit, step, entity, count } = fieldsOf(value);
   const names = [limit === null ? '' : limit, step, entity];
   return names.every((name) => typeof name === 'string') && typeof count === 'number';
+}
+
+function isLongLease(value: unknown): value is LongLease {
+  const { leaseMs, blockedMs, steps } = fieldsOf(value);
+  const hasSteps = Array.isArray(steps) && steps.every((step) => typeof step === 'string');
+  return typeof leaseMs === 'number' && typeof blockedMs === 'number' && hasSteps;
 }
 
 function isLostStates(value: unknown): value is LostStates {

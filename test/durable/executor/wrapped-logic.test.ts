@@ -47,6 +47,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     releaseDeferred: () => {},
     transitions: null,
     wasHalted: false,
+    crash: null,
     clock,
     admissions: new Admissions(clock, {
       permitsOf: (rules, step) => permits.of(rules, step, clock),

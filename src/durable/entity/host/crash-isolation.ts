@@ -3,8 +3,13 @@
  * entity caused a crash, or whether the process was killed from outside. So every entity whose work
  * a dead process left unfinished is a suspect. After each further crash, the suspects run in
  * smaller groups, until only one of them can be the cause.
+ *
+ * A crash that comes late, as when memory runs out, finds its suspects already cleared. Their steps
+ * are separated by random pauses instead. A longer isolation would serialise long jobs, and block
+ * the requests to their entities.
  */
 import type { Clock, Timer } from '../../../ports.ts';
+import type { Crash } from '../../executor/logic/effects.ts';
 import { Deferred } from '../../support/deferred.ts';
 
 /**
@@ -27,6 +32,17 @@ export const MAX_ATTEMPTS = GROUP_SIZES.length;
  */
 const SURVIVAL_MS = 3_000;
 
+/** Fewer crashes in a row may be kills from outside, which should delay no step. */
+const CRASHES_BEFORE_PAUSE = 3;
+/** The longest pause doubles with each further crash, from the first value to the second. */
+const FIRST_PAUSE_MS = 60_000;
+const MAX_PAUSE_MS = 900_000;
+
+function longestPauseMs(crashes: number): number {
+  if (crashes < CRASHES_BEFORE_PAUSE) return 0;
+  return Math.min(FIRST_PAUSE_MS * 2 ** (crashes - CRASHES_BEFORE_PAUSE), MAX_PAUSE_MS);
+}
+
 interface Slot {
   readonly share: number;
   readonly admitted: Deferred<void>;
@@ -45,6 +61,18 @@ export class CrashIsolation {
    * rounding errors.
    */
   #taken = 0;
+  #lastArrivalMs = Number.NEGATIVE_INFINITY;
+  #previousArrivalMs = Number.NEGATIVE_INFINITY;
+
+  suspectArrived(nowMs: number): void {
+    this.#previousArrivalMs = this.#lastArrivalMs;
+    this.#lastArrivalMs = nowMs;
+  }
+
+  /** Whether another suspect has arrived shortly before the one of `arrivalMs`, or after it. */
+  hasOtherSuspects(arrivalMs: number): boolean {
+    return arrivalMs - this.#previousArrivalMs < SURVIVAL_MS;
+  }
 
   /**
    * Acquires `slot.share` of the semaphore, and resolves `slot.admitted` when the entity may run.
@@ -128,6 +156,8 @@ export class CrashCounter {
    * has survived it. So it is not added to `#awaited` a second time.
    */
   #isRetry = false;
+  /** When the current attempt was requested. Null once the entity has stored a result of it. */
+  #arrivalMs: number | null = null;
   #slot: Slot | null = null;
   #timer: Timer = null;
 
@@ -144,6 +174,17 @@ export class CrashCounter {
    */
   get isAlone(): boolean {
     return this.#slot?.share === 1;
+  }
+
+  /**
+   * The crash that has interrupted the steps of the stored record. Null after the next write, since
+   * a later restore, as after an event that throws, follows no further crash.
+   */
+  get crash(): Crash | null {
+    if (this.#arrivalMs === null) return null;
+    const isMissed = this.attempts === 1;
+    const isCounted = isMissed && this.#isolation.hasOtherSuspects(this.#arrivalMs);
+    return { isCounted, longestPauseMs };
   }
 
   get isWaiting(): boolean {
@@ -175,6 +216,8 @@ export class CrashCounter {
     const slot = { share: 1 / (GROUP_SIZES[before] ?? 1), admitted: new Deferred<void>() };
     this.clear();
     this.#slot = slot;
+    this.#arrivalMs = this.#clock.now();
+    this.#isolation.suspectArrived(this.#arrivalMs);
     this.#isolation.enter(slot, onFirstWaiter);
     try {
       await slot.admitted.promise;
@@ -247,6 +290,7 @@ export class CrashCounter {
    * Otherwise the attempt ends. At 0, the entity also stops being suspected of the crash.
    */
   stored(count: number): void {
+    this.#arrivalMs = null;
     if (count > 0) return;
     this.clear();
     if (count === 0) this.found(0);

@@ -4,6 +4,7 @@
  */
 import { PoisonError, ProbationError } from '../../../errors/durable.ts';
 import type { Execution } from '../../executor/execution.ts';
+import type { Crash } from '../../executor/logic/effects.ts';
 import { hasOnlyQueuedSteps } from '../../executor/queued-work.ts';
 import { AT_ONCE, isQueuedDue } from '../../record/due-times.ts';
 import { CrashCounter, MAX_ATTEMPTS } from '../host/crash-isolation.ts';
@@ -29,6 +30,10 @@ export class Recovery {
   /** True if the entity is suspected of crashing the process, and waits for its turn to run. */
   get isWaiting(): boolean {
     return this.#crashes.isWaiting;
+  }
+
+  get crash(): Crash | null {
+    return this.#crashes.crash;
   }
 
   /** Whether processes have died during the entity's present work. */

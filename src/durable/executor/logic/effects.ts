@@ -90,6 +90,8 @@ export interface EffectHost {
   readonly isRestoring: boolean;
   /** True if the record from which the entity is restored is marked as halted or unreadable. */
   readonly wasHalted: boolean;
+  /** Null unless the entity is restored after its process has died or lost its lease. */
+  readonly crash: Crash | null;
   readonly halts: HaltWatch;
   readonly clock: Clock;
   readonly admissions: Admissions;
@@ -192,4 +194,12 @@ export interface EffectHost {
   forward(invocation: StoredActor, event: EventObject, isCancel: boolean): void;
   /** The actor's path from the root. Null if the actor is no longer part of the entity. */
   pathOf(actor: AnyActorRef): ActorPath | null;
+}
+
+/** What crash-loop isolation has decided about the steps that a crash has interrupted. */
+export interface Crash {
+  /** True if isolation has missed the crash, and the node has several suspects to separate. */
+  readonly isCounted: boolean;
+  /** The bound of a step's random pause after this many counted crashes in a row; 0 for none. */
+  longestPauseMs(crashes: number): number;
 }

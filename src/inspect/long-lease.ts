@@ -1,0 +1,21 @@
+/** Describes a lease that a blocking step has lengthened, for the log and for `doctor`. */
+import { namedSteps } from '../errors/steps.ts';
+
+export interface LongLease {
+  readonly leaseMs: number;
+  readonly blockedMs: number;
+  /** The steps that ran during the block, each as `kind/step`. */
+  readonly steps: readonly string[];
+}
+
+/** The cause, the effect and the remedy. */
+export function longLeaseLines({ leaseMs, blockedMs, steps }: LongLease): readonly string[] {
+  const seconds = (blockedMs / 1_000).toFixed(1);
+  return [
+    `the event loop was blocked for ${seconds} s while ${namedSteps(steps)} ran.`,
+    `Leases last ${leaseMs / 1_000} s until an hour after the last such block, so the takeover ` +
+      'from a failed machine takes that long.',
+    'Move synchronous work to a worker thread, or set leaseMs. Permits of a limit for the whole ' +
+      'cluster still expire after its graceMs, so raise that above the block.',
+  ];
+}

@@ -22,6 +22,7 @@ export const COMMANDS = {
     'entities-schedule': 'campaigns/entities/schedule.mjs',
     'entities-steps': 'campaigns/entities/steps.mjs',
     'entities-versions': 'campaigns/entities/versions.mjs',
+    'entities-workers': 'campaigns/entities/workers.mjs',
     explore: 'campaigns/explore/run.mjs',
     flap: 'campaigns/flap/run.mjs',
     'hostile-codec': 'campaigns/hostile/codec.mjs',

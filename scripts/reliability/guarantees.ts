@@ -136,6 +136,10 @@ commits, and entities then continue from their older state.`,
         about: 'Nodes are killed under a limit of 50 calls a second, and during a pause',
         shown: [['most calls in any second', 'calls in any second']],
       },
+      'entities-workers': {
+        about: 'Workers with `perNode` meet a scale-up, `kill -9`, a blocking step and a deploy',
+        shown: [['lost jobs', 'lost jobs']],
+      },
       rolling: {
         about: 'Five nodes with actors restart in turn, gracefully or by `kill -9`',
         shown: [['asks lost despite retries', 'again where the error advises it: lost']],

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import { callProgram } from '../support/call-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program } from '../support/program.ts';
 import { describeSqlite } from '../support/sqlite.ts';
@@ -20,7 +21,7 @@ async function startBlocked(options: { leaseMs?: number; awaitsFirst?: boolean }
     const program = new Program([
       NODE,
       folder,
-      JSON.stringify({ ...given, port: await freePort() }),
+      JSON.stringify({ port: await freePort(), ...given }),
     ]);
     onTestFinished(async () => {
       program.dispose();
@@ -28,11 +29,18 @@ async function startBlocked(options: { leaseMs?: number; awaitsFirst?: boolean }
     });
     return program;
   };
-  const blocked = await start({ ...options, creates: true });
+  const port = await freePort();
+  const blocked = await start({ ...options, port, creates: true });
   await blocked.until(/attempt 1\n/);
   const rival = await start({});
   await rival.until(/started\n/);
-  return { blocked, rival, folder, release: () => writeFileSync(join(folder, 'release'), '') };
+  return {
+    blocked,
+    rival,
+    folder,
+    seed: `127.0.0.1:${port}`,
+    release: () => writeFileSync(join(folder, 'release'), ''),
+  };
 }
 
 describeSqlite('with SQLite', () => {
@@ -57,12 +65,22 @@ describeSqlite('with SQLite', () => {
   ])(
     'a step that blocks %s its first await is reported by name after the takeover',
     async (_, awaitsFirst, message) => {
-      const { blocked, rival, release } = await startBlocked({ awaitsFirst });
+      const { blocked, rival, seed, release } = await startBlocked({ awaitsFirst });
       await rival.until(/attempt 2\ndone\n/);
       release();
       const [report] = await blocked.until(/EVENT_LOOP_BLOCKED exports\/sheet: .*\n/);
       expect(report).toMatch(message);
       expect(report).toContain('after 4000 ms (leaseMs)');
+
+      const doctor = ['doctor', '--strict', '--seed', seed];
+      await expect
+        .poll(() => callProgram(doctor), PATIENCE)
+        .toMatchObject({
+          code: 0,
+          stdout: expect.stringMatching(
+            /while the step "exports\/renderSheet" ran\.\n {2}Leases last \d+ s .*\n.*worker thread.*graceMs/,
+          ),
+        });
     },
   );
 });

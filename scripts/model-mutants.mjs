@@ -11,13 +11,20 @@ import { flag, readOptions, text, whole } from '../campaigns/support/options.mjs
 import { report } from '../campaigns/support/report.mjs';
 import { bundle } from './sim/bundle.mjs';
 import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
+import { HEAVY_JOB_MUTANTS } from './sim/heavy-job-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
 import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const MUTANTS = [...KIND_MUTANTS, ...COMPOSITION_MUTANTS, ...ONCE_MUTANTS, ...RECOVERY_MUTANTS];
+const MUTANTS = [
+  ...KIND_MUTANTS,
+  ...COMPOSITION_MUTANTS,
+  ...ONCE_MUTANTS,
+  ...RECOVERY_MUTANTS,
+  ...HEAVY_JOB_MUTANTS,
+];
 const { only = '', count } = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>
     MUTANTS.some(({ name }) => name.includes(part)),

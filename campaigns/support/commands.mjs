@@ -70,6 +70,7 @@ export const COMMANDS = {
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
     web: 'bench/web/run.mjs',
+    workers: 'bench/workers/run.mjs',
     workflows: 'bench/workflows/run.mjs',
   },
   sim: {

@@ -14,6 +14,7 @@ import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
 import { HEAVY_JOB_MUTANTS } from './sim/heavy-job-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
+import { PER_NODE_MUTANTS } from './sim/per-node-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
 import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
 
@@ -23,7 +24,11 @@ const MUTANTS = [
   ...COMPOSITION_MUTANTS,
   ...ONCE_MUTANTS,
   ...RECOVERY_MUTANTS,
+<<<<<<< Updated upstream
   ...HEAVY_JOB_MUTANTS,
+=======
+  ...PER_NODE_MUTANTS,
+>>>>>>> Stashed changes
 ];
 const { only = '', count } = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>

@@ -17,6 +17,7 @@ import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { MUTANTS } from './sim/mutants.mjs';
 import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
+import { PER_NODE_MUTANTS } from './sim/per-node-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
 import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
 import { runSeeds } from './sim/workers.mjs';
@@ -43,6 +44,7 @@ for (const { edits } of [
   ...COMPOSITION_MUTANTS,
   ...ONCE_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...PER_NODE_MUTANTS,
 ]) {
   check(edits);
 }

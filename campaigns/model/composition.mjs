@@ -9,6 +9,7 @@ import { payouts } from './payouts.mjs';
 import { replacements } from './replacements.mjs';
 import { resolutions } from './resolutions.mjs';
 import { slowJobs } from './slow-jobs.mjs';
+import { workers } from './workers.mjs';
 
 const PARTS = {
   families,
@@ -20,6 +21,7 @@ const PARTS = {
   checkouts,
   claims,
   slowJobs,
+  workers,
 };
 export const FIRST_PARTS = ['families', 'resolutions', 'replacements'];
 /** These parts count the calls at a provider, and need `atMostOnce` and `hasNoAttempt`. */
@@ -28,6 +30,8 @@ export const PROVIDER_PARTS = ['payouts', 'launches', 'mailings'];
 export const RECOVERY_PARTS = ['checkouts', 'claims'];
 /** These parts have steps that succeed after the default timeout. */
 export const LATE_PARTS = ['slowJobs'];
+/** These parts need `perNode`. */
+export const WORKER_PARTS = ['workers'];
 const ACT_MS = 60_000;
 /** Faults and calls begin within this time. The rest of the act is for recovery. */
 const BUSY_MS = 14_000;
@@ -78,7 +82,7 @@ export function withComposition(plan, random, parts) {
   const calls = callsOf(FIRST_PARTS);
   const mutes = pick([[mute], [mute], []]);
   // Draw these last, so that a seed has the same faults with and without them.
-  calls.push(...callsOf(PROVIDER_PARTS), ...callsOf(RECOVERY_PARTS), ...callsOf(LATE_PARTS));
+  calls.push(...[PROVIDER_PARTS, RECOVERY_PARTS, LATE_PARTS, WORKER_PARTS].flatMap(callsOf));
   return {
     ...plan,
     composition: { from, calls, parts },

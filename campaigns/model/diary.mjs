@@ -37,6 +37,10 @@ class Composed {
   slowJobs = [];
   /** `{ key, attempt, node, at }` for each call of a slow job's step. */
   slowCalls = [];
+  /** The creation of each job of workers.mjs, with its `state` at the end. */
+  workerJobs = [];
+  /** `{ key, node, at, endedAt }` for their calls. `running` counts the steps of the process. */
+  workerCalls = [];
   /**
    * `{ subject, key, attempt, receipt, node, at, answeredAt, abortedAt }` for a checkout's calls.
    */

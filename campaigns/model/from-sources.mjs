@@ -1,6 +1,6 @@
 // Plays seeds on the sources, until one has a finding. scripts/model-mutants.mjs bundles this file
 // with a planted mistake, and runs it:
-//   node <bundle> <first seed> <last seed> [whole|provider|recovery] [the only rule that counts]
+//   node <bundle> <first seed> <last seed> [whole|provider|recovery|workers] [the only rule]
 import * as xstate from 'xstate';
 import {
   defineKind,
@@ -13,20 +13,28 @@ import { reply } from '../../src/index.ts';
 import {
   hasNoAttempt,
   isDefiniteFailure,
+  limit,
   runEntity,
   step,
   withDeferred,
 } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
-import { planFor, play, providerPlanFor, recoveryPlanFor } from './play.mjs';
+import { planFor, play, providerPlanFor, recoveryPlanFor, workersPlanFor } from './play.mjs';
 
 const durable = { defineKind, entities, invocationKey, memoryStore, StoreError };
 const ofMachines = { step, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
 const chartmesh = { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
 const [first, last] = process.argv.slice(2).map(Number);
 const [planName = 'whole', rule] = process.argv.slice(4);
-const planner = { whole: planFor, provider: providerPlanFor, recovery: recoveryPlanFor }[planName];
+const planner = {
+  whole: planFor,
+  provider: providerPlanFor,
+  recovery: recoveryPlanFor,
+  workers: workersPlanFor,
+}[planName];
+// With `limit`, the other plans would change, and no longer match the seeds of their mistakes.
+if (planner === workersPlanFor) chartmesh.limit = limit;
 for (let seed = first; seed <= last; seed += 1) {
   const plan = planner(chartmesh, seed);
   if (planner === planFor && !plan.designs.some(({ isKind }) => isKind)) continue;

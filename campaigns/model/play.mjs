@@ -8,6 +8,7 @@ import {
   RECOVERY_PARTS,
   readComposition,
   serveComposition,
+  WORKER_PARTS,
   withComposition,
 } from './composition.mjs';
 import { CREATED, create, createdKind, withCreations } from './creations.mjs';
@@ -128,6 +129,13 @@ export function recoveryPlanFor(chartmesh, seed) {
 /** A plan for a third cluster of the seed, whose steps succeed after their timeout. */
 export function latePlanFor(chartmesh, seed) {
   return singleActFor(chartmesh, seed, 'late', LATE_PARTS, 2);
+}
+
+/** A plan for a fourth cluster of the seed, whose jobs move to nodes with room. */
+export function workersPlanFor({ seededRandom }, seed) {
+  const nodes = ['n1', 'n2', 'n3'].slice(0, 2 + (seed % 2));
+  const empty = { nodes, designs: [], calls: [], faults: [], endsAt: START_MS };
+  return withComposition(empty, seededRandom(seed).fork('workers'), WORKER_PARTS);
 }
 
 function singleActFor({ seededRandom }, seed, stream, parts, maxNodes) {

@@ -3,6 +3,7 @@
 // `--provider-only` plays only the workflows that call provider.mjs, which is much faster.
 // `--recovery-only` plays only those of them that keep outputs or are reopened.
 // `--late-only` plays only the steps that succeed after their timeout, which `--package` omits.
+// `--workers-only` plays only the jobs under `perNode`, which `--package` omits too.
 // `--package` names the folder of any built chartmesh. `--diary` prints all that was observed of
 // one entity. Read model.mjs first, then machine.mjs and judge.mjs.
 import { createHash } from 'node:crypto';
@@ -15,7 +16,14 @@ import { report } from '../support/report.mjs';
 import { groupBy } from './history.mjs';
 import { judge, KINDS } from './judge.mjs';
 import { loadPackage } from './package.mjs';
-import { latePlanFor, planFor, play, providerPlanFor, recoveryPlanFor } from './play.mjs';
+import {
+  latePlanFor,
+  planFor,
+  play,
+  providerPlanFor,
+  recoveryPlanFor,
+  workersPlanFor,
+} from './play.mjs';
 
 const isBuilt = (folder) => existsSync(join(folder, 'dist/durable/index.js'));
 const options = readOptions({
@@ -25,6 +33,7 @@ const options = readOptions({
   'provider-only': flag,
   'recovery-only': flag,
   'late-only': flag,
+  'workers-only': flag,
   record: flag,
 });
 const chartmesh = await loadPackage(
@@ -35,8 +44,10 @@ if (!options['recovery-only']) planners.push(options['provider-only'] ? provider
 // Kept outputs have no export of their own. They came in the same release as `reopen`.
 if (chartmesh.ReopenError) planners.push(recoveryPlanFor);
 if (options['late-only']) planners.splice(0, planners.length, latePlanFor);
-// No export tells whether another package takes late successes.
-else if (planners[0] === planFor && options.package === undefined) planners.push(latePlanFor);
+else if (options['workers-only']) planners.splice(0, planners.length, workersPlanFor);
+// No export tells whether another package takes late successes, or has `perNode`.
+else if (planners[0] === planFor && options.package === undefined)
+  planners.push(latePlanFor, workersPlanFor);
 if (planners.length === 0) throw new Error('--recovery-only needs a package that has `reopen`');
 const [first, last] = options.seeds;
 const results = [];
@@ -82,6 +93,7 @@ report({
     unjudged('reopenings refused for an unaccepted risk', sum('unacceptedRisks')),
     unjudged('attempts of steps', sum('attempts')),
     unjudged('attempts under a limit', sum('limited')),
+    unjudged('attempts under perNode', sum('perNode')),
     unjudged('attempts that must not be repeated', sum('judged')),
     unjudged('of these, attempts that met a fault', sum('judgedInFaults')),
     unjudged('faults of nodes, links and the store', sum('faults')),

@@ -9,6 +9,7 @@ import { judgePayout } from './payouts.mjs';
 import { judgeRuns } from './replacements.mjs';
 import { judgePayment } from './resolutions.mjs';
 import { judgeSlowJob } from './slow-jobs.mjs';
+import { judgeWorkers } from './workers.mjs';
 
 /** Returns counts for the report. */
 export function judgeComposition(diary, findAt) {
@@ -34,6 +35,7 @@ export function judgeComposition(diary, findAt) {
     judgeMail(each, callsTo(each.key), provided, findIn(`mails/${each.key}`));
   for (const each of composed.slowJobs)
     judgeSlowJob(each, callsTo(each.key), composed.slowCalls, findIn(`slowJobs/${each.key}`));
+  judgeWorkers(composed, findAt);
   judgeRuns(composed, (kind, rule, key, detail) => findAt(kind, rule, `jobs/${key}`, detail));
   const recoveries = [
     ...composed.checkouts.map((each) =>
@@ -58,6 +60,7 @@ export function judgeComposition(diary, findAt) {
     returned: baskets.filter(({ hadLetter }) => hadLetter).length,
     cancelledMails: mails.filter(({ state }) => state === 'cancelled').length,
     lateSuccesses: composed.slowJobs.filter(({ output }) => output?.isLate).length,
+    perNode: composed.workerCalls.filter(({ running }) => running).length,
     runs: new Set(runs.map(({ id }) => id)).size,
   };
 }

@@ -5,7 +5,7 @@ import { defineKind, entities } from '../../src/durable/index.ts';
 import { limit, step } from '../../src/machine.ts';
 
 export async function openMailRoom(cluster: ConsoleCluster) {
-  const mail = limit('mail', { concurrency: 10, rate: { count: 50, perMs: 60_000 } });
+  const mail = limit('mail', { concurrency: 10, perNode: 4, rate: { count: 50, perMs: 60_000 } });
   const sms = limit('sms', { rate: { count: 5, perMs: 1_000 } });
   const sendMail = step(async () => {}, { limit: mail });
   const sendSms = step(async () => {}, { limit: sms });

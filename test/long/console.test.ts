@@ -364,6 +364,7 @@ describeBrowser('the console in a browser', () => {
   test('on call pauses a limit, finds it among the problems, and resumes it', async () => {
     const { newsletters } = await openMailRoom(shop.cluster);
     const page = await open('/limits');
+    await page.getByText('up to 4 at once on each node').waitFor();
     await click(page, 'Pause mail');
     await page.getByLabel('Minutes').fill('30');
     await confirm(page, 'Pause');

@@ -144,3 +144,13 @@ test('a limit that steps choose is unknown until it is chosen, and the list says
   await expect.poll(async () => (await cli('ls', 'limits')).stdout).toContain('mail');
   expect((await cli('pause', 'mail')).code).toBe(0);
 });
+
+test('`ls limits` and the console show perNode', async () => {
+  const print = step(async () => {}, { limit: limit('browsers', { perNode: 2 }) });
+  const machine = setup({ actors: { print } }).createMachine({ invoke: { src: 'print' } });
+  const node = await LocalNode.start({ store: memoryStore() });
+  await entities(node.cluster, defineKind({ name: 'pdfs', machine })).started;
+  const { stdout } = await callProgram(['ls', 'limits'], { CHARTMESH_SEEDS: node.id });
+  expect(stdout).toMatch(/browsers +0, up to 2 per node/);
+  expect(await consoleOf(node.cluster).view('limits')).toMatchObject({ limits: [{ perNode: 2 }] });
+});

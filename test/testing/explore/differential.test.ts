@@ -60,7 +60,7 @@ describe('both engines agree on steps that wait for', () => {
   test.for(names)('%s, without faults', { tags: 'slow' }, (name) =>
     expectSame(limited(name, ['a1', 'a2', 'a3', 'b1']), 0),
   );
-  test.for(isCampaign ? names : names.slice(0, 3))('%s, with one fault', { tags: 'full' }, (name) =>
+  test.for(isCampaign ? names : names.slice(0, 4))('%s, with one fault', { tags: 'full' }, (name) =>
     expectSame(limited(name, ['a1', 'a2']), 1),
   );
 });

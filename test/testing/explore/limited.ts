@@ -11,11 +11,13 @@ export const LIMITED = {
   "a step's concurrency": { concurrency: 1 },
   'a concurrency': { limit: one },
   'a rate': { limit: limit('api', { rate: { count: 1, perMs: 13_000 } }) },
+  perNode: { limit: limit('api', { perNode: 1 }) },
   'a rate that outlasts a delay': { limit: limit('api', { rate: { count: 1, perMs: 90_000 } }) },
   'a pause': { limit: limit('api', { concurrency: 1, pauseOnRetryAfter: true }) },
   groups: { limit: limit('api', { perGroup: 1 }), group: providerOf },
   'turns of groups': { limit: one, group: providerOf },
   priorities: { limit: one, priority: ({ input }) => (input.startsWith('b') ? 9 : 0) },
+  'groups under perNode': { limit: limit('api', { perNode: 1 }), group: providerOf },
   'chosen limits': { limit: (args) => limit(providerOf(args), { concurrency: 1 }) },
 } satisfies Record<string, StepOptions<string>>;
 

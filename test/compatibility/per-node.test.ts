@@ -1,0 +1,67 @@
+// @module-tag full
+/** A limit that gains `perNode` in a deploy, beside a node of 0.5.0 and through a rollback. */
+import { expect, test } from 'vitest';
+import type { AppScene } from './app.ts';
+import { command } from './command.ts';
+import { describeRelease } from './release.ts';
+import { describePostgresSites, stop } from './site.ts';
+
+const OLD = 'e189fb79';
+/** On a busy machine, a shorter lease or grace could give a permit to two nodes. */
+const config = { leaseMs: 600_000 };
+
+/** The calls of a node last until its `release`. */
+function program({ build, cluster, durable, machine, record }: AppScene) {
+  const perNode = build === 'today' && { perNode: 1 };
+  const limit = machine.limit('cpu', { concurrency: 3, graceMs: 600_000, ...perNode });
+  let release = () => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  const work = ({ input }: { input: { key: string } }) => {
+    record('start', input.key);
+    return released;
+  };
+  const logic = machine
+    .sequence<{ key: string }>()
+    .step('work', work, { limit, timeoutMs: 600_000 })
+    .done();
+  const jobs = durable.entities(cluster, durable.defineKind({ name: 'jobs', machine: logic }));
+  return { jobs, release, limits: durable.limits(cluster) };
+}
+
+describeRelease(OLD, 'perNode and release', () => {
+  describePostgresSites((openSite) => {
+    test('jobs move between new nodes, share the ledger, and outlast a rollback', async () => {
+      const site = await openSite();
+      const [old, full, free] = await Promise.all([
+        site.startApp(OLD, 'old', program, { config }),
+        site.startApp('today', 'full', program, { config }),
+        site.startApp('today', 'free', program, { config }),
+      ]);
+      const keyOn = await site.keysOf('jobs', [old, full, free]);
+      const create = (keys: readonly string[]) =>
+        old.call(async ({ jobs }, all) => {
+          await Promise.all(all.map((key) => jobs.create(key, { key })));
+        }, keys);
+      const builds = () => site.effects().map(({ build }) => build);
+      const listed = () => old.call(({ limits }) => limits.list());
+
+      await create([full, full, full, full].map(keyOn));
+      await expect.poll(builds).toEqual(['today', 'today']);
+      await create([old, old, old].map(keyOn));
+      await expect.poll(listed).toMatchObject([{ running: 3, queued: 4 }]);
+      await expect.poll(builds).toEqual(['today', 'today', OLD]);
+      expect(await command(OLD, full, ['ls', 'limits'])).toMatchObject([{ name: 'cpu' }]);
+
+      await old.call(({ limits }) => limits.pause('cpu'));
+      for (const node of [old, full, free]) await node.call(({ release }) => release());
+      const done = () => old.call(({ jobs }) => jobs.count({ status: 'done' }));
+      await expect.poll(done).toBe(3);
+      for (const node of [full, free]) await stop(node);
+      await old.call(({ limits }) => limits.resume('cpu'));
+      await expect.poll(done).toBe(7);
+      expect(builds()).toEqual(['today', 'today', OLD, OLD, OLD, OLD, OLD]);
+    });
+  });
+});

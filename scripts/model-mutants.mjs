@@ -24,11 +24,8 @@ const MUTANTS = [
   ...COMPOSITION_MUTANTS,
   ...ONCE_MUTANTS,
   ...RECOVERY_MUTANTS,
-<<<<<<< Updated upstream
   ...HEAVY_JOB_MUTANTS,
-=======
   ...PER_NODE_MUTANTS,
->>>>>>> Stashed changes
 ];
 const { only = '', count } = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>

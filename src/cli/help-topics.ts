@@ -100,8 +100,12 @@ halted one. In --cause, … is a wildcard.
 --key-prefix selects entities by the beginning of their key, and lists them in key order.
 Case matters.
 
+--status queued, running and delayed select the active entities that wait for a permit, have
+started work, or wait for a delay or a retry. A command checks each of them again just before
+it acts. The list is in key order, and lacks the creations that wait in the inbox.
+
 --where needs a kind. The value 17 matches both the number and the string. Such a list is
-sorted by key. With either filter, the nodes do not report \`due\` and \`node\`: these columns
+sorted by key. With these filters, the nodes do not report \`due\` and \`node\`: these columns
 show "unknown" in a terminal, are empty in a pipe, and are null in JSON. \`show\` has both.
 
 If a filter other than --where is repeated, \`ls\` takes the last value and warns, and a

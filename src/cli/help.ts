@@ -73,6 +73,7 @@ Filters:
   --state NAME           those in this state
   --older TIME           those in their state for longer: 30s, 10m, 1h30m, 2d, 1w
   --key-prefix TEXT      entities whose key begins with this text
+  --status NAME          entities that are queued, running, delayed, active, done or halted
   --halted               entities that are halted after an error
   --cause TEXT           halted entities whose error contains this string
   --where FIELD=VALUE    entities of a KIND with this value in its index; may be repeated

@@ -13,6 +13,8 @@ export interface BulkAction {
   readonly pages: AsyncIterable<{ readonly rows: readonly { readonly key: string }[] }>;
   /** Resolves to whether it had an effect. */
   act(key: string): Promise<boolean>;
+  /** Checks an entity again just before its turn, for a filter that changes within a page. */
+  readonly stillMatches?: ((key: string) => Promise<boolean>) | undefined;
   onProgress?(): void;
 }
 
@@ -39,11 +41,12 @@ export class Bulk {
    * The confirmation may have taken minutes. So each page is read just before its entities get
    * their turn, and only those are taken that were counted and still match.
    */
-  async run({ kind, pages, act, onProgress }: BulkAction): Promise<void> {
+  async run({ kind, pages, act, stillMatches, onProgress }: BulkAction): Promise<void> {
     const actOn = async (key: string) => {
       try {
-        const outcome = (await act(key)) ? 'done' : 'noEffect';
-        this.#counts[outcome] += 1;
+        if (stillMatches && !(await stillMatches(key))) this.#unmatched += 1;
+        else if (await act(key)) this.#counts.done += 1;
+        else this.#counts.noEffect += 1;
       } catch (error) {
         // Each further entity would fail in the same way.
         if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
@@ -61,7 +64,7 @@ export class Bulk {
 
   /** After the last `run`: the entities that are left no longer matched the filter. */
   finish(): void {
-    this.#unmatched = this.#left.size;
+    this.#unmatched += this.#left.size;
   }
 
   get counts() {

@@ -1,6 +1,7 @@
 /** The parts of selecting entities that the commands and the console share. */
 import type { StateValue } from 'xstate';
 import type { AskOptions } from '../actors/association/association.ts';
+import { ACTIVITIES } from '../durable/record/due-times.ts';
 import { fieldsOf } from '../fields.ts';
 import { parseCursor } from './cursor.ts';
 import type { Handle } from './handles.ts';
@@ -34,6 +35,14 @@ export function meaningsOf(text: string): readonly unknown[] {
     /^(true|false|null)$/.test(text) ||
     (Number.isFinite(Number(text)) && String(Number(text)) === text);
   return isLiteral ? [text, JSON.parse(text)] : [text];
+}
+
+/** The `stillMatches` of a bulk action, if its status is one that changes as jobs run. */
+export function statusCheck(handle: Handle, wanted: string | undefined, options: AskOptions) {
+  const status = ACTIVITIES.find((each) => each === wanted);
+  if (status === undefined) return undefined;
+  return async (key: string) =>
+    (await handle.list({ status, keyPrefix: key, limit: 1 }, options))[0]?.key === key;
 }
 
 export interface IndexQuery {

@@ -97,7 +97,7 @@ export class StoreReader implements Reader {
     return undefined;
   }
 
-  async list(query: InstanceQuery & Pick<ListFilter, 'keyPrefix'>) {
+  async list(query: InstanceQuery & Pick<ListFilter, 'keyPrefix' | 'status'>) {
     const { machine, state, olderThanMs = 0, isHalted = false, keyPrefix, after } = query;
     const kind = machine.slice(PREFIX.length);
     const host = { kind, chart: null, store: this.#store, clock: systemClock, form, envelopes };
@@ -106,6 +106,7 @@ export class StoreReader implements Reader {
       olderThanMs,
       isHalted,
       keyPrefix,
+      status: query.status,
       text: null,
       after: after === undefined ? null : JSON.parse(after),
       limit: MAX_ROWS,

@@ -4,6 +4,7 @@ import { hasFinished } from '../../inventory/finished-states.ts';
 import { Bulk } from '../../operations/bulk.ts';
 import type { FailureGroup } from '../../operations/failure-tally.ts';
 import { type Handle, handleOf } from '../../operations/handles.ts';
+import { statusCheck } from '../../operations/selection.ts';
 import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { hidingOfError } from '../call/entity-secrets.ts';
@@ -87,7 +88,9 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
       const handle = handleOf(guest, kind);
       await handle.started;
       const pages = () => pagesAgain({ ...listing, kind }, action);
-      const acting = { kind, act: (key: string) => action.on(handle, key), onProgress };
+      const stillMatches = statusCheck(handle, call.filter.status, call.options);
+      const act = (key: string) => action.on(handle, key);
+      const acting = { kind, act, stillMatches, onProgress };
       // Cancelling a running entity frees its permit, which would start the next queued one.
       if (hasQueued) await bulk.run({ ...acting, pages: onlyQueued(pages()) });
       await bulk.run({ ...acting, pages: pages() });

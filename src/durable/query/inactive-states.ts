@@ -17,6 +17,8 @@ export async function inactiveStates(
   signatures: Signatures,
 ): Promise<readonly string[]> {
   const finals = (await store.finalStates(kind.name)).filter(({ isMixed }) => !isMixed);
+  // Without the machine, only the records show which states are final.
+  if (kind.machine === null) return finals.map(({ state }) => state);
   const isFinalIn = ({ state, versions }: FinalState, version: number) => {
     // A function hides what the name meant in that version, unless one of its records shows it.
     if (traceFault(kind, version) !== null) return versions.includes(version);

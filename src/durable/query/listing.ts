@@ -8,9 +8,11 @@ import type { EntityHost } from '../entity/host/entity-host.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import { readOf } from '../entity/kind/read-of.ts';
 import { shownState } from '../entity/storage/shown-state.ts';
+import { activityOf } from '../record/due-times.ts';
 import type { RecordColumns, StoreSession } from '../store/entity-store.ts';
 import { firstRows } from '../store/first-rows.ts';
 import { type Conditions, type Found, meets } from '../store/search.ts';
+import { queuedCreations } from './creations.ts';
 import { checkFilter } from './filter.ts';
 import { keyOrder, type Order, orderOf } from './order.ts';
 import { search } from './search-plan.ts';
@@ -47,7 +49,7 @@ type Totals = Found['totals'];
 interface Loaded {
   readonly key: string;
   readonly body: Uint8Array;
-  readonly columns: RecordColumns;
+  readonly columns: RecordColumns & { readonly due: number | null };
 }
 
 /**
@@ -61,9 +63,12 @@ export async function listEntities(host: ListHost, args: unknown): Promise<PageP
   const order = orderOf(host.kind, filter);
   return Listing.run(host, selection, async (listing) => {
     const { records, next } = await listing.part(order, filter.after, filter.limit);
-    const items = records.map(({ position, ...record }) =>
-      itemOf(record, filter.sort === null ? null : position, host),
-    );
+    const items = records.map(({ position, ...record }) => {
+      const item = itemOf(record, filter.sort === null ? null : position, host);
+      const { status, due } = record.columns;
+      const activity = filter.showsActivity && status === 'active' && activityOf(due);
+      return activity ? { ...item, activity } : item;
+    });
     return { items, next };
   });
 }
@@ -76,7 +81,10 @@ export async function listEntities(host: ListHost, args: unknown): Promise<PageP
 export async function countEntities(host: ListHost, args: unknown): Promise<number> {
   const filter = checkFilter('count', args);
   const selection = selectionOf(host.kind, filter);
-  return Listing.run(host, selection, (listing) => listing.count(filter.countUpTo));
+  return Listing.run(host, selection, async (listing) => {
+    const creations = await queuedCreations(host, host.kind.name, filter);
+    return creations + (await listing.count(filter.countUpTo));
+  });
 }
 
 /** The state shared by all lists and counts of one kind on this node. */
@@ -197,7 +205,7 @@ class Listing {
   }
 
   #takes({ body, columns }: Loaded): boolean {
-    if (!meets(columns, this.#conditions)) return false;
+    if (!meets(columns, columns.due, this.#conditions)) return false;
     const group = {
       state: columns.state,
       version: columns.version,
@@ -242,7 +250,7 @@ function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {
  * columns, so that one such record does not fail the page.
  */
 export function stateOf(
-  { body, columns }: Omit<Loaded, 'key'>,
+  { body, columns }: { readonly body: Uint8Array; readonly columns: RecordColumns },
   host: Omit<ListHost, 'maxBytes'>,
 ): object {
   const shown = shownState({ tag: null, row: { body, columns, due: null } }, host.kind, host);

@@ -24,7 +24,9 @@ export async function askWithFilter<T>(
     if (!(error instanceof InvalidEntityOptionError)) throw error;
     const isRefused = (name: string) =>
       given[name] !== undefined && new RegExp(`unknown option\\W+${name}\\b`).test(error.message);
-    if (!LATER_OPTIONS.some(isRefused)) throw error;
+    // Nodes up to 0.5.0 lack `queued`, `running` and `delayed`.
+    const lacksStatus = error.message.includes("status must be 'active', 'done' or 'halted', got");
+    if (!lacksStatus && !LATER_OPTIONS.some(isRefused)) throw error;
     const cause = new Error(
       'the node that answered runs an older release, which lacks this filter',
     );

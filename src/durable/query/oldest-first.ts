@@ -7,6 +7,7 @@ import { positionText } from '../../inventory/machine-record.ts';
 import { idsByPath, isIn, pathsOf, pathTest } from '../../inventory/state-values.ts';
 import { readOf } from '../entity/kind/read-of.ts';
 import type { FoundRow, SinceSearch } from '../store/search.ts';
+import { type Status, statusConditions } from './filter.ts';
 import { type ListHost, signaturesOf, stateOf } from './listing.ts';
 import { search as searchKeys } from './search-plan.ts';
 import { type Criteria, Selection } from './selection.ts';
@@ -26,6 +27,8 @@ export interface RowFilter extends Omit<InstanceFilter, 'after'> {
   readonly after: SinceSearch['after'];
   /** With a prefix, the rows come in key order, which is that of the index that it bounds. */
   readonly keyPrefix?: string | undefined;
+  /** With a status, the rows come in key order too. */
+  readonly status?: Status | undefined;
 }
 
 export interface RowPage {
@@ -42,14 +45,14 @@ export interface RowPage {
 /** Lists a page of matching entities, those longest in their state first. @throws StoreError */
 export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter): Promise<RowPage> {
   const { store, clock } = host;
-  const { olderThanMs, isHalted, text, after, limit, keyPrefix } = filter;
+  const { olderThanMs, isHalted, text, after, limit, keyPrefix, status = null } = filter;
   const { source, ...criteria } = await statesNamed(host, filter.state);
   const selection = new Selection(source, {
     ...criteria,
     ifUntraceable: 'load',
     fields: [],
     keyPrefix,
-    status: isHalted ? 'halted' : null,
+    ...statusConditions(isHalted ? 'halted' : status),
     olderThanMs: olderThanMs > 0 ? olderThanMs : null,
   });
   const conditions = await selection.conditions(
@@ -58,7 +61,7 @@ export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter):
     clock.wallNow(),
   );
   const search = { ...conditions, order: 'since', text: text ?? '', after, limit } as const;
-  const { rows: found, last } = await (keyPrefix ? pageByKey : pageByAge)(host, search);
+  const { rows: found, last } = await (keyPrefix || status ? pageByKey : pageByAge)(host, search);
   const selected = await Promise.all(found.map((row) => select(host, source, selection, row)));
   return { rows: selected.flat(), last };
 }

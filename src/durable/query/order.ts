@@ -5,19 +5,13 @@
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { LISTS } from '../../limits/durable.ts';
-import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import { prefixOf, SORTABLE_LENGTH, type Sort, sortable } from '../entity/kind/sorted-fields.ts';
 import { byValue, compareStrings } from '../store/comparators.ts';
-import type { Conditions, Fields, FoundKey, Searches, SortEntry } from '../store/search.ts';
+import type { Conditions, Fields, FoundKey, SortEntry } from '../store/search.ts';
 import { pause } from '../support/timers.ts';
 import type { CheckedFilter } from './filter.ts';
-import { search } from './search-plan.ts';
-
-interface Host {
-  readonly store: Pick<Searches, 'find'>;
-  readonly clock: Clock;
-}
+import { type SearchHost, search } from './search-plan.ts';
 
 export interface Positioned extends FoundKey {
   readonly position: string;
@@ -33,7 +27,12 @@ export interface Order {
    *
    * @throws StoreError
    */
-  find(host: Host, conditions: Conditions, after: string, limit: number): Promise<Positioned[]>;
+  find(
+    host: SearchHost,
+    conditions: Conditions,
+    after: string,
+    limit: number,
+  ): Promise<Positioned[]>;
   /**
    * The position of an entity in this order, given its stored index fields. Null if it has no sort
    * value, or one outside the requested range.

@@ -10,6 +10,11 @@ import type { Conditions, Found, IndexName, Searches } from '../store/search.ts'
 import { isWhole } from '../store/search-sql.ts';
 import { pause } from '../support/timers.ts';
 
+export interface SearchHost {
+  readonly store: Pick<Searches, 'find'>;
+  readonly clock: Clock;
+}
+
 interface SearchOptions {
   readonly descending?: boolean;
   /** Ends a count early. It gets the totals so far. */
@@ -26,7 +31,7 @@ interface SearchOptions {
  * @throws StoreError
  */
 export async function search(
-  { store, clock }: { readonly store: Pick<Searches, 'find'>; readonly clock: Clock },
+  { store, clock }: SearchHost,
   conditions: Conditions,
   first: string,
   limit: number | null,
@@ -64,6 +69,7 @@ export async function search(
 function indexesFor(conditions: Conditions): readonly IndexName[] {
   const { fields, skippedStates, before, notBefore, status, keyPrefix } = conditions;
   const indexes: IndexName[] = [...fields];
+  if (conditions.activity) indexes.push('due');
   if (status === 'halted') indexes.push('halted');
   if (skippedStates.length > 0 || before !== null || notBefore !== undefined)
     indexes.push('states');

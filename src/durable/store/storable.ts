@@ -103,15 +103,15 @@ export function checkQuery(query: EntityQuery): void {
 export function checkSearch(search: AnySearch): void {
   checkKind(search.kind);
   if (search.order === 'minute') return void checkString('state', search.state);
-  const { fields, skippedStates } = search;
-  for (const state of skippedStates) checkString('state', state);
   checkString('key', search.keyPrefix ?? '', maxKeyBytes);
   if (search.order === 'since') {
     checkString('key', search.text);
     checkString('key', search.after?.key ?? '');
   } else if (search.order === 'value') checkString('key', search.after.key, maxKeyBytes);
   else checkString('key', search.after, maxKeyBytes);
-  for (const { value } of fields) checkString('value of an index', value);
+  if (search.order === 'inbox') return;
+  for (const state of search.skippedStates) checkString('state', state);
+  for (const { value } of search.fields) checkString('value of an index', value);
 }
 
 /** Checks the kinds and the cursor of a query for due entities. @throws UnstorableTextError */

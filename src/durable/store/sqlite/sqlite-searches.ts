@@ -8,6 +8,7 @@ import {
   type AnySearch,
   type FinalState,
   type Found,
+  type FoundCreations,
   type FoundEntry,
   type FoundKey,
   type FoundRow,
@@ -24,6 +25,7 @@ const INDEXES = {
   keys: 'sqlite_autoindex_chartmesh_entity_1',
   states: 'chartmesh_entity_state',
   halted: 'chartmesh_entity_halted',
+  due: 'chartmesh_entity_due',
 } as const;
 
 const OF_VALUE = 'cluster = :cluster and kind = :kind and field = :field and value = :value';
@@ -76,6 +78,11 @@ export class SqliteSearches {
     if (search.order === 'minute') {
       const minutes = this.#query<MinuteCount>((to) => minutesSql(search, to));
       return { minutes, keys: [], totals: [], reached: null };
+    }
+    if (search.order === 'inbox') {
+      const reached = this.#query<Keyed>((to) => sql.lastMessage(search, to))[0]?.key ?? null;
+      const creations = this.#query<FoundCreations>((to) => sql.creations(search, reached, to));
+      return { creations, keys: [], totals: [], reached };
     }
     if (search.order === 'since') {
       const rows = this.#query<FoundRow>((to) => sql.oldest(search, to));
@@ -151,6 +158,7 @@ export function statementOf(build: (to: sql.Dialect) => string) {
     cluster: ':cluster',
     text: add,
     number: add,
+    bytes: (value) => `x'${value.toString('hex')}'`,
     isAmong: (expression, texts) =>
       `(${expression} in (select value from json_each(${add(JSON.stringify(texts))})))`,
     contains: (expression, text) => `instr(${expression}, ${add(text)}) > 0`,

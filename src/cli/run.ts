@@ -126,7 +126,7 @@ async function inCluster(
     if (!guest) return 0;
     const cluster = config.clusterName ?? opened?.label ?? String(config.seeds);
     await command
-      .run({ ...call, guest, event, kind, page, cluster, env })
+      .run({ ...call, guest, event, kind, page, cluster, env, entityStore: opened?.store })
       .catch(async (error: unknown) => {
         // The cause may be an error of the application, with one of its `secretNames`.
         const hasCause = error instanceof ClusterError && error.cause !== undefined;

@@ -172,7 +172,7 @@ const TRANSACTION_ADVICE = {
       'Let the role insert into chartmesh_inbox, and read chartmesh_store and chartmesh_shard.',
     no_store:
       'Pass the database to Cluster.start({ store: sqliteStore(database) }), and await the start.',
-    unknown_kind: 'Correct the name, or pass the kind itself to entities().',
+    unknown_kind: 'Correct the name, or pass the kind itself or its `store` to entities().',
     aborted: 'Roll back. To learn the reason, let `tx.query` resolve to `{ rows }`.',
   },
   retryable: [],

@@ -32,6 +32,8 @@ export interface InstanceRow {
   readonly halted: string | null;
   /** Set for an entity whose only work is steps that wait for a permit. */
   readonly isQueued?: true;
+  /** The status of an active entity of a kind with steps. Missing up to 0.5.0. */
+  readonly activity?: 'queued' | 'running' | 'delayed';
 }
 
 export interface InstanceRows {

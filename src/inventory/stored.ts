@@ -25,6 +25,32 @@ export interface StoredTotals {
   readonly fields?: readonly string[] | undefined;
   /** The kind's sorts, each with the index that it needs. Missing up to 0.2.0, and without any. */
   readonly sorts?: readonly { readonly name: string; readonly within: string | null }[] | undefined;
+  /** Missing up to 0.5.0, and for a kind without steps. */
+  readonly queue?: QueueCounts | undefined;
+}
+
+interface BoundedCount {
+  readonly count: number;
+  /** True if `count` is only a lower bound. A capped 0 means that the number is unknown. */
+  readonly isCapped: boolean;
+}
+
+interface CreationCounts {
+  /** The keys that have a creation, and no unfinished entity. */
+  readonly waiting: number;
+  /** The keys whose creation waits behind a halted entity. */
+  readonly blocked: number;
+  /** True if the count has stopped at its bound, so that there may be more. */
+  readonly isCapped: boolean;
+}
+
+/** The unfinished work of a kind. `queued` does not include the creations in the inbox. */
+export interface QueueCounts {
+  readonly queued: BoundedCount;
+  readonly running: BoundedCount;
+  readonly delayed: BoundedCount;
+  readonly halted: number;
+  readonly creations: CreationCounts;
 }
 
 /** The key in `states` for entities whose state value is too long for the store to group by. */
@@ -68,6 +94,8 @@ export interface StoredTrouble {
 /** A kind that has entities or messages in a store, and no node. */
 export interface Unserved {
   readonly kind: string;
+  /** Missing up to 0.5.0, and if all its counts are 0. `running` work has been interrupted. */
+  readonly queue?: QueueCounts | undefined;
   /** The number of the kind's entities. If it is 0, only messages wait for the kind. */
   readonly count: number;
   /** As in `StoredState`. */

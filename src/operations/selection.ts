@@ -1,7 +1,7 @@
 /** The parts of selecting entities that the commands and the console share. */
 import type { StateValue } from 'xstate';
 import type { AskOptions } from '../actors/association/association.ts';
-import { ACTIVITIES } from '../durable/record/due-times.ts';
+import { ACTIVITIES, type Activity } from '../durable/record/due-times.ts';
 import { fieldsOf } from '../fields.ts';
 import { parseCursor } from './cursor.ts';
 import type { Handle } from './handles.ts';
@@ -62,6 +62,8 @@ export interface IndexedEntity {
   readonly halted: string | null;
   /** Set if all its steps wait for a permit. */
   readonly isQueued?: true;
+  /** Only if the filter has `internal.showsActivity`. */
+  readonly activity?: Activity;
 }
 
 /** Reads a page with the public `list`. Only the last page, whose `next` is null, is short. */
@@ -80,6 +82,7 @@ export async function listIndexed(
       const { value, status, steps } = fieldsOf(item);
       const halted = fieldsOf(item).redactedHalted ?? fieldsOf(item).halted;
       const isQueued = Array.isArray(steps) && steps.every((step) => step.status === 'queued');
+      const activity = ACTIVITIES.find((each) => each === fieldsOf(item).activity);
       entities.push({
         key: item.key,
         since: item.since.getTime(),
@@ -87,6 +90,7 @@ export async function listIndexed(
         value: (value ?? status) as StateValue,
         halted: typeof halted === 'string' ? halted : null,
         ...(isQueued && { isQueued }),
+        ...(activity && { activity }),
       });
     }
     const last = items[page.limit - 1];

@@ -41,6 +41,8 @@ export interface StoreCall extends BaseCall {
 
 export interface Call extends BaseCall {
   readonly guest: LocalCluster;
+  /** The store of `--store`. */
+  readonly entityStore?: EntityStore | undefined;
   /** The value of EVENT or CHANGES, or the result of the command's `read`. */
   readonly event: unknown;
   /** Empty for all kinds. */

@@ -55,7 +55,21 @@ function unservedRemedy(kind: string): string {
   return `Start a node with this kind, or with ${scheduled} if that is a cron job, whose latest missed time then runs. To retire the job and erase its runs, serve it once with an empty step, and run ${retire}.`;
 }
 
-function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {
+/** Empty if no job waits or was interrupted. */
+export function waitingWorkText({ queue }: Pick<Unserved, 'queue'>): string {
+  if (!queue || queue.queued.count + queue.running.count + queue.creations.waiting === 0) return '';
+  const { queued, running: interrupted, delayed, creations } = queue;
+  const added = { count: creations.waiting, isCapped: creations.isCapped };
+  const parts = Object.entries({ queued, interrupted, delayed, 'new in the inbox': added })
+    .filter(([, { count }]) => count > 0)
+    .map(
+      ([what, { count, isCapped }]) =>
+        `${count.toLocaleString('en')}${isCapped ? '+' : ''} ${what}`,
+    );
+  return ` (${parts.join(', ')})`;
+}
+
+function unservedTrouble({ kind, count, isCapped, queue }: Unserved): KindTrouble {
   const [says, remedy] =
     count > 0
       ? [
@@ -71,7 +85,7 @@ function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {
     kind,
     count,
     ...(isCapped && { isCapped }),
-    says,
+    says: says + waitingWorkText({ queue }),
     causes: [],
     remedy,
   };

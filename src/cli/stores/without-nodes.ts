@@ -9,7 +9,7 @@ import type { OpenStore } from './open-store.ts';
 /** After any other failure a node runs, and the user has something to correct. */
 const ABSENT: readonly ConnectReason[] = ['refused', 'timeout', 'unreachable'];
 
-class NoNodeError extends ClusterError {
+export class NoNodeError extends ClusterError {
   readonly code = 'NO_NODE';
   readonly hint =
     'Without the code of the nodes, states have their stored names, before any migration, and only the default `secretNames` are hidden.';
@@ -27,7 +27,9 @@ export async function withoutNodes(
   const name = call.flags['cluster-name'] ?? CLUSTER_DEFAULTS.CLUSTER_NAME;
   const session = await opened.store.open(name, systemClock, { mustExist: true });
   try {
-    const kinds = [...new Set((await session.shards()).map(({ kind }) => kind))].sort();
+    // A kind has only messages before its first worker. Its feeds' names begin with `KIND/`.
+    const rows = [...(await session.shards()), ...(await session.waitingKinds())];
+    const kinds = [...new Set(rows.map(({ kind }) => kind.replace(/\/.*/s, '')))].sort();
     // The name of the cluster may be wrong.
     if (kinds.length === 0) throw failure;
     call.note(new NoNodeError(`no node answers, so this is read from ${opened.label}`));

@@ -1,7 +1,6 @@
 /** Finds the creations that wait in the inbox, whose entities no record shows yet. */
-import { fieldsOf } from '../../fields.ts';
 import { LISTS } from '../../limits/durable.ts';
-import type { Searches } from '../store/search.ts';
+import type { InboxSearch, Searches } from '../store/search.ts';
 import { pause } from '../support/timers.ts';
 import { type CheckedFilter, checkFilter } from './filter.ts';
 import type { SearchHost } from './search-plan.ts';
@@ -9,33 +8,16 @@ import type { SearchHost } from './search-plan.ts';
 /** So many of the longest keys fit into a message. */
 const PAGE_MESSAGES = 200;
 
-export interface CreationCounts {
-  /** The keys that have a creation, and no unfinished entity. */
-  readonly waiting: number;
-  /** The keys whose creation waits behind a halted entity. */
-  readonly blocked: number;
-  /** True if the count has stopped at its bound, so that there may be more. */
-  readonly isCapped: boolean;
-}
-
-/** Counts the creations among about `maxMessages` messages of a kind. @throws StoreError */
+/** Counts the creations in one page of a kind's inbox. @throws StoreError */
 export async function countCreations(
-  { store, clock }: SearchHost,
-  kind: string,
-  maxMessages = Number.POSITIVE_INFINITY,
-): Promise<CreationCounts> {
-  const steps = Math.min(maxMessages, LISTS.maxSortSteps);
+  store: Pick<Searches, 'find'>,
+  page: Omit<InboxSearch, 'order'>,
+) {
+  const { creations = [], reached } = await store.find({ order: 'inbox', ...page });
   const counts = { waiting: 0, blocked: 0 };
-  for (let [read, after] = [0, '']; read < maxMessages; read += steps) {
-    const { creations = [], reached } = await store.find({ order: 'inbox', kind, after, steps });
-    for (const { haltedKey, count } of creations)
-      counts[haltedKey === null ? 'waiting' : 'blocked'] += count;
-    if (reached === null) return { ...counts, isCapped: false };
-    after = reached;
-    // SQLite is synchronous. Yield, so that the entities of this node can run.
-    await pause(clock, 0);
-  }
-  return { ...counts, isCapped: true };
+  for (const { haltedKey, count } of creations)
+    counts[haltedKey === null ? 'waiting' : 'blocked'] += count;
+  return { ...counts, reached };
 }
 
 /**
@@ -49,7 +31,18 @@ export async function queuedCreations(host: SearchHost, kind: string, filter: Ch
   const { activity, fields, paths, olderThanMs, keyPrefix, notBefore, versionBelow } = filter;
   const others = [fields[0], paths, olderThanMs, keyPrefix, notBefore, versionBelow];
   if (activity !== 'queued' || [...others, filter.countUpTo].some((each) => each != null)) return 0;
-  return (await countCreations(host, kind)).waiting;
+  for (let [sum, after] = [0, '']; ; ) {
+    const { waiting, reached } = await countCreations(host.store, {
+      kind,
+      after,
+      steps: LISTS.maxSortSteps,
+    });
+    sum += waiting;
+    if (reached === null) return sum;
+    after = reached;
+    // SQLite is synchronous. Yield, so that the entities of this node can run.
+    await pause(host.clock, 0);
+  }
 }
 
 /**
@@ -62,7 +55,7 @@ export async function blockedCreations(
   host: { readonly store: Pick<Searches, 'find'>; readonly kind: { readonly name: string } },
   args: unknown,
 ): Promise<{ readonly keys: readonly string[]; readonly next: string | null }> {
-  const { keyPrefix, after } = checkFilter('list', fieldsOf(args));
+  const { keyPrefix, after } = checkFilter('list', args);
   const page = { kind: host.kind.name, keyPrefix, after, steps: PAGE_MESSAGES };
   const { creations = [], reached } = await host.store.find({ order: 'inbox', ...page });
   return { keys: creations.flatMap(({ haltedKey }) => haltedKey ?? []), next: reached };

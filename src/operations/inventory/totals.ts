@@ -44,6 +44,7 @@ export interface MachineTotal extends MachineCounts {
   /** The names of the indexed fields, in the same case. */
   readonly fields?: readonly string[] | undefined;
   readonly sorts?: StoredTotals['sorts'];
+  readonly queue?: StoredTotals['queue'];
   /** How many shards of these entities each node serves. */
   readonly shards: Readonly<Record<string, number>>;
   /** The nodes that have a `schedule` for the kind, by its pattern. Missing if there are none. */
@@ -129,7 +130,7 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
     const stuck = declaredStuck(state);
     return [id, { ...state, stuck, usualMs: awake?.usualMs ?? state.usualMs ?? null }];
   });
-  const { total, halted, shards, trouble, fields, sorts } = stored;
+  const { total, halted, shards, trouble, fields, sorts, queue } = stored;
   return {
     ...machine,
     total,
@@ -137,6 +138,7 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
     shards,
     ...(trouble && { trouble, fields }),
     ...(sorts && { sorts }),
+    ...(queue && { queue }),
     states: Object.fromEntries(states),
   };
 }

@@ -390,7 +390,8 @@ describe('mistakes', () => {
     [serve(orderKind, { stor: memoryStore() }), 'did you mean "store"'],
     [serve(orderKind, { store: 'shop.db' }), 'store must be postgresStore(pool)'],
     [serve(orderKind, memoryStore()), 'pass the store as { store }'],
-    [serve({ name: 'orders' }, { store: memoryStore() }), 'needs a kind from defineKind()'],
+    [serve({ name: 'orders' }, { ifServed: 'keep' }), 'needs a kind from defineKind()'],
+    [serve({ name: 'orders' }, { store: 'shop.db' }), 'store must be postgresStore(pool)'],
     [() => entities(createCluster(), { ...orderKind }), 'pass the kind as defineKind returns it'],
   ])('are refused at once: %#', (call, text) => {
     expect(call).toThrow(InvalidEntityOptionError);

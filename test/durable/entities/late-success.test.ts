@@ -177,3 +177,26 @@ test.for([
     expect(log.filter((line) => line.startsWith('output 2'))).toHaveLength(2);
   },
 );
+
+test.for<[string, Script, string[]]>([
+  ['in its backoff', { seconds: [-70] }, ['running', 'delayed']],
+  [
+    'while its retry waits for the permit',
+    { seconds: [100], options: { concurrency: 1, minDelayMs: 1, maxDelayMs: 1 } },
+    ['running', 'running'],
+  ],
+  [
+    'unless its timeout is final',
+    { seconds: [70], options: { timeoutMs: 60_000 } },
+    ['delayed', 'delayed'],
+  ],
+])('a step with a late call is running %s', async ([, script, expected]) => {
+  const { site, kind } = await started(script);
+  const seen: string[] = [];
+  for (const ms of [63_000, 10_000]) {
+    await site.sim.advance(ms);
+    for (const status of ['queued', 'running', 'delayed'])
+      if (await site.sim.settle(site.of(kind).count({ status }))) seen.push(status);
+  }
+  expect(seen).toEqual(expected);
+});

@@ -10,7 +10,7 @@ import {
   postgresStore,
   sqliteStore,
 } from '../../../src/durable/index.ts';
-import { blockedCreations, countCreations } from '../../../src/durable/query/creations.ts';
+import { blockedCreations } from '../../../src/durable/query/creations.ts';
 import { queueCounts } from '../../../src/durable/query/queue-counts.ts';
 import { limit, step } from '../../../src/machine.ts';
 import { systemClock as clock } from '../../../src/system/clock.ts';
@@ -87,14 +87,14 @@ async function expectStatuses(store: EntityStore): Promise<void> {
   expect(await jobs.count({ status: 'queued', keyPrefix: 'shared' })).toBe(2);
   expect(await jobs.count({ status: 'running', in: 'local' })).toBe(1);
 
-  const host = { store: await store.open('default', clock), clock, kind };
+  const host = { store: await store.open('default', clock), kind };
   onTestFinished(() => host.store.close());
-  expect(await queueCounts(host, 'jobs', 100)).toMatchObject({
+  expect(await queueCounts(host.store, 'jobs', 100)).toMatchObject({
     queued: { count: 3, isCapped: false },
     running: { count: 2, isCapped: false },
     delayed: { count: 2, isCapped: false },
   });
-  expect(await queueCounts(host, 'jobs', 3)).toMatchObject({
+  expect(await queueCounts(host.store, 'jobs', 3)).toMatchObject({
     queued: { count: 3, isCapped: true },
     running: { count: 2, isCapped: false },
     delayed: { count: 0, isCapped: true },
@@ -107,10 +107,22 @@ async function expectStatuses(store: EntityStore): Promise<void> {
   for (const key of ['over', 'broken'])
     await jobs.create(key, undefined, { wait: false, ifExists: 'replaceFinished' });
   await jobs.get('missing').post({ type: 'create' });
-  expect(await countCreations(host, 'jobs')).toEqual({ waiting: 3, blocked: 1, isCapped: false });
-  expect(await countCreations(host, 'jobs', 4)).toEqual({ waiting: 1, blocked: 1, isCapped: true });
+  expect((await queueCounts(host.store, 'jobs')).creations).toEqual({
+    waiting: 3,
+    blocked: 1,
+    isCapped: false,
+  });
+  expect((await queueCounts(host.store, 'jobs', 4)).creations).toEqual({
+    waiting: 1,
+    blocked: 1,
+    isCapped: true,
+  });
   expect(await blockedCreations(host, {})).toEqual({ keys: ['broken'], next: null });
   expect(await blockedCreations(host, { after: 'broken' })).toEqual({ keys: [], next: null });
+  const direct = entities<typeof kind>(cluster, { name: 'jobs' }, { store });
+  expect(await direct.count({ status: 'queued' })).toBe(6);
+  expect(await direct.count({ status: 'queued', in: 'shared' })).toBe(2);
+  expect(await direct.count({ status: 'done' })).toBe(1);
 }
 
 const NAME = 'each status agrees with the stored steps and delays, and creations are counted once';

@@ -1,0 +1,148 @@
+/**
+ * The calls that a process runs on a store itself, so that they need no node that serves the kind.
+ * `entities(cluster, { name }, { store })` states that store.
+ */
+import type { AskOptions } from '../../actors/association/association.ts';
+import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
+import { onAbort } from '../../actors/association/on-abort.ts';
+import type { Delivered } from '../../errors/actors.ts';
+import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
+import { StoreError } from '../../errors/stores.ts';
+import { DURABLE, LISTS } from '../../limits/durable.ts';
+import type { Clock, Random } from '../../ports.ts';
+import type { Poster } from '../inbox/poster.ts';
+import { isLimitName } from '../machine/limit.ts';
+import { pauseLimit, resumeLimit } from '../permits/limit-queries.ts';
+import { countDirectly } from '../query/direct-count.ts';
+import type { CheckedFilter } from '../query/filter.ts';
+import type { Routes } from '../routing/routes.ts';
+import { backoffMs, pause } from '../support/timers.ts';
+
+const GUEST = {
+  text: 'no node uses this limit now, so none can check `guestsMayManage`',
+  hint: 'Start a worker, or make this call on a node.',
+};
+
+/** The parts of a running node or guest. */
+interface Running {
+  readonly poster: Pick<Poster, 'sessionFor'>;
+  readonly routes: Pick<Routes, 'isServed'>;
+  readonly isGuest: boolean;
+}
+
+export interface DirectHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The kinds whose store was stated, and which this node does not serve. */
+  kinds(): readonly string[];
+  /** Resolves once the node runs, and knows which nodes serve which kinds. Null after a stop. */
+  running(): Promise<Running | null>;
+}
+
+export class DirectCalls {
+  readonly #host: DirectHost;
+  #open = 0;
+
+  constructor(host: DirectHost) {
+    this.#host = host;
+  }
+
+  /** Whether `count` may be able to answer. Only a node can tell that an index is complete. */
+  mayCount(kind: string, { fields, countUpTo }: CheckedFilter): boolean {
+    return fields.length === 0 && countUpTo === undefined && this.#host.kinds().includes(kind);
+  }
+
+  /** Resolves to null if a node of the kind has to answer. @throws EntityError */
+  count(kind: string, filter: CheckedFilter, options?: AskOptions): Promise<number | null> {
+    return this.#run(kind, 'no', options, async ({ poster, routes, isGuest }) => {
+      // A node applies the migrations, and a guest's database role may only be allowed to post.
+      if ((filter.paths || isGuest) && routes.isServed(kind)) return null;
+      const store = await poster.sessionFor(kind);
+      return store && countDirectly({ store, clock: this.#host.clock }, kind, filter);
+    });
+  }
+
+  /**
+   * Pauses or resumes a limit in the stores of the unserved kinds. Resolves to false if none of
+   * them has a row for it.
+   *
+   * @throws EntityError
+   */
+  async changeLimit(
+    query: 'pause' | 'resume',
+    args: { readonly name: string },
+    options: AskOptions,
+  ) {
+    const { clock, random } = this.#host;
+    const [first] = this.#host.kinds();
+    if (first === undefined || !isLimitName(args.name)) return false;
+    return this.#run(first, 'maybe', options, async ({ poster, routes, isGuest }, isOver) => {
+      const kinds = this.#host.kinds().filter((kind) => !routes.isServed(kind));
+      const stores = new Set(await Promise.all(kinds.map((kind) => poster.sessionFor(kind))));
+      let isFound = false;
+      for (const store of stores) {
+        if (!store || (await store.readLimit(args.name)).tag === null || isOver()) continue;
+        if (isGuest) throw new EntityError(first, 'not_allowed', 'no', { wording: GUEST });
+        const limits = { store, clock, random, notify() {}, requestPause() {} };
+        await (query === 'pause' ? pauseLimit : resumeLimit)({ kind: null, limits }, args);
+        isFound = true;
+      }
+      return isFound;
+    });
+  }
+
+  /** Runs idempotent work as a query would run: with its timeout, signal, retries and errors. */
+  async #run<T>(
+    kind: string,
+    delivered: Delivered,
+    options: AskOptions | undefined,
+    work: (running: Running, isOver: () => boolean) => Promise<T>,
+  ): Promise<T> {
+    checkAskOptions(options);
+    const { clock } = this.#host;
+    const timeoutMs = timeLimitMs(options?.timeoutMs ?? DURABLE.askMs);
+    const signal = usableSignal(options?.signal);
+    const failure = (reason: EntityErrorReason, cause?: unknown) =>
+      new EntityError(kind, reason, delivered, { cause, isRepeatable: true });
+    if (signal?.aborted) throw failure('cancelled', signal.reason);
+    if (this.#open >= LISTS.maxOpen)
+      throw failure('overloaded', new RangeError(`${LISTS.maxOpen} calls are under way`));
+    let isOver = false;
+    let lastError: unknown;
+    const attempts = async () => {
+      const running = await this.#host.running();
+      for (let failures = 0; running && !isOver; failures += 1) {
+        try {
+          return await work(running, () => isOver);
+        } catch (error) {
+          if (error instanceof EntityError) throw error;
+          if (error instanceof StoreError && error.reason === 'closed') break;
+          if (!(error instanceof StoreError && error.retryable)) throw failure('store', error);
+          lastError = error;
+        }
+        await pause(clock, backoffMs(failures));
+      }
+      throw failure('stopped');
+    };
+    this.#open += 1;
+    const result = attempts().finally(() => {
+      this.#open -= 1;
+    });
+    return new Promise((resolve, reject) => {
+      const ending =
+        <V>(settle: (value: V) => void) =>
+        (value: V) => {
+          isOver = true;
+          clock.clearTimeout(timer);
+          detach?.();
+          settle(value);
+        };
+      const fail = ending(reject);
+      const timer = clock.setTimeout(() => fail(failure('timeout', lastError)), timeoutMs);
+      const detach: (() => void) | undefined = signal
+        ? onAbort(signal, () => fail(failure('cancelled', signal.reason)))
+        : undefined;
+      result.then(ending<T>(resolve), fail);
+    });
+  }
+}

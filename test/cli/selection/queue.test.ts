@@ -1,0 +1,149 @@
+/** The commands and a guest on a queue of jobs, with and without its worker. */
+// @module-tag slow
+import { expect, onTestFinished, test } from 'vitest';
+import { defineKind, entities, limits, sqliteStore } from '../../../src/durable/index.ts';
+import { createGuest } from '../../../src/index.ts';
+import { limit, sequence } from '../../../src/machine.ts';
+import { Bulk } from '../../../src/operations/bulk.ts';
+import { handleOf } from '../../../src/operations/handles.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
+import { statusCheck } from '../../../src/operations/selection.ts';
+import { callProgram } from '../../support/call-program.ts';
+import { LocalNode } from '../../support/local-node.ts';
+import { describeSqlite, newFile } from '../../support/sqlite.ts';
+
+const machine = sequence<{ fails?: true }>()
+  .step(
+    'scan',
+    ({ input }) => (input.fails ? Promise.reject(new Error('torn')) : new Promise<void>(() => {})),
+    {
+      limit: limit('scanner', { concurrency: 1 }),
+      retries: 0,
+      timeoutMs: 3_600_000,
+    },
+  )
+  .done();
+const kind = defineKind({ name: 'scans', machine, handOverMs: 1 });
+
+/** `torn` is halted, `a` runs, and `ab` and `c` are queued. */
+async function queue() {
+  const file = newFile();
+  const store = sqliteStore(file);
+  const { cluster } = await LocalNode.start({ nodeName: 'app', store, guestsMayManage: true });
+  const scans = entities(cluster, kind);
+  await scans.create('torn', { fails: true }, { wait: false });
+  await expect.poll(() => scans.count({ status: 'halted' })).toBe(1);
+  await scans.create('a', {});
+  await expect.poll(() => scans.count({ status: 'running' })).toBe(1);
+  for (const key of ['ab', 'c']) await scans.create(key, {});
+  const cli = (...args: string[]) => callProgram([...args, '--store', file]);
+  const listed = async (...args: string[]) =>
+    (await cli('ls', 'entities', ...args)).stdout.match(/(?<=^scans\/)\w+/gm);
+  return { cluster, store, scans, cli, listed };
+}
+
+test.for<[string[], string]>([
+  [['--status', 'waiting'], '--status takes one of active, done, halted, queued, running, delayed'],
+  [['--status', 'queued', '--halted'], '--status queued cannot be combined with --halted'],
+])('%j is refused', async ([args, text]) => {
+  expect((await callProgram(['ls', 'entities', ...args])).stderr).toContain(text);
+});
+
+describeSqlite('a queue', () => {
+  test('--status lists jobs, and erases only the queued ones', async () => {
+    const { cli, listed } = await queue();
+    expect(await listed('--status', 'running')).toEqual(['a']);
+    expect(await listed('--status', 'halted')).toEqual(['torn']);
+    expect((await cli('forget', 'scans', '--status', 'queued', '--yes')).stdout).toBe(
+      '2 of 2 entities done\n',
+    );
+    expect(await listed()).toEqual(['torn', 'a']);
+  });
+
+  test('a bulk action spares a job that has started since its page was read', async () => {
+    const { cluster } = await queue();
+    const bulk = new Bulk(new Set(['scans/a', 'scans/c']), (text) => text);
+    const acted: string[] = [];
+    async function* pages() {
+      yield { rows: [{ key: 'a' }, { key: 'c' }] };
+    }
+    const stillMatches = statusCheck(handleOf(cluster, 'scans'), 'queued', {});
+    await bulk.run({
+      kind: 'scans',
+      pages: pages(),
+      stillMatches,
+      act: async (key) => acted.push(key) > 0,
+    });
+    bulk.finish();
+    expect([acted, bulk.counts.unmatched]).toEqual([['c'], 1]);
+  });
+
+  test('the inventory has its counts, the status of each row, and a blocked creation', async () => {
+    const { store, scans } = await queue();
+    await scans.create('torn', {}, { wait: false, ifExists: 'replaceFinished' });
+    const guest = await createGuest({ store });
+    onTestFinished(() => guest.stop());
+    const reader = new InventoryReader(guest);
+    const { machines } = await reader.counts({});
+    expect(machines.find((each) => each.machine === 'entity:scans')?.queue).toMatchObject({
+      queued: { count: 2 },
+      running: { count: 1 },
+      halted: 1,
+      creations: { waiting: 0, blocked: 1 },
+    });
+    const { rows } = await reader.list({ machine: 'entity:scans' }, {});
+    expect(Object.fromEntries(rows.map((row) => [row.key, row.activity]))).toEqual({
+      a: 'running',
+      ab: 'queued',
+      c: 'queued',
+    });
+    expect(await reader.find('torn')).toMatchObject([{ hasWaitingCreation: true }]);
+  });
+
+  test.for<[string[], boolean]>([
+    [['scans/torn'], true],
+    [['scans', '--halted'], true],
+    [['scans/torn', '--purge'], false],
+    [['scans', '--status', 'queued'], false],
+  ])('forget says whether a waiting creation will run: %j', async ([args, willRun]) => {
+    const { scans, cli } = await queue();
+    await scans.create('torn', {}, { wait: false, ifExists: 'replaceFinished' });
+    const { code, stderr } = await cli('forget', ...args, '--yes', '--strict');
+    expect([
+      code,
+      stderr.includes('1 halted entity has a waiting creation, which will run'),
+    ]).toEqual([0, willRun]);
+    await expect
+      .poll(() => scans.count({ status: 'queued', keyPrefix: 'torn' }))
+      .toBe(Number(willRun));
+  });
+
+  test('ls shows its waiting work without a worker, and without any node', async () => {
+    const { cluster, scans, cli, listed } = await queue();
+    // An orderly stop puts the running job back into the queue.
+    await scans.stop();
+    await scans.create('d', {}, { wait: false });
+    const shown = {
+      code: 0,
+      stdout: expect.stringMatching(/entity:scans\s+scan\s+4/),
+      stderr: expect.stringContaining('no node serves them (3 queued, 1 new in the inbox)'),
+    };
+    expect(await cli('ls', '--strict')).toMatchObject(shown);
+    expect(await listed('scans', '--status', 'queued')).toEqual(['a', 'ab', 'c']);
+    expect(await listed('--halted')).toEqual(['torn']);
+    await cluster.stop();
+    expect(await cli('ls')).toMatchObject(shown);
+    expect(await listed('--status', 'queued')).toEqual(['a', 'ab', 'c']);
+  });
+
+  test('without a worker, a guest adds and counts jobs, but cannot pause them', async () => {
+    const { store, scans } = await queue();
+    await scans.stop();
+    const guest = await createGuest({ store });
+    onTestFinished(() => guest.stop());
+    const own = entities<typeof kind>(guest, { name: 'scans' }, { store });
+    await own.create('d', {}, { wait: false });
+    expect(await own.count({ status: 'queued' })).toBe(4);
+    await expect(limits(guest).pause('scanner')).rejects.toMatchObject({ reason: 'not_allowed' });
+  });
+});

@@ -120,8 +120,9 @@ async function expectStatuses(store: EntityStore): Promise<void> {
   expect(await blockedCreations(host, {})).toEqual({ keys: ['broken'], next: null });
   expect(await blockedCreations(host, { after: 'broken' })).toEqual({ keys: [], next: null });
   const direct = entities<typeof kind>(cluster, { name: 'jobs' }, { store });
-  expect(await direct.count({ status: 'queued' })).toBe(6);
-  expect(await direct.count({ status: 'queued', in: 'shared' })).toBe(2);
+  // The stop has put the two running jobs back into the queue.
+  expect(await direct.count({ status: 'queued' })).toBe(8);
+  expect(await direct.count({ status: 'queued', in: 'shared' })).toBe(3);
   expect(await direct.count({ status: 'done' })).toBe(1);
 }
 

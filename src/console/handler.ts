@@ -57,6 +57,9 @@ export type ConsoleHandler<TExtra = unknown> = (
  * **Views.**
  *
  * - While a store is slow, a view has its last answer with its age, or says that there is none.
+ * - A kind with steps has counts by status, each up to 10,000. If no node serves it, its running
+ *   jobs are called interrupted. Its plot counts the latest 100,000 stored entities of each final
+ *   state, so it lacks those that were deleted or replaced.
  * - A kind's heading links to its entities of an older version. No index covers versions, so that
  *   list may scan the whole kind.
  * - A kind with a schedule lists its latest runs first, unless you filter for unfinished or old

@@ -11,6 +11,7 @@ import { sequence, step } from '../../src/machine.ts';
 import { toNode } from '../../src/web/index.ts';
 import { ADMIN } from '../console/client.ts';
 import { openMailRoom } from '../console/mail-room.ts';
+import { openPhotoQueue } from '../console/photo-queue.ts';
 import { FRAUD_ERROR, openTeaShop, type TeaShop } from '../console/tea-shop.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { accessibilityFindings, isDrawn, textsOf } from '../support/console-page.ts';
@@ -449,5 +450,29 @@ describeBrowser('the console in a browser', () => {
       await page.getByText('Not found').waitFor();
       expect(await shop.orders.get('eu/17').snapshot()).toBeUndefined();
     });
+  });
+
+  test('a queue is readable in both themes, with and without a worker', async () => {
+    const photos = await openPhotoQueue(shop.cluster);
+    const pages = [
+      await open('/entities/photos'),
+      await open('/entities/photos', { isDark: true }),
+    ];
+    for (const page of pages) {
+      await expect
+        .poll(() => textsOf(page, '.queue > div'))
+        .toEqual(['Queued 1', 'Running 1', 'Delayed 1', 'Halted 0']);
+      await page.getByText('<b>bad header</b>').waitFor();
+      await page.getByText('forgetAfterMs has deleted them').waitFor();
+      await isDrawn(page);
+      expect(await accessibilityFindings(page)).toEqual([]);
+      await page.getByRole('link', { name: '1 running' }).click();
+      await expect.poll(() => textsOf(page, '.rows .key')).toEqual(['running']);
+    }
+    await photos.stop();
+    for (const page of pages) {
+      await page.getByText('Interrupted').waitFor();
+      expect(await accessibilityFindings(page)).toEqual([]);
+    }
   });
 });

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { Bulk } from '../../operations/bulk.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
+import { statusCheck } from '../../operations/selection.ts';
 import type { Batch, BatchResult } from '../protocol/actions.ts';
 import { type Call, chartOf, kindIn, PATIENTLY } from '../views/call.ts';
 import { notingSecrets } from '../views/quoted.ts';
@@ -55,6 +56,7 @@ async function actOnBatch(
   await bulk.run({
     kind,
     pages: pages(),
+    stillMatches: statusCheck(handle, call.place.status, PATIENTLY),
     act: (key) => notingSecrets(call, key, act(handle, key)),
   });
   bulk.finish();

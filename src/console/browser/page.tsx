@@ -20,7 +20,7 @@ import { InstancePage } from './views/instance.tsx';
 import { LettersPage } from './views/letters.tsx';
 import { LimitsPage } from './views/limits.tsx';
 import { MachinePage } from './views/machine.tsx';
-import { OverviewPage } from './views/overview.tsx';
+import { OverviewPage, UnservedTile } from './views/overview.tsx';
 import { SearchPage } from './views/search.tsx';
 
 export function routeOf(place: Place) {
@@ -30,7 +30,8 @@ export function routeOf(place: Place) {
 
 /** `view` is the reply of the place's route. */
 export function Page({ place, view }: { place: Place; view: unknown }) {
-  if ((view as Partial<Missing>).isMissing) return <MissingPage place={place} />;
+  if ((view as Partial<Missing>).isMissing)
+    return <MissingPage place={place} view={view as Missing} />;
   switch (routeOf(place)) {
     case 'overview':
       return <OverviewPage view={view as Overview} />;
@@ -51,7 +52,7 @@ export function Page({ place, view }: { place: Place; view: unknown }) {
   }
 }
 
-function MissingPage({ place }: { place: Place }) {
+function MissingPage({ place, view }: { place: Place; view: Missing }) {
   const { machine = '', key, node } = place;
   const isOne = isInstance(place);
   const why = kindOf(machine)
@@ -63,11 +64,15 @@ function MissingPage({ place }: { place: Place }) {
         title={key ?? node ?? titleOf(machine)}
         above={isOne && <a href={href({ machine })}>{titleOf(machine)}</a>}
       />
-      <div class="card">
-        <Empty icon="search" title="Not found">
-          {isOne ? why : 'No node runs this machine now.'}
-        </Empty>
-      </div>
+      {view.unserved ? (
+        <UnservedTile {...view.unserved} />
+      ) : (
+        <div class="card">
+          <Empty icon="search" title="Not found">
+            {isOne ? why : 'No node runs this machine now.'}
+          </Empty>
+        </div>
+      )}
     </>
   );
 }

@@ -1,5 +1,6 @@
 /** The problems of a cluster, each with a title and the place that shows more. */
 
+import type { Unserved } from '../../inventory/stored.ts';
 import { limitFindingsIn } from '../../operations/diagnosis/limit-findings.ts';
 import {
   isFault,
@@ -59,11 +60,25 @@ export interface Around {
   readonly limitsError?: unknown;
   /** The nodes that have reported on themselves. */
   readonly examined?: readonly Examined[];
+  /** The kinds in the stores of this process that no node serves. */
+  readonly unserved?: readonly Unserved[] | undefined;
+  /** Set if those stores have not answered, so that `unserved` is missing or old. */
+  readonly isStoreSilent?: boolean;
 }
 
+const SILENT_STORE: Problem = {
+  kind: 'store',
+  title: 'The store does not answer, and no node serves a kind',
+  detail:
+    'The counts of waiting work are missing or old: check the database, and start the workers',
+  since: null,
+  place: {},
+};
+
 export function findingsOf(around: Around): readonly Problem[] {
-  const found = machineFindingsIn(around.counts.machines, around.now);
+  const found = machineFindingsIn(around.counts.machines, around.now, around.unserved);
   return [
+    ...(around.isStoreSilent ? [SILENT_STORE] : []),
     ...brokenIn(found.filter(({ type }) => isFault(type))),
     ...limitFindingsIn(around).map(limitProblem),
     ...nodeFindingsOf(around),

@@ -1,4 +1,5 @@
 /** The addresses of the console. This module also runs in the browser. */
+import type { Activity } from '../../durable/record/due-times.ts';
 
 const VIEWS = ['dead-letters', 'feeds', 'limits', 'cluster', 'search'] as const;
 
@@ -18,6 +19,13 @@ const PARTS = ['machine', 'key', 'node', 'q', ...LIST_PARTS] as const;
 export type Place = { readonly view?: (typeof VIEWS)[number] | undefined } & {
   readonly [Part in (typeof PARTS)[number]]?: string | undefined;
 };
+
+export type { Activity };
+
+/** Whether a filter by this status can match entities that take events. */
+export function mayBeActive(status = 'active'): boolean {
+  return status !== 'done' && status !== 'halted';
+}
 
 /** A node's lifecycle has no key, so `node` alone also names an instance. */
 export function isInstance({ view, key, node }: Place): boolean {

@@ -9,6 +9,7 @@ import type { MachineTotal } from '../problems/source.ts';
 import { kindOf, type Place } from '../protocol/place.ts';
 import type { Missing, Sender } from '../protocol/views.ts';
 import type { Blockers } from './blockers.ts';
+import { unservedKinds } from './queue.ts';
 import type { Scene, World } from './world.ts';
 
 export interface Call {
@@ -54,7 +55,8 @@ export async function entityIn(call: Call) {
 export function missingMachine({ scene, place }: Call): Missing {
   const silent = silentIn(scene.counts.nodes);
   if (silent.length > 0) throw new NotKnownError(place.machine ?? '', silent);
-  return { isMissing: true };
+  const unserved = unservedKinds(scene).find(({ machine }) => machine === place.machine);
+  return { isMissing: true, ...(unserved && { unserved }) };
 }
 
 export function senderIn(call: Call, by: string | null | undefined): Sender {

@@ -4,7 +4,7 @@ import { atMost } from '../../durable/support/timers.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
 import { titleOf } from '../problems/sentences.ts';
 import { type Call, totalOf } from './call.ts';
-import type { Scene } from './world.ts';
+import { NO_WORKER, type Scene } from './world.ts';
 
 /** A silent node may run actors, and serve kinds, that no other node has. */
 export function silentNodes({ counts, names }: Scene): readonly string[] {
@@ -13,7 +13,8 @@ export function silentNodes({ counts, names }: Scene): readonly string[] {
 }
 
 /** Without a count, a kind's indexed fields, feeds and dead letters are unknown, too. */
-export function uncountedKinds({ counts }: Scene): readonly string[] {
+export function uncountedKinds({ counts, isVacant }: Scene): readonly string[] {
+  if (isVacant) return [NO_WORKER];
   return counts.machines.flatMap(({ machine, total }) =>
     total === null ? `the store of ${titleOf(machine)} has not answered` : [],
   );

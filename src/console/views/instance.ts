@@ -50,6 +50,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     status: statusOf(view),
     chart: total.chart,
     oldVersion: view.oldVersion ?? null,
+    ...(view.hasWaitingCreation && { hasWaitingCreation: true }),
     holder: view.holder ? holderText(view.holder, view.invocations, pausedIn(call)) : null,
     states: view.states,
     expectedMs: exceededMs(call, total, chart, view),

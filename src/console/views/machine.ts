@@ -9,6 +9,7 @@ import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
 import { silentNodes } from './gaps.ts';
 import { matchesOf } from './matches.ts';
 import { obstaclesIn, withObstacles } from './obstacles.ts';
+import { withDetails } from './row-details.ts';
 import { listRows, withBlockers, withLatestRunsFirst } from './rows.ts';
 import { isAbortable, summaryOf } from './states.ts';
 
@@ -23,8 +24,13 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
   world.stored.noteOpen(total.machine);
   const chart = await chartOf(call, total);
   const obstacles = obstaclesIn(call);
+  const mayFinish = chart.states.some(({ type }) => type === 'final');
+  const lastHour = total.queue && mayFinish && world.lastHour(kindOf(total.machine) ?? '');
   const page = await pageOf(call, chart).then(
-    async (found) => ({ ...found, rows: await withBlockers(call, found.rows) }),
+    async (found) => {
+      const rows = await withBlockers(call, found.rows);
+      return { ...found, rows: total.queue ? await withDetails(call, chart, rows) : rows };
+    },
     (error: unknown) => ({ failure: failureOf(error, world.hide).error.message }),
   );
   const summary = withObstacles(summaryOf(total, chart), await obstacles);
@@ -47,6 +53,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     ...(total.schedules && {
       schedule: { patterns: Object.keys(total.schedules), status: total.trouble?.schedule ?? null },
     }),
+    ...(lastHour && { lastHour: await lastHour }),
     page,
   };
 }

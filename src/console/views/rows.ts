@@ -20,7 +20,7 @@ const BY_KEY = '@key';
 
 type Found = Pick<
   InstanceRow,
-  'machine' | 'key' | 'node' | 'state' | 'since' | 'halted' | 'isQueued'
+  'machine' | 'key' | 'node' | 'state' | 'since' | 'halted' | 'isQueued' | 'activity'
 >;
 
 /** Reads one page, whose size bounds the work. With `cause`, it may be short and not the last. */
@@ -102,6 +102,9 @@ async function listByIndex(call: Call, chart: Chart, place: Place, limit: number
   const { searches, filter: conditions } = indexFilterOf(call, chart, place);
   const filter = {
     ...conditions,
+    ...(totalOf(call, machine)?.queue && {
+      internal: { ...conditions.internal, showsActivity: true },
+    }),
     ...(sort !== BY_KEY && { sort }),
     ...(descending && { descending: true }),
   };
@@ -125,6 +128,7 @@ export function rowOf({ scene: { names } }: Call, chart: Chart, found: Found): R
     shortState: shortState(chart, state),
     blocker: null,
     ...(found.isQueued && { isQueued: true }),
+    ...(found.activity && { activity: found.activity }),
   };
 }
 

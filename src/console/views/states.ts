@@ -6,6 +6,7 @@ import { isAtLeast } from '../../operations/inventory/totals.ts';
 import { troubleIn } from '../problems/findings.ts';
 import type { MachineTotal } from '../problems/source.ts';
 import type { MachineSummary, StateTotal } from '../protocol/views.ts';
+import { queueViewOf } from './queue.ts';
 
 /** The path of a state, such as `paying.card`, by its id. */
 export function pathsById(chart: Chart | undefined): ReadonlyMap<string, string> {
@@ -43,7 +44,13 @@ export function summaryOf(counted: MachineTotal, chart: Chart | undefined): Mach
       declaredMs,
     };
   });
-  return { machine: total.machine, total: total.total, halted: total.halted, states };
+  return {
+    machine: total.machine,
+    total: total.total,
+    halted: total.halted,
+    states,
+    ...(total.queue && { queue: queueViewOf(total.queue) }),
+  };
 }
 
 const MAX_REGIONS = 2;

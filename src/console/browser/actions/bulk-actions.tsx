@@ -87,7 +87,7 @@ export function SendAllDialog({ place }: { place: Place }) {
 
 export function CancelAllDialog({ place }: { place: Place }) {
   const [once] = useState(newIdempotencyKey);
-  const active = { ...place, status: 'active' };
+  const active = { ...place, status: place.status ?? 'active' };
   return (
     <BulkDialog
       verb="Cancel"

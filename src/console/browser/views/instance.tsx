@@ -65,6 +65,12 @@ export function InstancePage({ view }: { view: InstanceView }) {
         {view.node && <span>on {view.node}</span>}
       </Heading>
       <Verdict view={view} entity={entity} />
+      {view.hasWaitingCreation && (
+        <Remark>
+          A creation waits under this key. If you delete the entity and keep its messages, a new run
+          starts.
+        </Remark>
+      )}
       {view.holder !== null && <Remark>Held: {view.holder}.</Remark>}
       <div class="columns instance">
         <Card title="Path" class="chart" aside={<Legend isOpen={status === 'active'} />}>

@@ -1,16 +1,17 @@
 /** The first view: what is broken, and what each kind is doing. */
-import type { MachineSummary, Overview } from '../../protocol/views.ts';
-import { Badge, Empty, Heading, StatePath, Unknown } from '../parts/elements.tsx';
+import type { MachineSummary, Overview, UnservedKind } from '../../protocol/views.ts';
+import { Badge, Card, Empty, Heading, StatePath, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { capSign, counted, number, titleOf } from '../parts/words.ts';
 import { Problems } from './problems.tsx';
+import { QueueFigures } from './queue.tsx';
 
 const MAX_STATES = 6;
 
 export const summaryOf = (problems: number): string =>
   problems === 0 ? 'No problems' : counted(problems, 'problem');
 
-export function OverviewPage({ view: { problems, machines } }: { view: Overview }) {
+export function OverviewPage({ view: { problems, machines, unserved } }: { view: Overview }) {
   return (
     <>
       <Heading
@@ -28,6 +29,9 @@ export function OverviewPage({ view: { problems, machines } }: { view: Overview 
         </div>
       )}
       <div class="tiles">
+        {unserved?.map((kind) => (
+          <UnservedTile key={kind.machine} {...kind} />
+        ))}
         {machines.map((summary) => (
           <Tile key={summary.machine} {...summary} />
         ))}
@@ -36,7 +40,19 @@ export function OverviewPage({ view: { problems, machines } }: { view: Overview 
   );
 }
 
-function Tile({ machine, total, halted, states }: MachineSummary) {
+export function UnservedTile({ machine, queue }: UnservedKind) {
+  return (
+    <Card
+      title={titleOf(machine)}
+      class="tile"
+      aside={<Badge tone="alarm">no node serves it</Badge>}
+    >
+      <QueueFigures queue={queue} />
+    </Card>
+  );
+}
+
+function Tile({ machine, total, halted, states, queue }: MachineSummary) {
   if (total === null) {
     return (
       <section class="card tile" aria-label={titleOf(machine)}>
@@ -76,6 +92,7 @@ function Tile({ machine, total, halted, states }: MachineSummary) {
       <p class="figure">
         <b>{number(total - finished)}</b> {machine.startsWith('entity:') ? 'unfinished' : 'running'}
       </p>
+      {queue && <QueueFigures queue={queue} machine={machine} />}
       <ul class="bars">
         {open
           .filter((state) => largest.includes(state))

@@ -35,6 +35,7 @@ export function Rows({ rows }: { rows: readonly Row[] }) {
               </span>{' '}
               {row.halted !== null && <Badge tone="alarm">halted</Badge>}
               {row.blocker && <Badge tone="warn">blocked</Badge>}
+              <Activity row={row} />
               <Cause row={row} />
             </td>
             {hasNodes && <td class="soft">{row.nodeName}</td>}
@@ -48,8 +49,20 @@ export function Rows({ rows }: { rows: readonly Row[] }) {
   );
 }
 
-function Cause({ row: { halted, blocker } }: { row: Row }) {
-  const text = halted ?? (blocker?.kind && `${blocker.kind}: ${blocker.error}`);
+function Activity({ row: { activity, blocker, step } }: { row: Row }) {
+  if (!activity || blocker) return null;
+  const facts = [step && `attempt ${step.attempt}`, step?.progress && `progress ${step.progress}`];
+  return (
+    <>
+      <Badge tone={activity === 'running' ? 'live' : 'plain'}>{activity}</Badge>
+      {step && <small class="cause">{facts.filter(Boolean).join(', ')}</small>}
+    </>
+  );
+}
+
+function Cause({ row: { halted, blocker, failure, step } }: { row: Row }) {
+  const text =
+    halted ?? failure ?? step?.lastError ?? (blocker?.kind && `${blocker.kind}: ${blocker.error}`);
   return text ? (
     <small class="cause" title={text}>
       {text}

@@ -1,7 +1,7 @@
 // What `list` and `count` cost among a million entities, beside one plain scan of their table.
 // A node stores one order in each state, and SQL copies these with other keys, times and values.
 // Processor time is that of the node and the database together, and needs Linux.
-//   node bench/durable/lists.mjs [--entities 1000000] [--rounds 5] [--only sqlite]
+//   node bench/durable/lists.mjs [--entities 1000000] [--rounds 5] [--only sqlite] [--data jobs]
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,13 +13,20 @@ import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { defineKind, entities, postgresStore, sqliteStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { short } from '../support/rounds.mjs';
+import { fillJobs, jobKind, storeTemplates, timeJobs, withoutDue } from './job-lists.mjs';
 
 const STORES = { postgres: onPostgres, sqlite: onSqlite };
+const DATA = {
+  orders: measureOrders,
+  jobs: (database) => measureJobs(database, false),
+  'worst-jobs': (database) => measureJobs(database, true),
+};
 
-const { rounds, only, ...values } = readOptions({
+const { rounds, only, data, ...values } = readOptions({
   entities: whole(1_000_000, { min: 100_000, max: 10_000_000 }),
   rounds: whole(5, { max: 100 }),
   only: text(undefined, 'postgres, sqlite', (name) => Object.hasOwn(STORES, name)),
+  data: text(undefined, 'orders, jobs, worst-jobs', (name) => Object.hasOwn(DATA, name)),
 });
 const COUNT = values.entities;
 const NOW = Date.now();
@@ -72,22 +79,22 @@ const CASES = [
   ['count', 'all', {}],
 ];
 
-const table = {};
-for (const [name, on] of Object.entries(STORES)) {
-  if (only !== undefined && only !== name) continue;
-  for (const [row, ms, cpuMs] of await on(measure)) {
-    table[row] = { ...table[row], [`${name} ms`]: ms, [`${name} cpu ms`]: cpuMs };
+for (const [title, measure] of Object.entries(DATA)) {
+  if (data !== undefined && data !== title) continue;
+  const table = {};
+  for (const [name, on] of Object.entries(STORES)) {
+    if (only !== undefined && only !== name) continue;
+    for (const [row, ms, cpuMs] of await on(measure)) {
+      table[row] = { ...table[row], [`${name} ms`]: ms, [`${name} cpu ms`]: cpuMs };
+    }
   }
+  console.log(title);
+  console.table(table);
 }
-console.table(table);
 
-async function measure({ store, run, json, tidy = () => {}, serverMs = () => 0 }) {
-  await withOrders(store, index, async (orders) => {
-    for (const key of ['open', 'paid', 'closed']) await orders.create(key, undefined, PATIENT);
-    await orders.get('paid').ask({ type: 'pay' }, PATIENT);
-    await orders.get('closed').ask({ type: 'close' }, PATIENT);
-  });
-  for (const statement of fill(json)) await run(statement);
+/** Fills the table, and times a scan of it. `time` adds further results to `rows`. */
+async function prepare({ run, tidy = () => {}, serverMs = () => 0 }, statements) {
+  for (const statement of statements) await run(statement);
   await tidy();
   const rows = [];
   const cpuMs = async () => {
@@ -107,6 +114,26 @@ async function measure({ store, run, json, tidy = () => {}, serverMs = () => 0 }
   await time('plain SQL: one scan of the table', rounds, () =>
     run('select sum(revision) from chartmesh_entity'),
   );
+  return { rows, time };
+}
+
+async function measureJobs(database, isWorst) {
+  await withKind(database.store, jobKind, storeTemplates);
+  const { rows, time } = await prepare(database, fillJobs(COUNT, isWorst));
+  await withKind(withoutDue(database.store), jobKind, (jobs) =>
+    timeJobs(jobs, COUNT, (label, work) => time(label, rounds, work)),
+  );
+  return rows;
+}
+
+async function measureOrders(database) {
+  const { store, json } = database;
+  await withOrders(store, index, async (orders) => {
+    for (const key of ['open', 'paid', 'closed']) await orders.create(key, undefined, PATIENT);
+    await orders.get('paid').ask({ type: 'pay' }, PATIENT);
+    await orders.get('closed').ask({ type: 'close' }, PATIENT);
+  });
+  const { rows, time } = await prepare(database, fill(json));
   await withOrders(store, index, async (orders) => {
     await time('the first list by value ever', 1, () =>
       orders.list({ where: { shop: 's0' } }, PATIENT),
@@ -127,13 +154,17 @@ async function measure({ store, run, json, tidy = () => {}, serverMs = () => 0 }
   return rows;
 }
 
-async function withOrders(store, indexes, work) {
+function withOrders(store, indexes, work) {
+  return withKind(store, defineKind({ name: 'orders', machine, index: indexes }), work);
+}
+
+async function withKind(store, kind, work) {
   const cluster = new LocalCluster({ ...systemPorts(), allowPortZero: true });
   await cluster.start({ store, host: '127.0.0.1', port: 0 });
   try {
-    const orders = entities(cluster, defineKind({ name: 'orders', machine, index: indexes }));
-    await orders.started;
-    await work(orders);
+    const handle = entities(cluster, kind);
+    await handle.started;
+    await work(handle);
   } finally {
     await cluster.stop();
   }

@@ -15,6 +15,7 @@ const MUTANTS = [
   {
     name: 'a full node announces no backlog',
     rule: 'jobs waited beside a free slot',
+    seed: 3,
     edits: [edit(PERMITS, 'this.#host.full();', ';')],
   },
   {
@@ -45,7 +46,7 @@ const MUTANTS = [
   },
   {
     name: 'a node gets more shards than it has room for',
-    test: moves('one shard moves and one returns'),
+    test: moves('moves first, and alone'),
     edits: [edit(STEALING, 'left -= offer.count;', '')],
   },
   {

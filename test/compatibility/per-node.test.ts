@@ -49,6 +49,7 @@ describeRelease(OLD, 'perNode and release', () => {
 
       await create([full, full, full, full].map(keyOn));
       await expect.poll(builds).toEqual(['today', 'today']);
+      // One of these may be in a shard that the old node has since given away.
       await create([old, old, old].map(keyOn));
       await expect.poll(listed).toMatchObject([{ running: 3, queued: 4 }]);
       await expect.poll(builds).toEqual(['today', 'today', OLD]);

@@ -91,8 +91,8 @@ test.each([
   expect(await moves()).toBe(2);
 });
 
-test('the step with the highest priority moves first', async () => {
-  const { sim, starts, start, own } = await busyCluster(() => ({
+test('the step with the highest priority moves first, and alone', async () => {
+  const { sim, starts, start, moves, own } = await busyCluster(() => ({
     limit: cpu,
     priority: ({ input }) => (input === 'urgent' ? 9 : 0),
   }));
@@ -103,7 +103,7 @@ test('the step with the highest priority moves first', async () => {
   await sim.advance(5_000);
   lost.mockRestore();
   await sim.advance(1_500);
-  expect(starts).toEqual(['urgent@n2']);
+  expect([starts, await moves()]).toEqual([['urgent@n2'], 2]);
 });
 
 test.each(['step', 'promise', 'callback'])(

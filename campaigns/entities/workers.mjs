@@ -22,8 +22,8 @@ const KINDS = ['pages', 'sheets', 'payouts'];
 const BLOCK_MS = 7_000;
 const LIMITS = { browsers: { perNode: 2 }, bank: { perNode: 2, concurrency: 4, graceMs: 12_000 } };
 const CALL_MS = 500;
-/** Each kind gets a job this often, which is too much for one worker. */
-const ARRIVAL_MS = 350;
+/** Each kind gets a job this often, which keeps one worker busy. */
+const ARRIVAL_MS = 600;
 /** The jobs of each kind that wait before the scale-up and the deploy. */
 const BACKLOG = 30;
 const PATIENCE = { timeoutMs: 60_000 };

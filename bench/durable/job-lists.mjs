@@ -1,5 +1,6 @@
 // The part of `lists` about the statuses of jobs. A node stores one finished and one waiting job,
 // and SQL copies these.
+import { consoleHandler } from '../../dist/console/index.js';
 import { defineKind } from '../../dist/durable/index.js';
 import { sequence } from '../../dist/machine.js';
 
@@ -75,4 +76,12 @@ export async function timeJobs(jobs, finished, time) {
       if (found !== expected) throw new Error(`${call} has found ${found} ${status} jobs`);
     });
   }
+}
+
+export async function consolePage(cluster) {
+  const ops = consoleHandler(cluster, { basePath: '/ops', user: () => ({ id: 'ann', may: [] }) });
+  const request = new Request('http://localhost/ops/api/machine?machine=entity:jobs');
+  const { view } = await (await ops(request)).json();
+  if (!view?.queue || !view.page?.rows?.length)
+    throw new Error(`the page has failed: ${JSON.stringify(view)}`);
 }

@@ -13,20 +13,28 @@ import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { defineKind, entities, postgresStore, sqliteStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { short } from '../support/rounds.mjs';
-import { fillJobs, jobKind, storeTemplates, timeJobs, withoutDue } from './job-lists.mjs';
+import {
+  consolePage,
+  fillJobs,
+  jobKind,
+  storeTemplates,
+  timeJobs,
+  withoutDue,
+} from './job-lists.mjs';
 
 const STORES = { postgres: onPostgres, sqlite: onSqlite };
 const DATA = {
   orders: measureOrders,
-  jobs: (database) => measureJobs(database, false),
-  'worst-jobs': (database) => measureJobs(database, true),
+  jobs: (database) => measureJobs(database, COUNT, false),
+  'tenth-of-jobs': (database) => measureJobs(database, Math.floor(COUNT / 10), false),
+  'worst-jobs': (database) => measureJobs(database, COUNT, true),
 };
 
 const { rounds, only, data, ...values } = readOptions({
   entities: whole(1_000_000, { min: 100_000, max: 10_000_000 }),
   rounds: whole(5, { max: 100 }),
   only: text(undefined, 'postgres, sqlite', (name) => Object.hasOwn(STORES, name)),
-  data: text(undefined, 'orders, jobs, worst-jobs', (name) => Object.hasOwn(DATA, name)),
+  data: text(undefined, Object.keys(DATA).join(', '), (name) => Object.hasOwn(DATA, name)),
 });
 const COUNT = values.entities;
 const NOW = Date.now();
@@ -101,12 +109,14 @@ async function prepare({ run, tidy = () => {}, serverMs = () => 0 }, statements)
     const { user, system } = process.cpuUsage();
     return (user + system) / 1_000 + (await serverMs());
   };
-  const time = async (label, times, work) => {
+  const time = async (label, times, work, around = (timed) => timed()) => {
     const all = [];
     for (let round = 0; round < times; round += 1) {
-      const [cpuBefore, began] = [await cpuMs(), performance.now()];
-      await work();
-      all.push([performance.now() - began, (await cpuMs()) - cpuBefore]);
+      await around(async (given) => {
+        const [cpuBefore, began] = [await cpuMs(), performance.now()];
+        await work(given);
+        all.push([performance.now() - began, (await cpuMs()) - cpuBefore]);
+      });
     }
     const median = (at) => short(all.map((each) => each[at]).sort((a, b) => a - b)[times >> 1]);
     rows.push([label, median(0), median(1)]);
@@ -117,12 +127,16 @@ async function prepare({ run, tidy = () => {}, serverMs = () => 0 }, statements)
   return { rows, time };
 }
 
-async function measureJobs(database, isWorst) {
+async function measureJobs(database, finished, isWorst) {
   await withKind(database.store, jobKind, storeTemplates);
-  const { rows, time } = await prepare(database, fillJobs(COUNT, isWorst));
+  const { rows, time } = await prepare(database, fillJobs(finished, isWorst));
   await withKind(withoutDue(database.store), jobKind, (jobs) =>
-    timeJobs(jobs, COUNT, (label, work) => time(label, rounds, work)),
+    timeJobs(jobs, finished, (label, work) => time(label, rounds, work)),
   );
+  // Each round gets a new node, so that it finds nothing in the caches.
+  const onNewNode = (timed) =>
+    withKind(withoutDue(database.store), jobKind, (_, cluster) => timed(cluster));
+  await time('console: the page of the kind', rounds, consolePage, onNewNode);
   return rows;
 }
 
@@ -164,7 +178,7 @@ async function withKind(store, kind, work) {
   try {
     const handle = entities(cluster, kind);
     await handle.started;
-    await work(handle);
+    await work(handle, cluster);
   } finally {
     await cluster.stop();
   }

@@ -21,7 +21,7 @@ class StoreUnreadError extends ClusterError {
   readonly hint = 'Check that the store is up, and that this database role may read its tables.';
 }
 
-/** Calls `work` with the unserved kinds among those of the call, or with nothing if there is none. */
+/** Runs `work`, and passes it the unserved kinds among those of the call, if any. */
 export async function withUnserved(
   { entityStore, guest, kind, flags, options, note }: Call,
   work: (unserved?: UnservedKinds) => Promise<void>,

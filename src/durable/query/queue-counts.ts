@@ -5,17 +5,26 @@ import type { Activity } from '../record/due-times.ts';
 import { type Searches, whollyFinal } from '../store/search.ts';
 import { countCreations } from './creations.ts';
 
-/** No statement reads more than `maxRows` entries of an index. @throws StoreError */
+const NONE = { count: 0, isCapped: false };
+
+/**
+ * No statement reads more than `maxRows` entries of an index. With `isIdle`, the caller knows that
+ * no entity is active.
+ *
+ * @throws StoreError
+ */
 export async function queueCounts(
   store: Pick<Searches, 'find' | 'finalStates'>,
   kind: string,
-  maxRows: number = LISTS.maxFinished,
+  { maxRows = LISTS.maxFinished, isIdle }: { maxRows?: number; isIdle?: boolean } = {},
 ): Promise<Omit<QueueCounts, 'halted'>> {
-  const { reached: cut, ...creations } = await countCreations(store, {
+  const { reached: cut, ...inbox } = await countCreations(store, {
     kind,
     after: '',
     steps: maxRows,
   });
+  const creations = { ...inbox, isCapped: cut !== null };
+  if (isIdle) return { creations, queued: NONE, running: NONE, delayed: NONE };
   const skippedStates = whollyFinal(await store.finalStates(kind));
   const conditions = { kind, skippedStates, skippedSorts: [], fields: [], before: null };
   const scan = { ...conditions, status: 'active', after: '', steps: maxRows, limit: null } as const;
@@ -28,7 +37,7 @@ export async function queueCounts(
   // The deadlines of retention share the range of delays, so a full range proves nothing.
   const delayed = (await count('delayed', 'due')) ?? (await count('delayed', 'states'));
   return {
-    creations: { ...creations, isCapped: cut !== null },
+    creations,
     delayed: delayed ?? { count: 0, isCapped: true },
     queued: (await count('queued', 'due')) ?? many,
     running: (await count('running', 'due')) ?? many,

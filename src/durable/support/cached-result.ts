@@ -13,20 +13,33 @@ const SHARE = 1 / 20;
  */
 const MAX_CACHE_MS = 30_000;
 
+/** The lower and upper bounds on how long a result is cached. */
+interface Bounds<T> {
+  readonly leastMs?: number | undefined;
+  readonly mostMs?: number | undefined;
+  /** Replaces `mostMs` for some results. */
+  mostMsOf?(result: T): number | undefined;
+}
+
 /** Caches the result of slow work for all callers. The slower the work, the longer it is kept. */
 export class CachedResult<T> {
   readonly #clock: Clock;
   readonly #work: () => Promise<T>;
   readonly #minMs: number;
   readonly #maxMs: number;
+  readonly #maxMsOf: Bounds<T>['mostMsOf'];
   #last: { readonly result: Promise<T>; until: number } | null = null;
 
-  /** `leastMs` and `mostMs` are the lower and upper bounds on how long a result is cached. */
-  constructor(clock: Clock, work: () => Promise<T>, { leastMs = 0, mostMs = MAX_CACHE_MS } = {}) {
+  constructor(
+    clock: Clock,
+    work: () => Promise<T>,
+    { leastMs = 0, mostMs = MAX_CACHE_MS, mostMsOf }: Bounds<T> = {},
+  ) {
     this.#clock = clock;
     this.#work = work;
     this.#minMs = leastMs;
     this.#maxMs = mostMs;
+    this.#maxMsOf = mostMsOf;
   }
 
   get(): Promise<T> {
@@ -34,11 +47,14 @@ export class CachedResult<T> {
     if (this.#last && startedAt < this.#last.until) return this.#last.result;
     const last = { result: this.#work(), until: Number.POSITIVE_INFINITY };
     this.#last = last;
-    const keep = (leastMs: number) => () => {
+    const keep = (leastMs: number, mostMs = this.#maxMs) => {
       const now = this.#clock.now();
-      last.until = now + Math.max(leastMs, Math.min((now - startedAt) / SHARE, this.#maxMs));
+      last.until = now + Math.max(leastMs, Math.min((now - startedAt) / SHARE, mostMs));
     };
-    last.result.then(keep(this.#minMs), keep(0));
+    last.result.then(
+      (result) => keep(this.#minMs, this.#maxMsOf?.(result)),
+      () => keep(0),
+    );
     return last.result;
   }
 }

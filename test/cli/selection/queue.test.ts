@@ -39,7 +39,13 @@ async function queue() {
   const cli = (...args: string[]) => callProgram([...args, '--store', file]);
   const listed = async (...args: string[]) =>
     (await cli('ls', 'entities', ...args)).stdout.match(/(?<=^scans\/)\w+/gm);
-  return { cluster, store, scans, cli, listed };
+  /** Erases `a` first, since a stop may or may not have the time to queue it again. */
+  const stopWorker = async () => {
+    await limits(cluster).pause('scanner');
+    await scans.forget('a');
+    await scans.stop();
+  };
+  return { cluster, store, scans, cli, listed, stopWorker };
 }
 
 test.for<[string[], string]>([
@@ -119,31 +125,30 @@ describeSqlite('a queue', () => {
   });
 
   test('ls shows its waiting work without a worker, and without any node', async () => {
-    const { cluster, scans, cli, listed } = await queue();
-    // An orderly stop puts the running job back into the queue.
-    await scans.stop();
+    const { cluster, scans, cli, listed, stopWorker } = await queue();
+    await stopWorker();
     await scans.create('d', {}, { wait: false });
     const shown = {
       code: 0,
-      stdout: expect.stringMatching(/entity:scans\s+scan\s+4/),
-      stderr: expect.stringContaining('no node serves them (3 queued, 1 new in the inbox)'),
+      stdout: expect.stringMatching(/entity:scans\s+scan\s+3/),
+      stderr: expect.stringContaining('no node serves them (2 queued, 1 new in the inbox)'),
     };
     expect(await cli('ls', '--strict')).toMatchObject(shown);
-    expect(await listed('scans', '--status', 'queued')).toEqual(['a', 'ab', 'c']);
+    expect(await listed('scans', '--status', 'queued')).toEqual(['ab', 'c']);
     expect(await listed('--halted')).toEqual(['torn']);
     await cluster.stop();
     expect(await cli('ls')).toMatchObject(shown);
-    expect(await listed('--status', 'queued')).toEqual(['a', 'ab', 'c']);
+    expect(await listed('--status', 'queued')).toEqual(['ab', 'c']);
   });
 
   test('without a worker, a guest adds and counts jobs, but cannot pause them', async () => {
-    const { store, scans } = await queue();
-    await scans.stop();
+    const { store, stopWorker } = await queue();
+    await stopWorker();
     const guest = await createGuest({ store });
     onTestFinished(() => guest.stop());
     const own = entities<typeof kind>(guest, { name: 'scans' }, { store });
     await own.create('d', {}, { wait: false });
-    expect(await own.count({ status: 'queued' })).toBe(4);
+    expect(await own.count({ status: 'queued' })).toBe(3);
     await expect(limits(guest).pause('scanner')).rejects.toMatchObject({ reason: 'not_allowed' });
   });
 });

@@ -1,6 +1,7 @@
 /** Calls that succeed after the default timeout of their step. */
 // @module-tag slow
 import { expect, test } from 'vitest';
+import { readOf } from '../../../src/durable/entity/kind/read-of.ts';
 import { defineKind } from '../../../src/durable/index.ts';
 import { type StepOptions, sequence } from '../../../src/machine.ts';
 import { KindSite } from './kind-site.ts';
@@ -182,7 +183,7 @@ test.for<[string, Script, string[]]>([
   ['in its backoff', { seconds: [-70] }, ['running', 'delayed']],
   [
     'while its retry waits for the permit',
-    { seconds: [100], options: { concurrency: 1, minDelayMs: 1, maxDelayMs: 1 } },
+    { seconds: [HUNG], options: { concurrency: 1, minDelayMs: 1, maxDelayMs: 1 } },
     ['running', 'running'],
   ],
   [
@@ -199,4 +200,19 @@ test.for<[string, Script, string[]]>([
       if (await site.sim.settle(site.of(kind).count({ status }))) seen.push(status);
   }
   expect(seen).toEqual(expected);
+});
+
+test('a crash during a late call counts no death, and keeps the backoff', async () => {
+  const options = { minDelayMs: 100_000, maxDelayMs: 100_000 };
+  const { site, kind, log } = await started({ seconds: [HUNG], options });
+  const { sim } = site;
+  await sim.advance(63_000);
+  await site.crash();
+  const session = await sim.settle(sim.store.open('default', sim.clock));
+  const { columns } = await sim.settle(session.read(readOf('jobs', 'j')));
+  expect(columns?.attempts).toBe(0);
+  await sim.advance(10_000);
+  expect(await sim.settle(site.of(kind).count({ status: 'delayed' }))).toBe(1);
+  await sim.advance(100_000);
+  expect(log).toEqual(['call 1 at 0', 'call 2 at 160', 'output 2 at 161']);
 });

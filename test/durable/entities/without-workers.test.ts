@@ -1,6 +1,7 @@
 /** A process that knows a kind by its name and store, while no node serves the kind. */
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest';
+import { waitingWorkText } from '../../../src/cli/selection/troubles.ts';
 import { serviceOf } from '../../../src/durable/entities.ts';
 import {
   type AnyKind,
@@ -88,6 +89,9 @@ test('the queue of a dead worker is counted, paused and resumed', async () => {
   await add('c', 'd');
   expect(await outcome(mails.count({ status: 'queued' }))).toBe(3);
   expect(await outcome(mails.count({ status: 'running' }))).toBe(1);
+  expect((await sim.settle(serviceOf(cluster).unserved())).map(waitingWorkText)).toEqual([
+    ' (2 queued, 1 interrupted, 1 new in the inbox)',
+  ]);
   expect(await outcome(mails.count({ in: 'send' }))).toBe(3);
   expect(await outcome(mails.count(Object({ where: { team: 'a' } })))).toMatchObject({
     reason: 'not_served',

@@ -89,12 +89,12 @@ async function expectStatuses(store: EntityStore): Promise<void> {
 
   const host = { store: await store.open('default', clock), kind };
   onTestFinished(() => host.store.close());
-  expect(await queueCounts(host.store, 'jobs', 100)).toMatchObject({
+  expect(await queueCounts(host.store, 'jobs')).toMatchObject({
     queued: { count: 3, isCapped: false },
     running: { count: 2, isCapped: false },
     delayed: { count: 2, isCapped: false },
   });
-  expect(await queueCounts(host.store, 'jobs', 3)).toMatchObject({
+  expect(await queueCounts(host.store, 'jobs', { maxRows: 3 })).toMatchObject({
     queued: { count: 3, isCapped: true },
     running: { count: 2, isCapped: false },
     delayed: { count: 0, isCapped: true },
@@ -112,7 +112,7 @@ async function expectStatuses(store: EntityStore): Promise<void> {
     blocked: 1,
     isCapped: false,
   });
-  expect((await queueCounts(host.store, 'jobs', 4)).creations).toEqual({
+  expect((await queueCounts(host.store, 'jobs', { maxRows: 4 })).creations).toEqual({
     waiting: 1,
     blocked: 1,
     isCapped: true,
@@ -120,9 +120,10 @@ async function expectStatuses(store: EntityStore): Promise<void> {
   expect(await blockedCreations(host, {})).toEqual({ keys: ['broken'], next: null });
   expect(await blockedCreations(host, { after: 'broken' })).toEqual({ keys: [], next: null });
   const direct = entities<typeof kind>(cluster, { name: 'jobs' }, { store });
-  // The stop has put the two running jobs back into the queue.
-  expect(await direct.count({ status: 'queued' })).toBe(8);
-  expect(await direct.count({ status: 'queued', in: 'shared' })).toBe(3);
+  // The stop may have put the two running jobs back into the queue.
+  const interrupted = await direct.count({ status: 'running' });
+  expect(interrupted + (await direct.count({ status: 'queued' }))).toBe(8);
+  expect(await direct.count({ status: 'delayed', in: 'flaky' })).toBe(1);
   expect(await direct.count({ status: 'done' })).toBe(1);
 }
 

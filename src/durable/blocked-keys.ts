@@ -1,0 +1,34 @@
+/** Finds the halted entities behind which a creation waits, from any node or guest. */
+import type { AskOptions } from '../actors/association/association.ts';
+import { EntityError } from '../errors/durable.ts';
+import { serviceOf } from './entities.ts';
+import type { EntityCluster } from './entity-types.ts';
+
+/** These pages have 100,000 messages. */
+const MAX_PAGES = 500;
+
+export interface KeyRange {
+  readonly kind: string;
+  readonly keyPrefix: string | undefined;
+}
+
+/** `isWhole` is false after the bound or a failure. Nodes up to 0.5.0 refuse the query. */
+export async function blockedKeys(
+  cluster: EntityCluster,
+  { kind, keyPrefix }: KeyRange,
+  options: AskOptions,
+) {
+  const { router } = serviceOf(cluster);
+  const keys: string[] = [];
+  try {
+    for (let [pages, after] = [0, '']; pages < MAX_PAGES; pages += 1) {
+      const page = await router.query(kind, 'blockedCreations', { keyPrefix, after }, options);
+      keys.push(...page.keys);
+      if (page.next === null) return { keys, isWhole: true };
+      after = page.next;
+    }
+  } catch (error) {
+    if (!(error instanceof EntityError)) throw error;
+  }
+  return { keys, isWhole: false };
+}

@@ -8,4 +8,6 @@ await Cluster.start({
   clusterSecret: process.env.CHARTMESH_SECRET,
   store,
   stopOnSignals: true,
+  // Allows the commands that change something, such as `pause`.
+  guestsMayManage: true,
 });

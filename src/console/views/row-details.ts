@@ -24,7 +24,7 @@ export function withDetails(call: Call, chart: Chart, rows: readonly Row[]): Pro
 async function withStep({ blockers }: Call, kind: string, row: Row): Promise<Row> {
   const view = await blockers.viewOf(kind, row.key);
   // The cached view may be that of an earlier state.
-  if (view?.since !== row.since) return row;
+  if (view?.state !== row.state) return row;
   const steps = view.invocations.flatMap(({ work = [] }) => work).filter(({ entity }) => !entity);
   const step =
     steps.find(({ lastError }) => lastError !== null) ??

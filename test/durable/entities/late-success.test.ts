@@ -1,8 +1,8 @@
 /** Calls that succeed after the default timeout of their step. */
 // @module-tag slow
-import { expect, test } from 'vitest';
-import { readOf } from '../../../src/durable/entity/kind/read-of.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
+import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
 import { type StepOptions, sequence } from '../../../src/machine.ts';
 import { KindSite } from './kind-site.ts';
 
@@ -14,10 +14,14 @@ interface Script {
   readonly seconds: readonly number[];
   readonly options?: StepOptions;
   readonly maxAwake?: number;
+  readonly idleMs?: number;
   readonly readsSignal?: 'first' | 'last';
 }
 
-async function started({ seconds, options, readsSignal, maxAwake }: Script, onDone = () => {}) {
+async function started(
+  { seconds, options, readsSignal, maxAwake, idleMs = 100 }: Script,
+  onDone = () => {},
+) {
   const log: string[] = [];
   const note = (text: string) =>
     log.push(`${text} at ${Math.round((site.sim.clock.now() - zero) / 1_000)}`);
@@ -41,7 +45,7 @@ async function started({ seconds, options, readsSignal, maxAwake }: Script, onDo
       onDone();
       note(`output ${write}`);
     });
-  const kind = defineKind({ name: 'jobs', machine, idleMs: 100, maxAwake });
+  const kind = defineKind({ name: 'jobs', machine, idleMs, maxAwake });
   const site: KindSite = await KindSite.start([kind]);
   const zero: number = site.sim.clock.now();
   await site.create(kind, 'j');
@@ -192,7 +196,7 @@ test.for<[string, Script, string[]]>([
     ['delayed', 'delayed'],
   ],
 ])('a step with a late call is running %s', async ([, script, expected]) => {
-  const { site, kind } = await started(script);
+  const { site, kind } = await started({ ...script, idleMs: 600_000 });
   const seen: string[] = [];
   for (const ms of [63_000, 10_000]) {
     await site.sim.advance(ms);
@@ -207,11 +211,11 @@ test('a crash during a late call counts no death, and keeps the backoff', async 
   const { site, kind, log } = await started({ seconds: [HUNG], options });
   const { sim } = site;
   await sim.advance(63_000);
+  const write = vi.spyOn(MemoryTables.prototype, 'write');
+  onTestFinished(() => write.mockRestore());
   await site.crash();
-  const session = await sim.settle(sim.store.open('default', sim.clock));
-  const { columns } = await sim.settle(session.read(readOf('jobs', 'j')));
-  expect(columns?.attempts).toBe(0);
   await sim.advance(10_000);
+  expect(write.mock.calls.map(([{ columns }]) => columns.attempts)).toEqual([0]);
   expect(await sim.settle(site.of(kind).count({ status: 'delayed' }))).toBe(1);
   await sim.advance(100_000);
   expect(log).toEqual(['call 1 at 0', 'call 2 at 160', 'output 2 at 161']);

@@ -12,12 +12,11 @@ import { callProgram } from '../support/call-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 
-const PAGE = 'docs/entities/workers.md';
 const PATIENT = { timeout: 120_000, interval: 250 };
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 
 test('the guide shows the files of the example', () => {
-  for (const block of everyBlockOf(PAGE, 'ts')) {
+  for (const block of everyBlockOf('docs/entities/workers.md', 'ts')) {
     const [line = ''] = block.split('\n');
     expect(block).toBe(`${line}\n${read(`examples/workers/${line.slice(3)}`)}`);
   }
@@ -25,7 +24,8 @@ test('the guide shows the files of the example', () => {
 
 async function started() {
   const [port, folder] = [await freePort(), mkdtempSync(join(tmpdir(), 'workers-'))];
-  const [, script = ''] = /npm run (\w+)/.exec(blockOf(PAGE, 'npm install')) ?? [];
+  const [, script = ''] =
+    /npm run (\w+)/.exec(blockOf('docs/entities/workers.md', 'npm install')) ?? [];
   const main = JSON.parse(read('package.json')).scripts[script].replace('tsx ', '');
   const file = join(folder, 'workers.db');
   const env = { ...process.env, PORT: `${port}`, DATABASE: file };
@@ -63,7 +63,10 @@ describeSqlite('the example', () => {
     await printed('has no JPEG header');
 
     const cli = (...args: string[]) => callProgram(args, { CHARTMESH_STORE: file });
-    const commands = blockOf(PAGE, 'export CHARTMESH_STORE').match(/(?<=npx chartmesh ).*/g) ?? [];
+    const commands =
+      blockOf('docs/entities/workers.md', 'export CHARTMESH_STORE').match(
+        /(?<=npx chartmesh ).*/g,
+      ) ?? [];
     expect(commands).toHaveLength(3);
     await cli('pause', 'light');
     for (const line of commands) {

@@ -3,6 +3,7 @@ import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
 import { PERMITS, STEPS } from '../../limits/steps.ts';
 import type { StepRules } from './attempts.ts';
+import { asOptionError } from './definite-failure.ts';
 import type { Position } from './ticket-queue.ts';
 
 /**
@@ -13,7 +14,14 @@ import type { Position } from './ticket-queue.ts';
  */
 export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | undefined {
   if (keyOf === undefined) return undefined;
-  const key: unknown = keyOf({ input });
+  try {
+    return checkedKey(keyOf({ input }));
+  } catch (error) {
+    throw asOptionError(error);
+  }
+}
+
+function checkedKey(key: unknown): string {
   const isValid =
     typeof key === 'string' && key !== '' && key.length <= STEPS.maxKeyLength && key.isWellFormed();
   if (isValid) return key;
@@ -29,8 +37,17 @@ export function positionOf(
   enteredAt?: number,
 ): Position {
   const { priority = 0 } = rules;
-  const computed = typeof priority === 'function' ? priority({ input }) : priority;
-  return { group: groupOf(rules, input), priority: checkedPriority(computed), queuedAt, enteredAt };
+  try {
+    const computed = typeof priority === 'function' ? priority({ input }) : priority;
+    return {
+      group: groupOf(rules, input),
+      priority: checkedPriority(computed),
+      queuedAt,
+      enteredAt,
+    };
+  } catch (error) {
+    throw asOptionError(error);
+  }
 }
 
 export function checkedPriority(priority: unknown): number {

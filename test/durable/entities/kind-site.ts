@@ -22,6 +22,8 @@ export class KindSite {
   kinds: readonly AnyKind[];
   /** The messages of the events `entity.troubled`. */
   readonly troubles: string[] = [];
+  /** The errors with which steps have given up. */
+  readonly lastErrors: string[] = [];
 
   private constructor(kinds: readonly AnyKind[], stores: Record<string, EntityStore>) {
     this.kinds = kinds;
@@ -32,6 +34,8 @@ export class KindSite {
         for (const kind of this.kinds) entities(cluster, kind, { store: stores[kind.name] });
         cluster.events$.subscribe((event) => {
           if (event.type === 'entity.troubled') this.troubles.push(String(event.error));
+          if (event.type === 'step.failed' && event.retryAt === null)
+            this.lastErrors.push(String(event.error));
         });
       },
     });

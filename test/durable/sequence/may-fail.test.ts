@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
-import { sequence, step } from '../../../src/machine.ts';
+import { limit, sequence, step } from '../../../src/machine.ts';
 import { explore } from '../../../src/testing/index.ts';
 import { KindSite } from '../entities/kind-site.ts';
 
@@ -15,11 +15,7 @@ const jobOf = (run: () => unknown, options: object = {}) =>
 async function ran(machine: AnyKind['machine']) {
   const kind = defineKind({ name: 'jobs', machine, feeds: ['ends'], forgetAfterMs: 120_000 });
   const site = await KindSite.start([kind]);
-  const lastErrors: string[] = [];
-  site.sim.node('n1').cluster.events$.subscribe((event) => {
-    if (event.type === 'step.failed' && event.retryAt === null)
-      lastErrors.push(String(event.error));
-  });
+  const { lastErrors } = site;
   await site.create(kind, 'j');
   await site.sim.advance(10_000);
   return { site, kind, lastErrors, state: () => site.snapshot(kind, 'j') };
@@ -38,6 +34,8 @@ test.for([
 test.for([
   ['mayFail: true', { mayFail: true }],
   ['a function limit that throws', { limit: () => JSON.parse('{') }],
+  ['a key that throws', { key: () => JSON.parse('{') }],
+  ['an invalid group', { limit: limit('all', { perNode: 1 }), group: () => 7 }],
 ] as const)('a run with %s halts', async ([, options]) => {
   const { state } = await ran(jobOf(corrupt, options));
   expect(await state()).toMatchObject({ status: 'active', halted: expect.any(String) });
@@ -70,6 +68,23 @@ test('a step with atMostOnce refuses it', () => {
     () => sequence().invoke('resize', () => ({}), once, { mayFail: 'always' }),
   ];
   for (const define of definitions) expect(define).toThrow("'resize' has atMostOnce");
+});
+
+test('a provided atMostOnce step halts for an unknown outcome', async () => {
+  const resize = step<unknown, Record<never, never>>(corrupt, { atMostOnce: true });
+  const { state } = await ran(jobOf(corrupt).provide({ actors: { resize } }));
+  expect(await state()).toMatchObject({ status: 'active', halted: expect.any(String) });
+});
+
+test('the last crash of a job is reported', { tags: 'slow' }, async () => {
+  const { site, state, lastErrors } = await ran(
+    jobOf(() => new Promise(() => {}), { timeoutMs: 60_000 }),
+  );
+  for (let crashes = 0; crashes < 10; crashes += 1) {
+    await site.crash();
+    await site.sim.advance(10_000);
+  }
+  expect([(await state()).value, ...lastErrors]).toEqual(['failed', expect.stringContaining('10')]);
 });
 
 test('explore finds no halt', async () => {

@@ -19,3 +19,11 @@ export function longLeaseLines({ leaseMs, blockedMs, steps }: LongLease): readon
       'cluster still expire after its graceMs, so raise that above the block.',
   ];
 }
+
+/** The other node may have died, and its log with it. */
+export function adoptedLeaseText(leaseMs: number): string {
+  return (
+    `a step has blocked another node, so leases last ${leaseMs / 1_000} s, and a takeover may take ` +
+    'that long. Move synchronous work to a worker thread, or set leaseMs.'
+  );
+}

@@ -3,7 +3,7 @@
  * renewals, so each successor would repeat it and lose its lease in turn. A node that has lost its
  * lease in this way therefore asks all nodes for a longer one, through its lease row.
  */
-import { type LongLease, longLeaseLines } from '../../inspect/long-lease.ts';
+import { adoptedLeaseText, type LongLease, longLeaseLines } from '../../inspect/long-lease.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock } from '../../ports.ts';
@@ -74,6 +74,8 @@ export class LeaseDuration {
       // be repeated once an hour.
       if (this.wantedMs > leaseMs && block.blockedMs >= leaseMs) this.#add(block);
     }
+    if (neededMs > this.wantedMs)
+      this.#warn({ code: 'CHARTMESH_LONG_LEASE', message: adoptedLeaseText(neededMs) });
     this.wantedMs = Math.max(leaseMs, neededMs, this.needed?.leaseMs ?? 0);
   }
 

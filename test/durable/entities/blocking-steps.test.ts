@@ -14,6 +14,7 @@ async function startWorkers(count: number, leases: readonly (number | undefined)
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const busyMs = new Map<string, number>();
   const warnings: string[] = [];
+  const adoptions: string[] = [];
   const job = { forMs: 0, isBusy: true, runs: [] as string[], end: '', count: 0 };
   /** A block is a freeze that counts as busy time. */
   const stall = (name: string, forMs: number, isBusy = true) => {
@@ -40,7 +41,7 @@ async function startWorkers(count: number, leases: readonly (number | undefined)
       cluster.events$.subscribe((event) => {
         if (event.type === 'entity.halted') job.end = 'halted';
         if (event.type === 'warning' && event.code === 'CHARTMESH_LONG_LEASE')
-          warnings.push(event.message);
+          (event.message.includes('another node') ? adoptions : warnings).push(event.message);
       });
     },
   });
@@ -53,6 +54,7 @@ async function startWorkers(count: number, leases: readonly (number | undefined)
     sim,
     stall,
     warnings,
+    adoptions,
     async run(forMs: number, isBusy = true) {
       Object.assign(job, { forMs, isBusy, runs: [], end: '', count: job.count + 1 });
       const sheets = entities<ReturnType<typeof kindOf>>(sim.node('n1').cluster, {
@@ -102,8 +104,9 @@ test('on ten nodes, the first block of a minute halts, and the next runs once', 
 });
 
 test('the warning names the step, the lease and the remedies', async () => {
-  const { run, warnings, takeoverSeconds } = await startWorkers(3);
+  const { run, warnings, adoptions, takeoverSeconds } = await startWorkers(3);
   await run(6_000);
+  expect(adoptions).toContainEqual(expect.stringContaining('leases last 30 s'));
   expect(warnings).toEqual([
     expect.stringMatching(/"sheets\/render" ran\. Leases last 30 s .*thread.*leaseMs.*graceMs/),
   ]);

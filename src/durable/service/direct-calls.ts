@@ -64,7 +64,7 @@ export class DirectCalls {
 
   /**
    * Pauses or resumes a limit in the stores of the unserved kinds. Resolves to false if none of
-   * them has a row for it.
+   * them has a row for it. A guest changes none, and is refused unless a node serves the limit.
    *
    * @throws EntityError
    */
@@ -72,11 +72,13 @@ export class DirectCalls {
     query: 'pause' | 'resume',
     args: { readonly name: string },
     options: AskOptions,
+    isServed: boolean,
   ) {
     const { clock, random } = this.#host;
     const [first] = this.#host.kinds();
     if (first === undefined || !isLimitName(args.name)) return false;
     return this.#run(first, 'maybe', options, async ({ poster, routes, isGuest }, isOver) => {
+      if (isGuest && isServed) return false;
       const kinds = this.#host.kinds().filter((kind) => !routes.isServed(kind));
       const stores = new Set(await Promise.all(kinds.map((kind) => poster.sessionFor(kind))));
       let isFound = false;

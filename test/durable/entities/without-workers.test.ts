@@ -147,3 +147,20 @@ test('a count retries a failing store until its timeout or its signal', async ()
   isDown = false;
   expect(await outcome(count)).toBe(0);
 });
+
+test('a pause reaches an unserved store, although another store serves that limit', async () => {
+  const { sim, cluster, worker, outcome, add, startWorker } = await apiAlone();
+  await add('a');
+  await startWorker();
+  await outcome(sim.node('n2').cluster.stop());
+  const job = sequence().step('send', () => {}, { limit: limit('smtp', { concurrency: 1 }) });
+  const faxKind = defineKind({ name: 'faxes', machine: job.done() });
+  await outcome(entities(cluster, faxKind, { store: memoryStore() }).started);
+  expect(await outcome(limits(cluster).pause('smtp'))).toBeUndefined();
+  await add('b');
+  await startWorker();
+  expect(worker.calls).toBe(1);
+  await outcome(limits(cluster).resume('smtp'));
+  await sim.advance(5_000);
+  expect(worker.calls).toBe(2);
+});

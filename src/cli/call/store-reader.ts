@@ -47,8 +47,11 @@ const envelopes = new EnvelopeCodec();
 export class StoreReader implements Reader {
   readonly #store: StoreSession;
   readonly #kinds: readonly string[];
+  readonly #isSecret: (name: string) => boolean;
 
-  constructor(store: StoreSession, kinds: readonly string[]) {
+  /** `secretNames` are those of the nodes that answer, if any. */
+  constructor(store: StoreSession, kinds: readonly string[], secretNames: readonly unknown[] = []) {
+    this.#isSecret = (name) => isSecretName(name) || secretNames.includes(name);
     this.#store = store;
     this.#kinds = kinds;
   }
@@ -87,7 +90,7 @@ export class StoreReader implements Reader {
         total: rows.reduce((sum, { count }) => sum + count, 0),
         halted,
         states,
-        trouble: redactedTrouble(trouble, isSecretName),
+        trouble: redactedTrouble(trouble, this.#isSecret),
       });
     }
     return { nodes: [], machines };
@@ -121,7 +124,7 @@ export class StoreReader implements Reader {
         node: null,
         state: textOf(text),
       };
-      return redactedRow(row, isSecretName);
+      return redactedRow(row, this.#isSecret);
     });
     return { rows, next: last ? JSON.stringify({ since: last.since, key: last.key }) : null };
   }
@@ -134,7 +137,7 @@ export class StoreReader implements Reader {
     const { root, delays, deferred, links, envelope, problem } = recordIn(body);
     const halted = columns.halted ?? problem;
     const machine = PREFIX + kind;
-    const secrets = secretsOfActor(root, isSecretName);
+    const secrets = secretsOfActor(root, this.#isSecret);
     const view = {
       key,
       node: null,
@@ -146,17 +149,17 @@ export class StoreReader implements Reader {
       status: root.status,
       isAwake: false,
       states: {},
-      context: shown(root.context, isSecretName, secrets),
+      context: shown(root.context, this.#isSecret, secrets),
       delays: delays.map(({ event, due }) => ({ event: event.type, due })),
       ...deferredIn(deferred),
       invocations: invocationsIn(root, machine, key, halted !== null),
       ...links,
-      ...keptOutputsIn(envelope, columns.version, form, isSecretName, secrets),
+      ...keptOutputsIn(envelope, columns.version, form, this.#isSecret, secrets),
       events: [],
       steps: [],
       hasAllSteps: false,
     };
-    return [{ ...redactedView(unquotedView(view, secrets), isSecretName), machine }];
+    return [{ ...redactedView(unquotedView(view, secrets), this.#isSecret), machine }];
   }
 }
 

@@ -1,5 +1,5 @@
 /** Tells an operator that `forget` lets the creations run that wait behind halted entities. */
-import { blockedKeys, type KeyRange } from '../../durable/blocked-keys.ts';
+import { blockedKeys, type KeyRange } from '../../durable/queue-reports.ts';
 import { ClusterError } from '../../errors.ts';
 import type { Call } from '../call/call.ts';
 import { counted } from '../terminal/progress.ts';

@@ -27,7 +27,8 @@ export async function withUnserved(
   work: (unserved?: UnservedKinds) => Promise<void>,
 ): Promise<void> {
   if (!entityStore) return work();
-  const { nodes, machines } = await new InventoryReader(guest).running(options);
+  const ofNodes = new InventoryReader(guest);
+  const { nodes, machines } = await ofNodes.running(options);
   // A silent node may serve any kind.
   if (silentIn(nodes).length > 0 || isServed(machines, kind)) return work();
   const failed = (cause: unknown) =>
@@ -38,7 +39,8 @@ export async function withUnserved(
   try {
     const all = await unservedIn(session, (each) => isServed(machines, each)).catch(failed);
     const kinds = (all ?? []).filter((each) => kind === '' || each.kind === kind);
-    const reader = new StoreReader(session, kinds.map((each) => each.kind).sort());
+    const secretNames = (await ofNodes.secretNames(options)).flat();
+    const reader = new StoreReader(session, kinds.map((each) => each.kind).sort(), secretNames);
     await work(kinds.length > 0 ? { kinds, reader } : undefined);
   } finally {
     await session.close();

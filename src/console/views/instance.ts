@@ -6,6 +6,7 @@ import type { Chart } from '../../inventory/chart.ts';
 import { isAtRest } from '../../inventory/finished-states.ts';
 import { holderText } from '../../inventory/holder.ts';
 import { logicName } from '../../inventory/labels.ts';
+import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
 import { shown } from '../../inventory/redaction.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { callsToConfirm, keptOutputText } from '../../operations/interventions.ts';
@@ -90,7 +91,11 @@ async function storedPartsOf(call: Call, view: FoundView, total: MachineTotal) {
     statusOf(view) === 'done' ? handle.get(key).snapshot(QUICKLY) : undefined,
     mayHaveLetters ? lettersOf(call, handle, { key, limit: MAX_LETTERS }) : [],
   ]);
-  return { letters, output: shown(fieldsOf(state).output, call.world.isSecret) };
+  const { isSecret } = call.world;
+  return {
+    letters,
+    output: shown(fieldsOf(state).output, isSecret, secretsOfActor(state, isSecret)),
+  };
 }
 
 function workOf(user: ConsoleUser, work: FollowedWork): Work {

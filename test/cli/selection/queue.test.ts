@@ -15,7 +15,10 @@ import { describeSqlite, newFile } from '../../support/sqlite.ts';
 const machine = sequence<{ fails?: true }>()
   .step(
     'scan',
-    ({ input }) => (input.fails ? Promise.reject(new Error('torn')) : new Promise<void>(() => {})),
+    ({ input }) =>
+      input.fails
+        ? Promise.reject(new Error('torn: patient=lovelace'))
+        : new Promise<void>(() => {}),
     {
       limit: limit('scanner', { concurrency: 1 }),
       retries: 0,
@@ -29,7 +32,12 @@ const kind = defineKind({ name: 'scans', machine, handOverMs: 1 });
 async function queue() {
   const file = newFile();
   const store = sqliteStore(file);
-  const { cluster } = await LocalNode.start({ nodeName: 'app', store, guestsMayManage: true });
+  const { cluster } = await LocalNode.start({
+    nodeName: 'app',
+    store,
+    guestsMayManage: true,
+    secretNames: ['patient'],
+  });
   const scans = entities(cluster, kind);
   await scans.create('torn', { fails: true }, { wait: false });
   await expect.poll(() => scans.count({ status: 'halted' })).toBe(1);
@@ -135,7 +143,9 @@ describeSqlite('a queue', () => {
     };
     expect(await cli('ls', '--strict')).toMatchObject(shown);
     expect(await listed('scans', '--status', 'queued')).toEqual(['ab', 'c']);
-    expect(await listed('--halted')).toEqual(['torn']);
+    expect(await listed('--halted')).toBeNull();
+    const { stdout } = await cli('ls', 'entities', 'scans', '--halted');
+    expect(stdout).toContain('torn: patient=[hidden]');
     await cluster.stop();
     expect(await cli('ls')).toMatchObject(shown);
     expect(await listed('--status', 'queued')).toEqual(['ab', 'c']);

@@ -1,6 +1,7 @@
-/** Finds the halted entities behind which a creation waits, from any node or guest. */
+/** What the console and the commands read about queues beyond the public API. */
 import type { AskOptions } from '../actors/association/association.ts';
 import { EntityError } from '../errors/durable.ts';
+import type { LastHour, Unserved } from '../inventory/stored.ts';
 import { serviceOf } from './entities.ts';
 import type { EntityCluster } from './entity-types.ts';
 
@@ -12,7 +13,10 @@ export interface KeyRange {
   readonly keyPrefix: string | undefined;
 }
 
-/** `isWhole` is false after the bound or a failure. Nodes up to 0.5.0 refuse the query. */
+/**
+ * Finds the halted entities behind which a creation waits. `isWhole` is false after the bound or a
+ * failure. Nodes up to 0.5.0 refuse the query.
+ */
 export async function blockedKeys(
   cluster: EntityCluster,
   { kind, keyPrefix }: KeyRange,
@@ -31,4 +35,14 @@ export async function blockedKeys(
     if (!(error instanceof EntityError)) throw error;
   }
   return { keys, isWhole: false };
+}
+
+/** @throws EntityError, also from a node up to 0.5.0 */
+export function readLastHour(cluster: EntityCluster, kind: string): Promise<LastHour> {
+  return serviceOf(cluster).router.query(kind, 'lastHour', {});
+}
+
+/** The kinds in the stores of this process that no node serves. @throws StoreError */
+export function readUnserved(cluster: EntityCluster): Promise<readonly Unserved[]> {
+  return serviceOf(cluster).unserved();
 }

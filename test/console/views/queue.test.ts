@@ -1,15 +1,15 @@
 // @module-tag slow
 /** The console's views of a queue, with and without a worker. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Batch } from '../../src/console/protocol/actions.ts';
-import type { MachineView, Overview } from '../../src/console/protocol/views.ts';
-import { type AnyKind, defineKind, entities, memoryStore } from '../../src/durable/index.ts';
-import { MemorySession } from '../../src/durable/store/memory/memory-session.ts';
-import { createGuest } from '../../src/index.ts';
-import { sequence } from '../../src/machine.ts';
-import { LocalNode } from '../support/local-node.ts';
-import { consoleOf } from './client.ts';
-import { openPhotoQueue } from './photo-queue.ts';
+import type { Batch } from '../../../src/console/protocol/actions.ts';
+import type { MachineView, Overview } from '../../../src/console/protocol/views.ts';
+import { type AnyKind, defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
+import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
+import { createGuest } from '../../../src/index.ts';
+import { sequence } from '../../../src/machine.ts';
+import { LocalNode } from '../../support/local-node.ts';
+import { consoleOf } from '../client.ts';
+import { openPhotoQueue } from '../photo-queue.ts';
 
 const place = { machine: 'entity:photos' };
 const one = { count: 1, isCapped: false };
@@ -35,7 +35,8 @@ test('a kind has counts, a plot, and rows with their progress or error', async (
       { activity: 'running', step: { progress: expect.stringContaining('"percent":40') } },
     ],
   });
-  expect(JSON.stringify(view)).not.toContain('tok-12345678');
+  const failed = await consoleOf(cluster).view('instance', { ...place, key: 'failed' });
+  expect(JSON.stringify([view, failed])).not.toContain('tok-12345678');
   const sums = view.lastHour?.states.map(({ state, counts }) => [state, ...counts.filter(Boolean)]);
   expect(sums).toEqual([
     ['done', 1],

@@ -71,7 +71,7 @@ test('a step with atMostOnce refuses it', () => {
 });
 
 test('a provided atMostOnce step halts for an unknown outcome', async () => {
-  const resize = step<unknown, Record<never, never>>(corrupt, { atMostOnce: true });
+  const resize = step<unknown, undefined>(corrupt, { atMostOnce: true });
   const { state } = await ran(jobOf(corrupt).provide({ actors: { resize } }));
   expect(await state()).toMatchObject({ status: 'active', halted: expect.any(String) });
 });

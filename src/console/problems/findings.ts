@@ -68,9 +68,8 @@ export interface Around {
 
 const SILENT_STORE: Problem = {
   kind: 'store',
-  title: 'The store does not answer, and no node serves a kind',
-  detail:
-    'The counts of waiting work are missing or old: check the database, and start the workers',
+  title: 'No node serves a kind, and the store has given no current counts',
+  detail: 'Work may be waiting. If this lasts, check the database',
   since: null,
   place: {},
 };

@@ -91,6 +91,21 @@ test('without a worker, a store that fails is a problem', async () => {
   expect(await problems()).toMatchObject([{ kind: 'store' }]);
 });
 
+test('a slow count of unserved kinds is a problem only until it has ended', async () => {
+  const { cluster, photos } = await started();
+  await photos.stop();
+  let answer = (_: never[]) => {};
+  const late = new Promise<never[]>((resolve) => (answer = resolve));
+  const read = vi.spyOn(MemorySession.prototype, 'waitingKinds').mockReturnValue(late);
+  onTestFinished(() => read.mockRestore());
+  const { view } = consoleOf(cluster);
+  const kinds = async () => (await view<Overview>('overview')).problems.map(({ kind }) => kind);
+  expect(await kinds()).toEqual(['store']);
+  read.mockReturnValue(new Promise(() => {}));
+  answer([]);
+  await expect.poll(kinds).toEqual(['unserved']);
+});
+
 test('a halted entity shows the creation that waits behind it', async () => {
   const { cluster } = await LocalNode.start({ store: memoryStore(), nodeName: 'worker' });
   const job = sequence().step('run', () => JSON.parse('{'), { retries: 0 });

@@ -18,8 +18,15 @@ class UnlistedLimitsError extends ClusterError {
   readonly hint = 'The function `limit` of those steps shows which other limits they can use.';
 }
 
+class NoWorkerError extends ClusterError {
+  readonly code = 'NO_WORKER';
+  readonly hint = 'Start a worker. Stored pauses still apply.';
+}
+
 export async function listLimits({ guest, kind, options, printer, note }: Call): Promise<void> {
   const { limits: all, gaps } = await surveyLimits(guest, options);
+  if ((await announcedKinds(guest)).length === 0)
+    note(new NoWorkerError('no node serves a kind, so the limits are not known'));
   const rateText = ({ count, perMs }: Rate) => `${count} per ${perMs / 1_000} s`;
   printer.list(
     all.filter(({ kinds }) => kind === '' || kinds.includes(kind)),

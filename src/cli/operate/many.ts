@@ -9,6 +9,7 @@ import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { hidingOfError } from '../call/entity-secrets.ts';
 import { hiding } from '../call/secrets.ts';
+import { noteInbox } from '../selection/inbox-note.ts';
 import { type Listing, MAX_SELECTED, type Page, pagesOf } from '../selection/selection.ts';
 import { TroubleError } from '../selection/troubles.ts';
 import { readerFor } from '../selection/where.ts';
@@ -65,6 +66,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   const { guest, target: kind, printer, warn } = call;
   if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
   const listing = { ...call, kind, reader: await readerFor(call, kind) };
+  await noteInbox(call, kind);
   const { ids: selected, hasQueued, states } = await idsOf(pagesFor(listing, action));
   const hide = await hiding(call);
   const bulk = new Bulk(selected, async (text, error) =>

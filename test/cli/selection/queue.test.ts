@@ -26,6 +26,9 @@ const machine = sequence<{ fails?: true }>()
     },
   )
   .done();
+const hanging = sequence()
+  .step('hang', () => new Promise<void>(() => {}))
+  .done();
 const kind = defineKind({ name: 'scans', machine, handOverMs: 1 });
 
 /** `torn` is halted, `a` runs, and `ab` and `c` are queued. */
@@ -72,6 +75,23 @@ describeSqlite('a queue', () => {
       '2 of 2 entities done\n',
     );
     expect(await listed()).toEqual(['torn', 'a']);
+  });
+
+  test('--status queued says that it lacks the jobs in the inbox', async () => {
+    const { cluster, cli } = await queue();
+    const few = entities(
+      cluster,
+      defineKind({ name: 'few', machine: hanging, maxAwake: 1, handOverMs: 1 }),
+    );
+    await few.create('running');
+    await few.create('next', undefined, { wait: false });
+    for (const command of [
+      ['ls', 'entities'],
+      ['forget', '--yes'],
+    ]) {
+      const { stderr } = await cli(...command, 'few', '--status', 'queued');
+      expect(stderr).toContain('the new jobs of few in the inbox: 1');
+    }
   });
 
   test('a bulk action spares a job that has started since its page was read', async () => {
@@ -146,6 +166,8 @@ describeSqlite('a queue', () => {
     expect(await listed('--halted')).toBeNull();
     const { stdout } = await cli('ls', 'entities', 'scans', '--halted');
     expect(stdout).toContain('torn: patient=[hidden]');
+    expect((await cli('ls', 'limits')).stderr).toContain('the limits are not known');
+    expect((await cli('resume', 'scanner')).stderr).toContain('without a worker');
     await cluster.stop();
     expect(await cli('ls')).toMatchObject(shown);
     expect(await listed('--status', 'queued')).toEqual(['ab', 'c']);

@@ -102,6 +102,14 @@ test.for<[string, object[], object]>([
   expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes: [] });
 });
 
+test('check notes a change that a later `inputs` has left out', async () => {
+  const pay = (old: Refund) => ({ ...old, memo: 'x' });
+  expect(await deploy([ofInput(inCents), { ...linesInCents, inputs: { pay } }])).toEqual({
+    inputs: [{ amount: 7, lines, memo: 'x' }],
+    notes: [OTHER_INPUT],
+  });
+});
+
 test('migrateAll converts the input of a waiting step once', async () => {
   expect((await deploy([ofInput(inCents)], undefined, true)).inputs).toEqual([
     { amount: 700, lines },

@@ -73,8 +73,8 @@ export interface Migration<TMachine = AnyStateMachine> {
    * inputs of running steps, for which there is `inputs`, nor waiting events.
    *
    * In a sequence, the changes to `input` and `results` also apply to the input of a waiting `step`
-   * part, unless `inputs` names it in this migration. They are also left to the next `inputs` that
-   * names it, if that migration has no `context`, or that function alone gives the migrated data.
+   * part, unless `inputs` names it in this migration. If a later `inputs` names it, they apply only
+   * if that migration has `context` too, and the step then gets exactly the migrated data.
    * A value of that input that already differs from the context stays as it is. So do the input of
    * an `invoke` and the items of an `each`. `check` notes each of these if it misses a change.
    */

@@ -38,46 +38,65 @@ export class SequenceData {
   /** The input of the part `name` after a migration that converts the context without `inputs`. */
   follow(name: string, input: unknown, stageIndex: number): unknown {
     this.#lacksInputs = true;
-    const [before, after] = this.#versions.slice(stageIndex);
-    const isStep = this.#parts.some((part) => part.name === name && part.type === 'step');
-    if (!isStep || !before || !after) return input;
-    if (!this.#isConvertedLater(name, input, stageIndex))
-      return this.#merge(before, after, input, 'input');
+    if (!this.#parts.some((part) => part.name === name && part.type === 'step')) return input;
+    if (this.#mayFollow(name, input, stageIndex)) return this.#followed(input, stageIndex);
     this.#isPostponed = true;
     return input;
   }
 
   /**
-   * A program of 0.5.0 may convert the step's input in a later migration than the context, and that
-   * input must not be converted twice. The next `inputs` for the step is taken to do so if its
-   * migration has no `context`, or if it gives the migrated data by itself.
+   * A later `inputs` may have been written for the unconverted input, which 0.5.0 passes to it. So
+   * it gets a converted one only if a trial of all remaining migrations ends with exactly the
+   * migrated data. A value that is converted twice fails that trial.
    */
-  #isConvertedLater(name: string, input: unknown, stageIndex: number): boolean {
-    for (const [index, stage] of this.#stages.entries()) {
-      if (index <= stageIndex) continue;
-      const later = this.#stages.slice(index + 1);
-      const convert = Object.entries(stage.names.inputs ?? {}).find(
-        ([each, convert]) => convert && renamed('actors', each, later) === name,
-      )?.[1];
-      if (!convert) continue;
-      if (!convertsContext(stage)) return true;
-      try {
-        return isDeepStrictEqual(
-          rewritten(stage.from, convert, copyOf(input)),
-          this.#versions[index + 1],
-        );
-      } catch {
-        // The function expects the converted input.
-        return false;
+  #mayFollow(name: string, input: unknown, stageIndex: number): boolean {
+    const remaining = this.#stages.slice(stageIndex).map((stage, at, stages) => ({
+      stage,
+      convert: Object.entries(stage.names.inputs ?? {}).find(
+        ([each, convert]) => convert && renamed('actors', each, stages.slice(at + 1)) === name,
+      )?.[1],
+    }));
+    const next = remaining.find(({ convert }) => convert);
+    if (!next) return true;
+    if (!convertsContext(next.stage)) return false;
+    const conflict = this.#conflict;
+    try {
+      let value = copyOf(input);
+      for (const [at, { stage, convert }] of remaining.entries()) {
+        value = convert
+          ? rewritten(stage.from, convert, value)
+          : this.#followed(value, stageIndex + at);
       }
+      return isDeepStrictEqual(value, this.#dataAt(this.#stages.length, value));
+    } catch {
+      // The function expects the unconverted input.
+      return false;
+    } finally {
+      this.#conflict = conflict;
     }
-    return false;
+  }
+
+  #followed(input: unknown, stageIndex: number): unknown {
+    const [before, after] = [this.#dataAt(stageIndex, input), this.#dataAt(stageIndex + 1, input)];
+    return before && after ? this.#merge(before, after, input, 'input') : input;
+  }
+
+  /**
+   * A copy, because `inputs` may change it in place. It includes the values of `ifPassed` that the
+   * step's input has, since the context lacks them.
+   */
+  #dataAt(index: number, input: unknown): Data | null {
+    const data = this.#versions[index];
+    const passed = Object.entries(passedResultsOf(this.#parts)).filter(([name]) =>
+      Object.hasOwn(fieldsOf(input), name),
+    );
+    return data ? fieldsOf(copyOf({ ...Object.fromEntries(passed), ...data })) : null;
   }
 
   /** Preserves what an attempt has changed in its input, such as the marks on sent items. */
   #merge(before: unknown, after: unknown, stored: unknown, path: string): unknown {
     if (isDeepStrictEqual(before, after) || isDeepStrictEqual(stored, after)) return stored;
-    if (before === undefined || isDeepStrictEqual(before, stored)) return after;
+    if (isDeepStrictEqual(before, stored)) return after;
     if (isPlain(before) && isPlain(after) && isPlain(stored)) {
       const entries = Object.keys({ ...stored, ...after }).flatMap((key) => {
         const [old, next] = [own(before, key), own(after, key)];

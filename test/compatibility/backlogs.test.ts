@@ -107,6 +107,14 @@ describeRelease(OLD, 'backlogs and release', () => {
       expect(result).toBe(1_100);
     });
 
+    test.for([true, false])('a burst keeps a short timeoutMs, with wait: %s', (wait) => {
+      const result = resultOf(`${simulation({ latencyMs: 100 })}
+        const options = { wait: ${wait}, timeoutMs: ${wait ? 1_100 : 550} };
+        const calls = upTo(1_600).map((n) => jobs.create('j' + n, { n }, options));
+        const { length: result } = await sim.settle(Promise.all(calls));`);
+      expect(result).toBe(1_600);
+    });
+
     test('a stop during a burst and an outage ends within ten seconds', () => {
       const result = resultOf(`${simulation()}
         sim.store.cut();

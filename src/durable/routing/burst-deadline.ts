@@ -48,12 +48,14 @@ export class BurstDeadline implements Deadline {
   readonly tick: Tick;
   /** Null for the default. */
   readonly timeoutMs: number | null;
+  readonly calledAt: number;
   #until: number;
   #queue: Progress | null = null;
 
   /** @throws InvalidArgumentError */
   constructor(tick: Tick, now: number, timeoutMs: number | undefined) {
     this.tick = tick;
+    this.calledAt = now;
     this.timeoutMs = timeoutMs === undefined ? null : timeLimitMs(timeoutMs);
     this.#until = now + (this.timeoutMs ?? DURABLE.askMs);
   }
@@ -63,6 +65,11 @@ export class BurstDeadline implements Deadline {
     const { endedAt } = this.tick;
     const since = Math.max(endedAt, this.#queue?.progressAt ?? endedAt);
     return Math.max(this.#until, since + DURABLE.askMs);
+  }
+
+  /** When half of a given timeout has passed. Null for the default, which a queue extends. */
+  get urgentAt(): number | null {
+    return this.timeoutMs === null ? null : this.calledAt + this.timeoutMs / 2;
   }
 
   /** Sets the queue in which the call waits. Null means that the call is being sent. */

@@ -183,7 +183,7 @@ export class BurstWindow {
     this.#delayed.add(held);
     this.#waiting.set(entity, (this.#waiting.get(entity) ?? new Set<Held>()).add(held));
     this.#enqueue(held, lane);
-    this.#deadlines.expect(deadline.until);
+    this.#deadlines.expect(deadline.urgentAt ?? deadline.until);
     if (signal) held.detach = onAbort(signal, () => this.#fail(held, 'cancelled', signal.reason));
     return held.outcome.promise;
   }
@@ -298,12 +298,18 @@ export class BurstWindow {
     }
   }
 
+  /**
+   * Fails the calls that have timed out, and sends the urgent ones, since a window costs round
+   * trips for which a given timeout may have no room. In an outage they stay, and fail as unsent.
+   */
   #expire(now: number): number {
     let next = Number.POSITIVE_INFINITY;
-    for (const calls of this.#waiting.values()) {
+    for (const [entity, calls] of this.#waiting) {
       for (const held of calls) {
-        const { until } = held.call.deadline;
+        const { until, urgentAt, calledAt } = held.call.deadline;
         if (until <= now) this.#fail(held, 'timeout', UNSENT);
+        else if (urgentAt !== null && urgentAt > now) next = Math.min(next, urgentAt);
+        else if (urgentAt !== null && held.lane.progressAt >= calledAt) this.flush(entity);
         else next = Math.min(next, until);
       }
     }

@@ -100,7 +100,7 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
       );
       return ours.map((cell, column) => rateOf(cell) / rateOf(theirs[column]));
     });
-  const figures = [...tableRows(section(readme, 'Headline figures'))];
+  const figures = section(readme, 'Headline figures').split('\n\n').flatMap(tableRows);
   expect(figures.length).toBeGreaterThan(3);
   figures.push(['asks', 'moleculer', /(\d+) times the rate of moleculer/.exec(readme)?.[1] ?? '']);
   // Both pages round their figures.

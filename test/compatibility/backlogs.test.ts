@@ -56,7 +56,7 @@ describeRelease(OLD, 'backlogs and release', () => {
       const result = resultOf(`${simulation()}
         await sim.settle(add(60));
         await sim.until(() => ran.length > 0);
-        await sim.settle(limits(cluster).pause('api', { ms: 1_000 }));
+        await sim.settle(limits(cluster).pause('api', { ms: 1_000, timeoutMs: 200 }));
         const before = ran.length;
         await sim.advance(950);
         const during = ran.length - before;

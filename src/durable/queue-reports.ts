@@ -1,7 +1,8 @@
 /** What the console and the commands read about queues beyond the public API. */
 import type { AskOptions } from '../actors/association/association.ts';
 import { EntityError } from '../errors/durable.ts';
-import type { LastHour, Unserved } from '../inventory/stored.ts';
+import type { LastHour } from '../inventory/last-hour.ts';
+import type { Unserved } from '../inventory/stored.ts';
 import { serviceOf } from './entities.ts';
 import type { EntityCluster } from './entity-types.ts';
 

@@ -1,6 +1,8 @@
 /** Counts the entities of a kind that have finished in each minute of the last hour. */
+
+import type { LastHour } from '../../inventory/last-hour.ts';
 import { positionText } from '../../inventory/machine-record.ts';
-import { type LastHour, MAX_COUNTED } from '../../inventory/stored.ts';
+import { MAX_COUNTED } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import type { StoreSession } from '../store/entity-store.ts';

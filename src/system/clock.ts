@@ -1,3 +1,4 @@
+import { performance as nodePerformance } from 'node:perf_hooks';
 import { FIXED } from '../limits.ts';
 import type { Clock } from '../ports.ts';
 import { withoutContext } from './no-context.ts';
@@ -34,7 +35,7 @@ export const systemClock: Clock = {
 /** Undefined on a runtime that does not implement `eventLoopUtilization`. */
 function busyTimeReader(): Clock['busyMs'] {
   try {
-    const utilization = performance.eventLoopUtilization.bind(performance);
+    const utilization = nodePerformance.eventLoopUtilization.bind(nodePerformance);
     return Number.isFinite(utilization().active) ? () => utilization().active : undefined;
   } catch {
     return undefined;

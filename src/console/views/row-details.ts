@@ -20,7 +20,7 @@ export function withDetails(call: Call, chart: Chart, rows: readonly Row[]): Pro
   return Promise.all(detailed);
 }
 
-/** Of parallel steps, a row shows one that has failed, or else one that runs. */
+/** Adds one step to the row. Among parallel steps, a failed step takes precedence. */
 async function withStep({ blockers }: Call, kind: string, row: Row): Promise<Row> {
   const view = await blockers.viewOf(kind, row.key);
   // The cached view may be that of an earlier state.

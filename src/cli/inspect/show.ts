@@ -23,10 +23,14 @@ import type { Reader } from '../call/reader.ts';
 import { unservedErrors } from '../selection/selection.ts';
 import { durationText } from '../terminal/durations.ts';
 import { NotFoundError, quoted } from '../terminal/failures.ts';
+import { waitingError, waitingErrorOf } from './not-shown.ts';
 import { type Shown, viewLines } from './view-lines.ts';
 
 /** Enough to distinguish a few dead letters from many. */
 const MAX_LETTERS = 20;
+
+const MAY_WAIT =
+  ' No node serves entities of this kind, so a job may also wait for a worker. Only the store (--store) shows that.';
 
 type Found = Omit<Shown, 'id' | 'now'>;
 
@@ -41,12 +45,7 @@ export const show: Command = {
       throw error instanceof NotKnownError ? new NotKnownError(target, error.nodes) : error;
     });
     const { machines } = await reader.running(options);
-    if (found.length === 0) {
-      const [, kind] = /^([^/]+)\//.exec(target) ?? [];
-      const [unserved] =
-        kind && !isServed(machines, kind) ? await unservedErrors(reader, kind, options) : [];
-      throw unserved ?? notFound(target);
-    }
+    if (found.length === 0) throw await whyNotShown(call, reader, machines);
     for (const view of found) {
       const total = machines.find(({ machine }) => machine === view.machine);
       const chart = total && (await reader.chart(total, options));
@@ -61,7 +60,10 @@ export const show: Command = {
     const { target, reader, session, options } = call;
     const [, kind = '', key = ''] = /^([^/]+)\/(.+)$/s.exec(target) ?? [];
     const [view] = await reader.find(key, { machines: [`entity:${kind}`] });
-    if (view === undefined) throw notFound(target);
+    if (view === undefined) {
+      const waiting = waitingError(session, { kind, key, hasWorker: false });
+      throw (await waiting.catch(() => undefined)) ?? notFound(target);
+    }
     const { machines } = await reader.running();
     const work = await followAwaited(target, view, entityReader(reader, machines, options));
     // An entry that cannot be decoded is for `history` to report.
@@ -74,11 +76,25 @@ export const show: Command = {
   },
 };
 
-function notFound(target: string): NotFoundError {
+async function whyNotShown(call: Call, reader: Reader, machines: ClusterCounts['machines']) {
+  const { target, options } = call;
+  const [, kind, key = ''] = /^([^/]+)\/(.*)$/s.exec(target) ?? [];
+  if (!kind) return notFound(target);
+  const hasWorker = isServed(machines, kind);
+  const [unserved] = hasWorker ? [] : await unservedErrors(reader, kind, options);
+  if (unserved) return unserved;
+  // The store only improves the explanation, so its failure must not change the exit code.
+  const waiting = await waitingErrorOf(call, { kind, key, hasWorker }).catch(() => null);
+  if (waiting) return waiting;
+  const isUnread = waiting === null || !call.entityStore;
+  return notFound(target, isUnread && !hasWorker ? MAY_WAIT : '');
+}
+
+function notFound(target: string, more = ''): NotFoundError {
   const hint =
     'Check the spelling. An entity may have been deleted, by `forget` or `forgetAfterMs`, and an actor may have ended. ' +
     '`chartmesh ls entities` and `chartmesh ls actors` list what exists.';
-  return new NotFoundError(`there is no ${target} with states`, hint);
+  return new NotFoundError(`there is no ${target} with states`, hint + more);
 }
 
 /** Without an answer, `show` names the limit and says nothing of a pause. */

@@ -12,11 +12,11 @@ import {
   machineFindingsIn,
 } from '../../operations/diagnosis/machine-findings.ts';
 import { outputChoiceLines } from '../../operations/interventions.ts';
-import type { MachineTotal } from '../../operations/inventory/totals.ts';
+import { type MachineTotal, unservedOf } from '../../operations/inventory/totals.ts';
 import { typableCause } from '../../operations/selection.ts';
 import { kindOfMachine } from '../call/kind-names.ts';
 import { durationText } from '../terminal/durations.ts';
-import { quoted } from '../terminal/failures.ts';
+import { GroupedError, quoted } from '../terminal/failures.ts';
 
 /** Each command reports a store that does not answer in its own way. */
 type Worded = Exclude<MachineFinding, { type: 'uncounted' }>;
@@ -69,6 +69,31 @@ export function waitingWorkText({ queue }: Pick<Unserved, 'queue'>): string {
   return ` (${parts.join(', ')})`;
 }
 
+function misspeltRemedy(name: string): string {
+  return `correct the sender, and serve that name with a machine that passes the messages on. To delete its jobs instead, serve it with \`createMachine({})\`, and run \`chartmesh forget ${name} --older 0s --purge\` until none is left.`;
+}
+
+/** Fewer kinds are reported one by one, each with a command that can be copied. */
+const MIN_GROUP = 3;
+
+/** Sorts unserved kinds, and groups those that share a remedy. A scheduler has its own. */
+function groupUnserved(kinds: readonly Unserved[]) {
+  const sorted = kinds.toSorted((a, b) => a.kind.localeCompare(b.kind, 'en', { numeric: true }));
+  const alike = sorted.filter(({ kind }) => scheduledKindOf(kind) === null);
+  if (alike.length < MIN_GROUP) return { group: null, singles: sorted };
+  const items = alike.map(({ kind, count, isCapped, queue }) => {
+    const stored = `${count.toLocaleString('en')}${isCapped ? '+' : ''} in the store`;
+    return `${kind}: ${count > 0 ? stored : 'only messages'}${waitingWorkText({ queue })}`;
+  });
+  const start = 'Start nodes with these kinds';
+  const remedy = alike.some(({ count }) => count === 0)
+    ? `${start}, after a \`move\` with their new store. If a name is misspelt, ${misspeltRemedy('KIND')}`
+    : `${start}.`;
+  const says = `no node serves ${alike.length} kinds, so their delays and messages wait`;
+  const singles = sorted.filter((each) => !alike.includes(each));
+  return { group: new GroupedError(says, items, remedy), singles };
+}
+
 function unservedTrouble({ kind, count, isCapped, queue }: Unserved): KindTrouble {
   const [says, remedy] =
     count > 0
@@ -78,7 +103,7 @@ function unservedTrouble({ kind, count, isCapped, queue }: Unserved): KindTroubl
         ]
       : [
           `${kind}: messages wait for this kind, and no node serves it`,
-          'Start a node with this kind, after a `move` with its new store. If the name is misspelt, correct the sender, and serve that name with a machine that passes the messages on.',
+          `Start a node with this kind, after a \`move\` with its new store. If the name is misspelt, ${misspeltRemedy(quoted(kind))}`,
         ];
   return {
     trouble: 'unserved',
@@ -216,10 +241,14 @@ export function troubleLines(
   unserved: readonly Unserved[],
   withOutputs: ReadonlySet<Omit<Cause, 'isUnreadable'>>,
 ): readonly string[] {
-  const { shared, others } = condensed(machineFindingsIn(machines, now, unserved));
-  const own = others.flatMap((finding) =>
-    finding.type === 'uncounted' ? [] : troubleOf(finding, now),
-  );
+  const { shared, others } = condensed(machineFindingsIn(machines, now));
+  const { group, singles } = groupUnserved(unservedOf(machines, unserved));
+  const own = [
+    ...singles.map(unservedTrouble),
+    ...others.flatMap((finding) =>
+      finding.type === 'uncounted' || finding.type === 'unserved' ? [] : troubleOf(finding, now),
+    ),
+  ];
   const blocks = [
     ...shared.map((halt) =>
       sharedLines(
@@ -227,6 +256,7 @@ export function troubleLines(
         halt.parts.some(({ cause }) => withOutputs.has(cause)),
       ),
     ),
+    ...(group ? [[group.message, ...group.items, group.hint]] : []),
     ...own.map((each) => [
       each.says,
       ...causeLines(each),
@@ -296,4 +326,16 @@ export class TroubleError extends ClusterError {
     this.reason = trouble;
     this.hint = remedy;
   }
+}
+
+/** The warnings about unserved kinds. JSON has one row for each kind. */
+export function unservedWarnings(
+  kinds: readonly Unserved[],
+  isJson = false,
+): readonly ClusterError[] {
+  const { group, singles } = isJson ? { group: null, singles: kinds } : groupUnserved(kinds);
+  return [
+    ...(group ? [group] : []),
+    ...singles.map((each) => new TroubleError(unservedTrouble(each))),
+  ];
 }

@@ -49,6 +49,19 @@ export class NoEffectError extends ClusterError {
   }
 }
 
+/** Several warnings with one cause, as a list. `--json` reports each of them instead. */
+export class GroupedError extends ClusterError {
+  readonly code = 'ENTITIES_IN_TROUBLE';
+  readonly items: readonly string[];
+  readonly hint: string;
+
+  constructor(message: string, items: readonly string[], hint: string) {
+    super(message);
+    this.items = items;
+    this.hint = hint;
+  }
+}
+
 const WRONG_CALLS = [UsageError, InvalidClusterConfigError, InvalidEntityOptionError];
 const MAX_CAUSES = 8;
 
@@ -84,6 +97,7 @@ export function failureText(
   const hint = hintOf(error);
   if (isJson) return `${jsonText({ code, reason, delivered, message, hint, causes })}\n`;
   const lines = [`chartmesh: ${message}`, ...causes.map((cause) => `cause: ${cause}`)];
+  if (error instanceof GroupedError) lines.push(...error.items.map((item) => `  ${item}`));
   if (hint && !message.includes(hint)) lines.push(hint);
   return lines.map((line) => `${printable(line)}\n`).join('');
 }

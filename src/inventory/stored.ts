@@ -150,7 +150,8 @@ export interface StoredInstances {
   /** The feeds that the kind declares on this node. */
   readonly feeds?: readonly string[];
   readonly warnings?: KindWarnings;
-  totals(): Promise<StoredTotals>;
+  /** `withQueue` adds `queue`, which takes five more statements. */
+  totals(withQueue?: boolean): Promise<StoredTotals>;
   /** A part of `totals` that needs no count of the healthy entities. */
   trouble(): Promise<StoredTrouble>;
   /** The number of entities beyond `stuckAfterMs`, by the id of each state that declares it. */

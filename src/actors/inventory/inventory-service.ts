@@ -30,8 +30,8 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
     },
     'inventory.chart': ([machine], replyTo) =>
       replyTo.send(this.node.inventory?.chart(String(machine))),
-    'inventory.totals': ([machine], replyTo) =>
-      this.#answer(replyTo, this.#totals(String(machine))),
+    'inventory.totals': ([machine, withQueue], replyTo) =>
+      this.#answer(replyTo, this.#totals(String(machine), withQueue === true)),
     'inventory.list': ([machine, filter], replyTo) =>
       this.#answer(replyTo, this.#list(String(machine), readFilter(filter))),
     'inventory.where': ([machine, field, typed], replyTo) =>
@@ -51,8 +51,8 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
     return this.node.inventory?.isSecret ?? isSecretName;
   }
 
-  async #totals(machine: string): Promise<StoredTotals> {
-    const totals = await this.#stored(machine).totals();
+  async #totals(machine: string, withQueue: boolean): Promise<StoredTotals> {
+    const totals = await this.#stored(machine).totals(withQueue);
     const states = Object.entries(totals.states).map(([id, state]) => {
       return [id, { ...state, usualMs: this.node.inventory?.usualMs(machine, id) }];
     });

@@ -78,12 +78,15 @@ export class InventoryReader {
     this.#times = new NodeTimes(internals.clock);
   }
 
-  /** Never rejects: a node without an answer has a `problem`. */
+  /**
+   * Never rejects: a node without an answer has a `problem`. The kinds lack `queue`, because the
+   * statements of all of them must fit into one timeout.
+   */
   async counts(options?: AskOptions): Promise<ClusterCounts> {
     const { nodes, machines } = await this.running(options);
     const all = machines.map(async (total) =>
       isStored(total.machine)
-        ? withStored(total, await this.stored(total, options).catch(() => null))
+        ? withStored(total, await this.stored(total, options, false).catch(() => null))
         : total,
     );
     return { nodes, machines: await Promise.all(all) };
@@ -114,8 +117,9 @@ export class InventoryReader {
   }
 
   /** What the store of a kind has. Rejects when none of the kind's nodes gets its answer. */
-  async stored(total: MachineTotal, options?: AskOptions): Promise<StoredTotals> {
-    const answered = await this.#first(['inventory.totals', total.machine], total.nodes, options);
+  async stored(total: MachineTotal, options?: AskOptions, withQueue = true): Promise<StoredTotals> {
+    const request: ServiceAsk = ['inventory.totals', total.machine, withQueue];
+    const answered = await this.#first(request, total.nodes, options);
     const [now, totals] = readTotals(answered.answer);
     return totalsLater(totals, this.#times.offsetOf(answered.nodeId, now));
   }

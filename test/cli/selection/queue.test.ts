@@ -119,7 +119,8 @@ describeSqlite('a queue', () => {
     onTestFinished(() => guest.stop());
     const reader = new InventoryReader(guest);
     const { machines } = await reader.counts({});
-    expect(machines.find((each) => each.machine === 'entity:scans')?.queue).toMatchObject({
+    const total = machines.find((each) => each.machine === 'entity:scans');
+    expect(total && (await reader.stored(total)).queue).toMatchObject({
       queued: { count: 2 },
       running: { count: 1 },
       halted: 1,

@@ -1,10 +1,11 @@
 // @module-tag slow
 /** Deploys in virtual time, with a store that is 2 ms away. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createMachine } from 'xstate';
+import { type AnyStateMachine, createMachine } from 'xstate';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { pause } from '../../../src/durable/support/timers.ts';
+import { sequence } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { keysUpTo, repeated, startJobs } from './jobs.ts';
@@ -13,10 +14,15 @@ const machine = createMachine({ on: { ping: {} } });
 
 async function startKinds(
   count: number,
-  { nodes = 2, links = 'tcp' as 'tcp' | 'store', handOverMs = 10_000 } = {},
+  {
+    nodes = 2,
+    links = 'tcp' as 'tcp' | 'store',
+    handOverMs = 10_000,
+    logic = machine as AnyStateMachine,
+  } = {},
 ) {
   const kinds = keysUpTo(count).map((name) =>
-    defineKind({ name, machine, input: () => undefined, handOverMs }),
+    defineKind({ name, machine: logic, input: () => undefined, handOverMs }),
   );
   const serve = (node: string) => kinds.map((kind) => entities(sim.node(node).cluster, kind));
   const served = new Map<string, ReturnType<typeof serve>>();
@@ -29,12 +35,17 @@ async function startKinds(
   onTestFinished(() => sim.dispose());
   /** The number of shards in each statement of a hand-over. */
   const batches: number[] = [];
-  const store = { giveMs: 0, feedLags: 0, given: [] as number[] };
+  const store = { giveMs: 0, feedLags: 0, searches: 0, given: [] as number[] };
   const open = sim.store.open.bind(sim.store);
   sim.store.open = async (...args) => {
     const session = await open(...args);
     const give = session.give.bind(session);
     const feedLag = session.feedLag.bind(session);
+    const find = session.find.bind(session);
+    session.find = (search) => {
+      store.searches += 1;
+      return find(search);
+    };
     session.feedLag = () => {
       store.feedLags += 1;
       return feedLag();
@@ -93,6 +104,22 @@ test('the counts of all kinds read the lag of feeds once', async () => {
   const { sim, store } = await startKinds(5, { nodes: 1 });
   await sim.settle(new InventoryReader(sim.node('n1').cluster).counts());
   expect(store.feedLags).toBe(1);
+});
+
+test('the counts of all kinds, as for ls and doctor, do not search their queues', async () => {
+  const logic = sequence()
+    .sleep('due', 60_000)
+    .step('send', async () => {})
+    .done();
+  const { sim, served, store } = await startKinds(1, { nodes: 1, logic });
+  await sim.settle(served.get('n1')?.[0]?.create('a', {}));
+  store.searches = 0;
+  const reader = new InventoryReader(sim.node('n1').cluster);
+  const { machines } = await sim.settle(reader.counts());
+  const jobs = machines.find((each) => each.machine.startsWith('entity:'));
+  expect([jobs?.total, store.searches]).toEqual([1, 0]);
+  const stored = await sim.settle(jobs && reader.stored(jobs));
+  expect([stored?.queue?.delayed.count, store.searches]).toEqual([1, 4]);
 });
 
 test('steps keep starting while a node that has joined warms up', async () => {

@@ -115,6 +115,16 @@ describeRelease(OLD, 'backlogs and release', () => {
       expect(result).toBe(1_600);
     });
 
+    test.for([true, false])('a burst ends before its signal aborts, with wait: %s', (wait) => {
+      const result = resultOf(`${simulation({ latencyMs: 100 })}
+        const controller = new AbortController();
+        sim.clock.setTimeout(() => controller.abort(), ${wait ? 1_100 : 550});
+        const options = { wait: ${wait}, signal: controller.signal };
+        const calls = upTo(1_600).map((n) => jobs.create('j' + n, { n }, options));
+        const { length: result } = await sim.settle(Promise.all(calls));`);
+      expect(result).toBe(1_600);
+    });
+
     test('a stop during a burst and an outage ends within ten seconds', () => {
       const result = resultOf(`${simulation()}
         sim.store.cut();

@@ -67,6 +67,11 @@ export class BurstDeadline implements Deadline {
     return Math.max(this.#until, since + DURABLE.askMs);
   }
 
+  /** Whether the caller allows less time than the default. */
+  get isShort(): boolean {
+    return this.timeoutMs !== null && this.timeoutMs < DURABLE.askMs;
+  }
+
   /** When half of a given timeout has passed. Null for the default, which a queue extends. */
   get urgentAt(): number | null {
     return this.timeoutMs === null ? null : this.calledAt + this.timeoutMs / 2;

@@ -6,10 +6,10 @@
  * Each kind has its own lane in a window, because one kind may be stuck at its `maxAwake` or its
  * store. A lane may always use an equal share of the window, even if other lanes have filled it.
  *
- * Asks have no window, because a reply may depend on a later ask.
+ * Asks have no window, because a reply may depend on a later ask. A call with a short timeout or a
+ * signal never waits either, because the window's round trips might exceed the caller's deadline.
  */
 import { Deadlines } from '../../actors/association/deadlines.ts';
-import { onAbort } from '../../actors/association/on-abort.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
@@ -91,7 +91,6 @@ interface Held {
   readonly call: BurstCall;
   readonly outcome: Deferred<void>;
   lane: Lane;
-  detach: (() => void) | null;
   /** Created by `drained`. A handler on `outcome` would hide an unhandled rejection. */
   settled: Deferred<void> | null;
 }
@@ -120,7 +119,8 @@ export class BurstWindow {
   /** Sends the call as soon as its window has room, and settles as the call does. */
   run(call: BurstCall): Promise<void> {
     const lane = this.#laneOf(call);
-    if (!lane.hasRoom && call.prepareToWait?.() !== false) return this.#hold(call, lane);
+    const mayWait = !call.signal && !call.deadline.isShort;
+    if (!lane.hasRoom && mayWait && call.prepareToWait?.() !== false) return this.#hold(call, lane);
     this.flush(call.entity);
     return this.#send(call, lane);
   }
@@ -175,16 +175,15 @@ export class BurstWindow {
   }
 
   #hold(call: BurstCall, lane: Lane): Promise<void> {
-    const { entity, signal, deadline } = call;
+    const { entity, deadline } = call;
     const limit = DURABLE.maxOpenRequests;
     if (this.#delayed.size + WINDOW >= limit)
       return Promise.reject(call.failure('overloaded', new RangeError(`the limit is ${limit}`)));
-    const held: Held = { call, lane, outcome: new Deferred(), detach: null, settled: null };
+    const held: Held = { call, lane, outcome: new Deferred(), settled: null };
     this.#delayed.add(held);
     this.#waiting.set(entity, (this.#waiting.get(entity) ?? new Set<Held>()).add(held));
     this.#enqueue(held, lane);
     this.#deadlines.expect(deadline.urgentAt ?? deadline.until);
-    if (signal) held.detach = onAbort(signal, () => this.#fail(held, 'cancelled', signal.reason));
     return held.outcome.promise;
   }
 
@@ -206,7 +205,6 @@ export class BurstWindow {
 
   #remove(held: Held): void {
     const calls = this.#waiting.get(held.call.entity);
-    held.detach?.();
     this.#dequeue(held);
     calls?.delete(held);
     if (calls?.size === 0) this.#waiting.delete(held.call.entity);

@@ -122,11 +122,11 @@ test.each([
   async (reason, at) => {
     const { clock, failed, call, burst, reply } = lab();
     burst(502);
-    call('given', { timeoutMs: 8_000 });
+    call('given', { timeoutMs: 10_000 });
     await clock.advance(7_000);
     await reply(1, reason);
     await clock.advance(20_000);
-    expect(failed).toEqual(['given timeout at 8000', `j501 timeout at ${at}`]);
+    expect(failed.toSorted()).toEqual(['given timeout at 10000', `j501 timeout at ${at}`]);
   },
 );
 
@@ -139,14 +139,30 @@ test('the successes of others do not extend the timeout of a call in flight', as
   expect(deadline.until).toBe(10_000);
 });
 
-test('an abort and a stop fail waiting calls at once, and leave no timer', async () => {
-  const { clock, window, sent, failed, call, burst, reply } = lab();
-  const controller = new AbortController();
+test('a call with a signal or a short timeout passes a full window, after those of its entity', () => {
+  const { sent, call, burst } = lab();
+  burst(502);
+  call('j501:2', { signal: new AbortController().signal });
+  call('short', { timeoutMs: 9_999 });
+  call('long', { timeoutMs: 10_000 });
+  expect(sent.slice(500)).toEqual(['j501', 'j501:2', 'short']);
+});
+
+test('a waiting call is sent at half of its timeout, if another call has succeeded', async () => {
+  const { clock, sent, burst, reply } = lab();
+  burst(502, { timeoutMs: 20_000 });
+  await reply(1);
+  await clock.advance(9_999);
+  expect(sent).toHaveLength(501);
+  await clock.advance(1);
+  expect(sent).toHaveLength(502);
+});
+
+test('a stop fails waiting calls at once, and leaves no timer', async () => {
+  const { clock, window, sent, failed, burst, reply } = lab();
   burst(501);
-  call('a', { signal: controller.signal });
-  controller.abort();
   window.stop();
-  expect(failed).toEqual(['a cancelled at 0', 'j500 stopped at 0']);
+  expect(failed).toEqual(['j500 stopped at 0']);
   await reply(500);
   expect([sent.length, clock.pending, window.drained()]).toEqual([500, 0, null]);
 });

@@ -50,6 +50,7 @@ console.log(JSON.stringify({
     1: { inputs: { pay: adding({ bank: 'old' }) } },
     2: ofInput(adding({ bank: 'new' })),
   }),
+  removed: await inputAfter({ 1: ofInput(() => ({})) }),
   marked: await inputAfter({ 1: ofInput(adding({ sent: 0 })) }, { sent: 3 }),
 }));
 `;
@@ -63,6 +64,7 @@ describeRelease(OLD, 'release', () => {
         besideOtherChange: { amount: 700 },
         inSecondFunction: { amount: 700, memo: 'x' },
         addedEarlier: { amount: 7, bank: 'old' },
+        removed: { amount: 7 },
         marked: { amount: 7, sent: 3 },
       });
     }

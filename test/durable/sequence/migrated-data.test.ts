@@ -50,11 +50,7 @@ async function deploy(
 
 test.for<[string, object[], object]>([
   ['a changed value', [ofInput(inCents)], { amount: 700, lines }],
-  [
-    'an added and a removed field',
-    [ofInput(({ amount }) => ({ amount, memo: 'x' }))],
-    { amount: 7, memo: 'x' },
-  ],
+  ['an added field', [ofInput((old) => ({ ...old, memo: 'x' }))], { amount: 7, lines, memo: 'x' }],
   [
     'a change in place',
     [ofInput((old) => Object.assign(old, { amount: 8 }))],
@@ -100,6 +96,28 @@ test.for<[string, object[], object]>([
   ],
 ])('a waiting step gets %s', async ([, migrations, input]) => {
   expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes: [] });
+});
+
+const withoutLines = ({ amount }: Refund) => ({ amount: amount * 100 });
+const KEPT_LINES =
+  '1 will run `pay` with the removed field `lines`: if the step must not get it, convert the input in `inputs`';
+
+test.for<[string, object[], object, string[]]>([
+  ['stays in the input', [ofInput(withoutLines)], { amount: 700, lines }, [KEPT_LINES]],
+  [
+    'does not keep a later `inputs` from getting the converted input',
+    [ofInput(withoutLines), { ...ofInput(inCents), inputs: { pay: inCents } }],
+    { amount: 70_000, lines },
+    [KEPT_LINES],
+  ],
+  [
+    'leaves the input through `inputs`',
+    [{ ...ofInput(withoutLines), inputs: { pay: withoutLines } }],
+    { amount: 700 },
+    [],
+  ],
+])('a field that leaves the context %s', async ([, migrations, input, notes]) => {
+  expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes });
 });
 
 test('check notes a change that a later `inputs` has left out', async () => {

@@ -67,7 +67,8 @@ export class SequenceData {
           ? rewritten(stage.from, convert, value)
           : this.#followed(value, stageIndex + at);
       }
-      return isDeepStrictEqual(value, this.#dataAt(this.#stages.length, value));
+      const data = this.#dataAt(this.#stages.length, value);
+      return isDeepStrictEqual(value, data && { ...this.#removedFieldsOf(value), ...data });
     } catch {
       // The function expects the unconverted input.
       return false;
@@ -76,9 +77,20 @@ export class SequenceData {
     }
   }
 
+  /** A removed field stays in the input, because the step may rely on it, as it can in 0.5.0. */
   #followed(input: unknown, stageIndex: number): unknown {
     const [before, after] = [this.#dataAt(stageIndex, input), this.#dataAt(stageIndex + 1, input)];
-    return before && after ? this.#merge(before, after, input, 'input') : input;
+    return before && after ? this.#merge(before, { ...before, ...after }, input, 'input') : input;
+  }
+
+  /** The fields of a step's input that the migrations remove from the context. */
+  #removedFieldsOf(input: unknown): Data {
+    const isIn = (data: Data | null | undefined, key: string) => Object.hasOwn(data ?? {}, key);
+    const removed = Object.entries(fieldsOf(input)).filter(
+      ([key]) =>
+        this.#versions.some((data) => isIn(data, key)) && !isIn(this.#versions.at(-1), key),
+    );
+    return Object.fromEntries(removed);
   }
 
   /**
@@ -124,7 +136,13 @@ export class SequenceData {
     }
     const index = this.#parts.findIndex((part) => part.name === name);
     const part = this.#parts[index];
-    if (!part || (part.type === 'step' && !this.#isPostponed)) return null;
+    if (!part) return null;
+    if (part.type === 'step' && !this.#isPostponed) {
+      const [field] = Object.keys(this.#removedFieldsOf(child.input));
+      if (field === undefined || !this.#lacksInputs) return null;
+      const remedy = 'if the step must not get it, convert the input in `inputs`';
+      return staleData(name, `the removed field \`${field}\``, remedy);
+    }
     const hasChanged = !isDeepStrictEqual(this.#versions[0], this.#versions.at(-1));
     const data = { ...passedResultsOf(this.#parts.slice(0, index)), ...this.#versions.at(-1) };
     const fresh = hasChanged && selected(part, data);

@@ -7,17 +7,23 @@ import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';
 
+const emptyKind = (name: string) => defineKind({ name, machine: createMachine({}) });
+
 /** Adds the job `a` to each kind. */
 async function apiWith(...kinds: readonly string[]) {
   const file = newFile();
   const store = sqliteStore(file);
   const api = await LocalNode.start({ nodeName: 'api', store, guestsMayManage: true });
   for (const name of kinds)
-    await entities(api.cluster, { name }, { store }).create('a', { to: 'ada' }, { wait: false });
+    await entities<ReturnType<typeof emptyKind>>(api.cluster, { name }, { store }).create(
+      'a',
+      { to: 'ada' },
+      { wait: false },
+    );
   const cli = (...args: string[]) => callProgram([...args, '--store', file]);
   const serve = async (name: string) => {
     const { cluster } = await LocalNode.start({ nodeName: 'worker', store, guestsMayManage: true });
-    const jobs = entities(cluster, defineKind({ name, machine: createMachine({}) }));
+    const jobs = entities(cluster, emptyKind(name));
     await jobs.started;
     return jobs;
   };

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, sqliteStore } from '../../../src/durable/index.ts';
+import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';
@@ -27,7 +28,7 @@ async function apiWith(...kinds: readonly string[]) {
     await jobs.started;
     return jobs;
   };
-  return { api, cli, serve };
+  return { api, cli, serve, file };
 }
 
 const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
@@ -79,6 +80,18 @@ describeSqlite('without a worker', () => {
       expect((await cli('doctor', '--json')).stdout.match(/"unserved"/g)).toHaveLength(3);
     },
   );
+
+  test('without a node, overdue jobs of a kind that was never served pass `ls --strict`', async () => {
+    const { api, cli, file } = await apiWith('mails');
+    await api.cluster.stop();
+    const database = await openDatabase(file);
+    database.exec('update chartmesh_inbox set at = at - 120000');
+    database.close();
+    expect(await cli('ls', '--strict')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('mails: 1 with a delay or message that is overdue'),
+    });
+  });
 
   test('the remedy of `doctor` deletes the jobs of a misspelt kind', async () => {
     const { cli, serve } = await apiWith('mials');

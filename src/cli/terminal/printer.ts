@@ -19,13 +19,13 @@ const MIN_COLUMN = 10;
 
 export class Printer {
   readonly #output: Output;
-  readonly #isJson: boolean;
+  readonly isJson: boolean;
   /** Of the columns of the table so far. */
   readonly #widths: number[] = [];
 
   constructor(output: Output, isJson: boolean) {
     this.#output = output;
-    this.#isJson = isJson;
+    this.isJson = isJson;
   }
 
   /** A command that only prints may end when this is aborted. */
@@ -35,21 +35,21 @@ export class Printer {
 
   /** Prints nothing for `undefined`, which JSON has as null. */
   value(value: unknown): void {
-    if (this.#isJson) this.#line(jsonText(value));
+    if (this.isJson) this.#line(jsonText(value));
     else if (value !== undefined)
       this.#line(inspected(value, Math.min(this.#width ?? MAX_WIDTH, MAX_WIDTH)));
   }
 
   /** A single line, which a terminal shows as far as it has room. */
   change(value: unknown): void {
-    if (this.#isJson) return this.#line(jsonText(value));
+    if (this.isJson) return this.#line(jsonText(value));
     const text = oneLine(value);
     this.#line(clipped(text, this.#width ?? text.length));
   }
 
   /** Lines for people, or the facts behind them. */
   say(lines: readonly string[], facts: unknown): void {
-    if (this.#isJson) this.#line(jsonText(facts));
+    if (this.isJson) this.#line(jsonText(facts));
     else for (const line of lines) this.#line(printable(line));
   }
 
@@ -58,7 +58,7 @@ export class Printer {
    * columns in `whole` have names for the next command, and are never cut.
    */
   list<T>(items: readonly T[], columns: Columns<T>, whole: readonly string[] = []): void {
-    if (this.#isJson) {
+    if (this.isJson) {
       for (const item of items) this.#line(jsonText(item));
       return;
     }

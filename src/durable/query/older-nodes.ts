@@ -30,6 +30,7 @@ export async function askWithFilter<T>(
     const cause = new Error(
       'the node that answered runs an older release, which lacks this filter',
     );
-    throw new EntityError(kind, 'not_served', 'no', { cause });
+    const wording = { text: cause.message, hint: 'Finish the upgrade, or omit the filter.' };
+    throw new EntityError(kind, 'not_served', 'no', { cause, wording });
   }
 }

@@ -8,7 +8,7 @@ export const STEALING = {
   sparingMs: 10_000,
   /** A new shard looks idle until its stored work has been found, so it is the last to go back. */
   settlingMs: 1_000,
-  /** The most shards in one transfer, during which their requests wait. */
+  /** The most shards of a kind in one transfer, during which their requests wait. */
   maxShards: 16,
   /** A node looks for movable shards among this many waiting steps of each limit. */
   maxScannedSteps: 5_000,

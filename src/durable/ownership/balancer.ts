@@ -1,4 +1,5 @@
 import { DURABLE } from '../../limits/durable.ts';
+import { STEALING } from '../../limits/stealing.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
 import { servedIn } from '../store/served.ts';
@@ -34,6 +35,12 @@ export interface BalancerNeeds {
   readonly mapRefreshed: () => void;
 }
 
+/** Names one receiver for each shard of a kind that exceeds this node's share. */
+interface Surplus {
+  readonly kind: string;
+  readonly receivers: readonly LeaseId[];
+}
+
 /**
  * Balances shards across nodes. It reads the shard map from the store, claims free shards, and
  * hands over the shards that exceed this node's share.
@@ -45,6 +52,7 @@ export class Balancer {
   #isLeaving = false;
   #isRefreshing = false;
   #mustRefresh = false;
+  #isSendingIdle = false;
   /** The end of the backoff after a failed hand-over. No rebalancing happens before then. */
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -196,10 +204,15 @@ export class Balancer {
     if (leases.own === null) return;
     const backoffMs = this.#backoffUntilMs - clock.now();
     if (backoffMs > 0) return this.#nextRebalance.setWithin(backoffMs);
-    for (const kind of shards.kinds) this.#rebalanceKind(kind, leases.own);
+    const surpluses: Surplus[] = [];
+    for (const kind of shards.kinds) this.#rebalanceKind(kind, leases.own, surpluses);
+    if (surpluses.length === 0) return;
+    this.#nextRebalance.setWithin(this.#needs.timing.retryMs);
+    if (!this.#isSendingIdle) void this.#sendIdle(surpluses);
   }
 
-  #rebalanceKind(kind: string, leaseId: LeaseId): void {
+  /** Starts the hand-overs of a kind. If only its idle shards may move, adds to `surpluses`. */
+  #rebalanceKind(kind: string, leaseId: LeaseId, surpluses: Surplus[]): void {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
@@ -221,7 +234,12 @@ export class Balancer {
     // Otherwise that node would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.leaseId);
     const targets = evenOut(kind, owners, candidates);
-    if (!mustMove && this.#needs.isStolenFrom(kind)) return this.#sendIdle(kind, targets, leaseId);
+    if (!mustMove && this.#needs.isStolenFrom(kind)) {
+      for (const shard of all) if (shard.state === 'preparing') handOver.keep(shard);
+      const receivers = targets.filter((to, at) => to !== leaseId && all[at]?.state === 'owned');
+      if (receivers.length > 0) surpluses.push({ kind, receivers });
+      return;
+    }
     // A leaving node hands shards only to other processes. `isReachable` is not enough for that: it
     // also accepts this process's own leases (one per store object), which are all about to end.
     const isAvailable = (to: LeaseId) =>
@@ -236,22 +254,30 @@ export class Balancer {
   }
 
   /**
-   * Gives away as many shards as `targets` says, but picks idle ones. Stealing makes the shares
-   * uneven again and again, so evening them out must neither interrupt work nor send it back.
+   * Reduces the surpluses by idle shards. Stealing makes the shares uneven again and again, so
+   * evening them out must neither interrupt work nor send it back. All kinds share one statement
+   * for each receiver, since a join would otherwise occupy all connections to the store.
    */
-  #sendIdle(kind: string, targets: readonly LeaseId[], own: LeaseId): void {
-    const { shards, handOver, host, timing } = this.#needs;
-    const all = shards.ofKind(kind);
-    for (const shard of all) if (shard.state === 'preparing') handOver.keep(shard);
-    const receivers = targets.filter((to, index) => to !== own && all[index]?.state === 'owned');
-    for (const to of new Set(receivers)) {
-      const idle = handOver
-        .movableOf(kind)
-        .map((shard) => ({ shard, rank: host.moveRankOf?.(kind, shard.shard) ?? 0 }))
-        .sort((a, b) => a.rank - b.rank)
-        .map(({ shard }) => shard);
-      handOver.sendNow(idle.slice(0, receivers.filter((each) => each === to).length), to);
+  async #sendIdle(surpluses: readonly Surplus[]): Promise<void> {
+    const { handOver, host } = this.#needs;
+    const transfers: Promise<void>[] = [];
+    for (const to of new Set(surpluses.flatMap(({ receivers }) => receivers))) {
+      const batch: Shard[] = [];
+      for (const { kind, receivers } of surpluses) {
+        const room = Math.min(STEALING.maxShards, DURABLE.shardsAtOnce - batch.length);
+        const count = Math.min(room, receivers.filter((each) => each === to).length);
+        if (count === 0) continue;
+        const ranked = handOver
+          .movableOf(kind)
+          .map((shard) => ({ shard, rank: host.moveRankOf?.(kind, shard.shard) ?? 0 }))
+          .sort((a, b) => a.rank - b.rank);
+        for (const { shard } of ranked.slice(0, count)) batch.push(shard);
+      }
+      transfers.push(handOver.sendNow(batch, to));
     }
-    if (receivers.length > 0) this.#nextRebalance.setWithin(timing.retryMs);
+    this.#isSendingIdle = true;
+    await Promise.all(transfers).finally(() => {
+      this.#isSendingIdle = false;
+    });
   }
 }

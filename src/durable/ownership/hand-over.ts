@@ -1,5 +1,4 @@
 import { StoreError } from '../../errors/stores.ts';
-import { STEALING } from '../../limits/stealing.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
 import { Alarm, atMost } from '../support/timers.ts';
@@ -88,13 +87,11 @@ export class HandOver {
    * Hands over one batch of shards that `isMovable` has just accepted, unless the receiver is still
    * warming up. The shards stop serving within this call, so no code can start before they move.
    */
-  sendNow(movable: readonly Shard[], to: LeaseId): void {
+  async sendNow(movable: readonly Shard[], to: LeaseId): Promise<void> {
     if (movable.length === 0 || this.#departures.isWarmingUp(to) || !this.#isAvailable(to)) return;
-    const batch = movable
-      .slice(0, STEALING.maxShards)
-      .map((each) => this.#departures.add(each, to));
+    const batch = movable.map((each) => this.#departures.add(each, to));
     for (const { kind, shard } of batch) this.#needs.shards.send(kind, shard, 'surplus');
-    void this.#transferBatch(batch).then((isDone) => this.#batchFinished(isDone));
+    this.#batchFinished(await this.#transferBatch(batch));
   }
 
   /** Cancels the hand-over of a shard, if the shard is still serving requests. */

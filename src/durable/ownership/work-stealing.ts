@@ -162,7 +162,7 @@ export class WorkStealing {
       given.push(shard);
       left -= offer.count;
     }
-    this.#needs.handOver.sendNow(given, life);
+    void this.#needs.handOver.sendNow(given.slice(0, STEALING.maxShards), life);
     // The other node has dropped the announcement, and may soon have room again.
     this.#announcing.setWithin(STEALING.patienceMs);
   }

@@ -5,7 +5,7 @@ import { type AnyStateMachine, createMachine } from 'xstate';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { pause } from '../../../src/durable/support/timers.ts';
-import { sequence } from '../../../src/machine.ts';
+import { limit, sequence } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { keysUpTo, repeated, startJobs } from './jobs.ts';
@@ -86,6 +86,28 @@ test('a stop hands over 100 kinds in time if each statement takes half a second'
   expect(store.given).toHaveLength(12_800);
   expect(sim.clock.now() - from).toBeLessThan(8_000);
 }, 120_000);
+
+test('kinds with a backlog under perNode share the statements of a join', async () => {
+  const options = { limit: limit('cpu', { perNode: 1 }), timeoutMs: 600_000 };
+  const logic = sequence()
+    .step('run', () => new Promise(() => {}), options)
+    .done();
+  const { sim, served, batches, store, stop } = await startKinds(10, { nodes: 3, logic });
+  await stop('n3');
+  const calls = (served.get('n1') ?? []).flatMap((jobs) =>
+    keysUpTo(20).map((key) => jobs.create(key, {})),
+  );
+  await sim.settle(Promise.all(calls));
+  await sim.advance(2_000);
+  batches.length = 0;
+  store.given.length = 0;
+  store.giveMs = 100;
+  sim.kill('n3');
+  sim.start('n3');
+  await sim.advance(5_000);
+  expect(store.given.length).toBeGreaterThanOrEqual(850);
+  expect(batches.length).toBeLessThan(20);
+});
 
 test('shards with loaded entities move first', async () => {
   const { sim, served, store, stop } = await startKinds(1);

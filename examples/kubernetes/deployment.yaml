@@ -44,7 +44,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
-            - name: CLUSTER_SECRET
+            - name: CHARTMESH_SECRET
               valueFrom:
                 secretKeyRef:
                   name: shop

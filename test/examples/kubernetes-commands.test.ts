@@ -63,7 +63,7 @@ describeUnless(
       const env = [
         'POD_NAME=shop-1',
         'POD_IP=10.0.0.1',
-        `CLUSTER_SECRET=${atob(data['cluster-secret'])}`,
+        `CHARTMESH_SECRET=${atob(data['cluster-secret'])}`,
         'DATABASE_URL=postgres://test@/postgres?host=/database',
       ].map((each) => `--env '${each}'`);
       terminal.goOffline('10.0.0.1');

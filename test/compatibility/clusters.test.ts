@@ -45,7 +45,8 @@ const start = async (build: Build, config: ClusterConfig) => {
   started.push(member);
   return member;
 };
-afterAll(() => Promise.all(started.map((member) => member.kill())));
+const killAll = () => Promise.all(started.splice(0).map((member) => member.kill()));
+afterAll(killAll);
 
 // The gate tests the releases before and after 66eb89d5.
 describeReleases('clusters with nodes of release', testClusters);
@@ -68,6 +69,8 @@ function testClusters(release: Release): void {
       c = await start(first, { nodeName: 'c', clusterSecret, seeds: [b.id] });
       d = await start(second, { nodeName: 'd', clusterSecret, seeds: [c.id] });
     });
+    // The heartbeats of finished clusters would take the CPU time of the later ones.
+    afterAll(killAll);
 
     test('each node knows all others, from one seed', async () => {
       const names = [a, b, c, d].map((member) =>

@@ -1,5 +1,6 @@
 /** The TypeScript of the manual and of each `@example` compiles strictly. Build first. */
 import { readdirSync } from 'node:fs';
+import { basename } from 'node:path';
 import { expect, test } from 'vitest';
 import { PAGES } from '../readme/blocks.ts';
 import { examplesOfPage, examplesOfSource, typeErrors } from './compile-examples.ts';
@@ -7,6 +8,17 @@ import { sourceOf } from './load-source.ts';
 
 /** These need their framework's packages, so test/package compiles them in real projects. */
 const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md', 'docs/recipes/agent.md'];
+
+/** Modules of an example that its page imports without showing them. */
+const IMPORTED: Record<string, string> = {
+  'docs/entities/workers.md': 'examples/workers/media.ts',
+};
+
+function textOf(page: string): string {
+  const path = IMPORTED[page];
+  const block = path ? ['```ts', `// ${basename(path)}`, sourceOf(path), '```'] : [];
+  return [sourceOf(page), ...block].join('\n');
+}
 
 const WRONG_PAGE = [
   ...['```ts', '// price.ts', 'export const price = 1;', '```'],
@@ -25,7 +37,7 @@ test('each example compiles, and an error names its line', { timeout: 300_000 },
     .map((name) => `src/${name}`)
     .filter((path) => path.endsWith('.ts'));
   const errors = await typeErrors([
-    ...pages.map((page) => examplesOfPage(page, sourceOf(page))),
+    ...pages.map((page) => examplesOfPage(page, textOf(page))),
     ...sources.flatMap((path) => examplesOfSource(path, sourceOf(path))),
     examplesOfPage('wrong.md', WRONG_PAGE.join('\n')),
     ...examplesOfSource('wrong.ts', WRONG_SOURCE.join('\n')),

@@ -141,7 +141,7 @@ export interface ExploreOptions {
   readonly only?: readonly string[];
   /**
    * The search fails as `incomplete` if it needs more runs than this. Default: 500,000, or 10,000
-   * in the full simulation.
+   * in the full simulation. Runs that try a success after the default timeout do not count.
    */
   readonly maxRuns?: number;
   /**

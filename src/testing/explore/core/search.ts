@@ -38,18 +38,20 @@ export async function search(
    */
   const seen = new Map<string, number>();
   const queue = new PlanQueue();
-  let [runs, highest] = [0, 0];
+  let [runs, counted, highest] = [0, 0, 0];
   for (const plan of queue) {
     signal?.throwIfAborted();
     const waiting = queue.waitingWith(plan.faults) + 1;
     onProgress?.({ faults: plan.faults, runs, waiting, ...(fallback !== null && { fallback }) });
-    if (runs === maxRuns) throw incomplete(maxRuns, plan.faults, fallback);
+    if (counted === maxRuns) throw incomplete(maxRuns, plan.faults, fallback);
     runs += 1;
     const stage = scope.stageOf(plan);
     highest = Math.max(highest, stage);
     const isSeen = (state: string) =>
       prune && (seen.get(`${stage} ${state}`) ?? Number.POSITIVE_INFINITY) <= plan.choices;
-    const { visited, choices } = await engine.run({ plan, scope, isSeen });
+    const { visited, choices, calls } = await engine.run({ plan, scope, isSeen });
+    // Releases up to 0.5.0 try no late successes, and a `maxRuns` that suits them must suffice.
+    if (!calls.hasAllowedLateSuccess) counted += 1;
     for (const state of prune ? visited : []) {
       if (!isSeen(state)) seen.set(`${stage} ${state}`, plan.choices);
     }

@@ -1,0 +1,49 @@
+/** Searches that pass on 0.5.0, which tries no late successes. */
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { describeRelease } from './release.ts';
+
+const OLD = 'e189fb79';
+const PROGRAM = `
+import { defineKind } from 'chartmesh/durable';
+import { sequence } from 'chartmesh/machine';
+import { explore } from 'chartmesh/testing';
+
+const work = () => {};
+const machine = sequence().step('a', work).step('b', work).step('c', work).done();
+const jobs = defineKind({ name: 'jobs', machine });
+const fake = ({ key }, { world }) => void world.add(key);
+const scenario = {
+  kinds: [jobs],
+  world: () => new Set(),
+  steps: { a: fake, b: fake, c: fake },
+  start: async ({ of, may }) => {
+    await of(jobs).create('j', {});
+    may('cancel', () => of(jobs).get('j').ask({ type: 'cancel' }));
+  },
+  atEnd: { 'one key for each step': ({ world }) => world.size <= 3 },
+};
+const onProgress = ({ fallback }) => {
+  if (fallback) throw new Error(fallback);
+};
+const { fallback } = await explore(scenario, { ...JSON.parse(process.argv[1]), onProgress });
+console.log(JSON.stringify({ fallback }));
+`;
+
+function expectQuickSearches(options: { faults: number; maxRuns: number }): void {
+  for (const cwd of [releaseFolder(OLD), '.']) {
+    const args = ['--input-type=module', '--eval', PROGRAM, JSON.stringify(options)];
+    const result = JSON.parse(execFileSync(process.execPath, args, { cwd, encoding: 'utf8' }));
+    expect(result, cwd).toEqual({ fallback: null });
+  }
+}
+
+describeRelease(OLD, 'explore of today and of release', () => {
+  test('completes within the runs that the release needs', () =>
+    expectQuickSearches({ faults: 2, maxRuns: 1_131 }));
+
+  test('keeps the quick engine if one step is late twice', { tags: 'full', timeout: 600_000 }, () =>
+    expectQuickSearches({ faults: 3, maxRuns: 11_069 }),
+  );
+});

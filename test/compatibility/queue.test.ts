@@ -50,6 +50,7 @@ describeRelease(OLD, 'a worker of release', () => {
       await expect.poll(() => mails.count({ status: 'queued', keyPrefix: 'a' })).toBe(1);
       await expect(mails.list({ status: 'queued' })).rejects.toMatchObject({
         reason: 'not_served',
+        hint: 'Finish the upgrade, or omit the filter.',
         cause: { message: expect.stringContaining('older release') },
       });
       expect(calls).toBe(1);

@@ -14,7 +14,7 @@ const inCents = (old) => ({ ...old, amount: old.amount * 100 });
 const adding = (fields) => (old) => ({ ...old, ...fields });
 const ofInput = (change) => ({ context: (old) => ({ ...old, input: change(old.input) }) });
 
-async function inputAfter(migrate, marks = {}) {
+async function inputAfter(migrate, marks = {}, input = { amount: 7 }) {
   let [jobs, seen, options] = [];
   const pay = ({ input, attempt }) => {
     if (attempt > 1) return void (seen = input);
@@ -27,7 +27,7 @@ async function inputAfter(migrate, marks = {}) {
   };
   const sim = createSimulation({ nodes: 1, onStart });
   sim.start();
-  await sim.settle(jobs.create('j', { amount: 7 }));
+  await sim.settle(jobs.create('j', input));
   await sim.advance(500);
   options = { version: Object.keys(migrate).length + 1, migrate };
   sim.kill('n1');
@@ -51,6 +51,11 @@ console.log(JSON.stringify({
     2: ofInput(adding({ bank: 'new' })),
   }),
   removed: await inputAfter({ 1: ofInput(() => ({})) }),
+  removedLater: await inputAfter({
+    1: ofInput(inCents),
+    2: { ...ofInput(() => ({})), inputs: { pay: inCents } },
+  }),
+  nested: await inputAfter({ 1: ofInput(adding({ card: {} })) }, {}, { card: { token: 't' } }),
   marked: await inputAfter({ 1: ofInput(adding({ sent: 0 })) }, { sent: 3 }),
 }));
 `;
@@ -65,6 +70,8 @@ describeRelease(OLD, 'release', () => {
         inSecondFunction: { amount: 700, memo: 'x' },
         addedEarlier: { amount: 7, bank: 'old' },
         removed: { amount: 7 },
+        removedLater: { amount: 700 },
+        nested: { card: { token: 't' } },
         marked: { amount: 7, sent: 3 },
       });
     }

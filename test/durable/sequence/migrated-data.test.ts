@@ -120,6 +120,38 @@ test.for<[string, object[], object, string[]]>([
   expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes });
 });
 
+const withoutPrices = ofInput((old) => ({ ...inCents(old), lines: [{}, {}] }));
+const KEPT_PRICE = KEPT_LINES.replace('`lines`', '`lines.0.price`');
+
+test.for<[string, object[], object, string[]]>([
+  ['stays in the input', [withoutPrices], { amount: 700, lines }, [KEPT_PRICE]],
+  [
+    'does not keep a later `inputs` from getting the converted input',
+    [withoutPrices, { ...ofInput(inCents), inputs: { pay: inCents } }],
+    { amount: 70_000, lines },
+    [KEPT_PRICE],
+  ],
+  [
+    'does not stay beside its new name',
+    [ofInput((old) => ({ ...old, lines: [{ euros: 3 }, { euros: 4 }] }))],
+    { amount: 7, lines: [{ euros: 3 }, { euros: 4 }] },
+    [],
+  ],
+  [
+    'leaves the input with its item',
+    [ofInput((old) => ({ ...old, lines: old.lines.slice(0, 1) }))],
+    { amount: 7, lines: [{ price: 3 }] },
+    [],
+  ],
+])('a nested field that leaves the context %s', async ([, migrations, input, notes]) => {
+  expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes });
+});
+
+test('a value that `inputs` converts is not converted again before it leaves the context', async () => {
+  const removing = { ...ofInput((old) => ({ lines: old.lines })), inputs: { pay: inCents } };
+  expect((await deploy([ofInput(inCents), removing])).inputs).toEqual([{ amount: 700, lines }]);
+});
+
 test('check notes a change that a later `inputs` has left out', async () => {
   const pay = (old: Refund) => ({ ...old, memo: 'x' });
   expect(await deploy([ofInput(inCents), { ...linesInCents, inputs: { pay } }])).toEqual({

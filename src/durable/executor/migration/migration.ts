@@ -75,9 +75,9 @@ export interface Migration<TMachine = AnyStateMachine> {
    * In a sequence, the changes to `input` and `results` also apply to the input of a waiting `step`
    * part, unless `inputs` names it in this migration. If a later `inputs` names it, they apply only
    * if that migration has `context` too, and the step then gets exactly the migrated data.
-   * That input keeps a top-level field that the migration removes, and a value that already differs
-   * from the context. The input of an `invoke` and the items of an `each` stay as they are too.
-   * `check` notes each of these if it misses a change.
+   * That input keeps a top-level field that the migration removes or that only loses nested fields,
+   * and a value that already differs from the context. The input of an `invoke` and the items of an
+   * `each` stay as they are too. `check` notes each of these if it misses a change.
    */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */

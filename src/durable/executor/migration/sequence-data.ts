@@ -10,6 +10,7 @@ import type { StoredActor } from '../../record/entity-record.ts';
 import { type Data, type Part, passedResultsOf } from '../../sequence/parts.ts';
 import type { Incompatibility } from './incompatibilities.ts';
 import { convertsContext, own, renamed, rewritten, type Stage } from './migrations.ts';
+import { isSubset, removedPath } from './removed-fields.ts';
 
 export class SequenceData {
   readonly #parts: readonly Part[];
@@ -67,8 +68,7 @@ export class SequenceData {
           ? rewritten(stage.from, convert, value)
           : this.#followed(value, stageIndex + at);
       }
-      const data = this.#dataAt(this.#stages.length, value);
-      return isDeepStrictEqual(value, data && { ...this.#removedFieldsOf(value), ...data });
+      return this.#isMigrated(value);
     } catch {
       // The function expects the unconverted input.
       return false;
@@ -77,20 +77,30 @@ export class SequenceData {
     }
   }
 
-  /** A removed field stays in the input, because the step may rely on it, as it can in 0.5.0. */
+  /**
+   * A removed field stays in the input, because the step may rely on it, as it can in 0.5.0. A
+   * nested one stays only if nothing else in its top-level field changes: a dictionary with renamed
+   * keys would otherwise have each entry twice.
+   */
   #followed(input: unknown, stageIndex: number): unknown {
     const [before, after] = [this.#dataAt(stageIndex, input), this.#dataAt(stageIndex + 1, input)];
-    return before && after ? this.#merge(before, { ...before, ...after }, input, 'input') : input;
+    if (!before || !after) return input;
+    const changes = Object.entries(after).filter(
+      ([key, value]) => !isSubset({ [key]: value }, before),
+    );
+    return this.#merge(before, { ...before, ...Object.fromEntries(changes) }, input, 'input');
   }
 
-  /** The fields of a step's input that the migrations remove from the context. */
-  #removedFieldsOf(input: unknown): Data {
-    const isIn = (data: Data | null | undefined, key: string) => Object.hasOwn(data ?? {}, key);
-    const removed = Object.entries(fieldsOf(input)).filter(
-      ([key]) =>
-        this.#versions.some((data) => isIn(data, key)) && !isIn(this.#versions.at(-1), key),
+  /** Whether `input` is the migrated data. It may have removed fields, with their last values. */
+  #isMigrated(input: unknown): boolean {
+    const withRemoved = this.#stages.reduce<unknown>(
+      (data, _, index) => this.#followed(data, index) ?? this.#dataAt(index + 1, input),
+      this.#dataAt(0, input),
     );
-    return Object.fromEntries(removed);
+    const data = this.#dataAt(this.#stages.length, input);
+    return (
+      isDeepStrictEqual(data, input) || (isSubset(data, input) && isSubset(input, withRemoved))
+    );
   }
 
   /**
@@ -138,7 +148,7 @@ export class SequenceData {
     const part = this.#parts[index];
     if (!part) return null;
     if (part.type === 'step' && !this.#isPostponed) {
-      const [field] = Object.keys(this.#removedFieldsOf(child.input));
+      const field = removedPath(child.input, this.#versions)?.join('.');
       if (field === undefined || !this.#lacksInputs) return null;
       const remedy = 'if the step must not get it, convert the input in `inputs`';
       return staleData(name, `the removed field \`${field}\``, remedy);

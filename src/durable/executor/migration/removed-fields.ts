@@ -1,0 +1,36 @@
+/** Compares the data of a sequence with versions of it that lack some fields, at any depth. */
+import { isDeepStrictEqual } from 'node:util';
+import { fieldsOf, isPlain } from '../../../fields.ts';
+
+/** Whether `part` equals `whole`, apart from missing fields. An array must have all its items. */
+export function isSubset(part: unknown, whole: unknown): boolean {
+  if (isDeepStrictEqual(part, whole)) return true;
+  return (
+    areComparable(part, whole) &&
+    Object.entries(fieldsOf(part)).every(
+      ([key, value]) => has(whole, key) && isSubset(value, fieldsOf(whole)[key]),
+    )
+  );
+}
+
+/** The path of a field of `value` that one of the `versions` has, and that the last one lacks. */
+export function removedPath(value: unknown, versions: readonly unknown[]): string[] | null {
+  const last = versions.at(-1);
+  if (!areComparable(value, last) || isDeepStrictEqual(value, last)) return null;
+  for (const [key, field] of Object.entries(fieldsOf(value))) {
+    const values = versions.filter((each) => has(each, key)).map((each) => fieldsOf(each)[key]);
+    if (values.length === 0) continue;
+    const rest = has(last, key) ? removedPath(field, values) : [];
+    if (rest) return [key, ...rest];
+  }
+  return null;
+}
+
+function areComparable(one: unknown, other: unknown): boolean {
+  if (Array.isArray(one) && Array.isArray(other)) return one.length === other.length;
+  return isPlain(one) && isPlain(other);
+}
+
+function has(value: unknown, key: string): boolean {
+  return Object.hasOwn(fieldsOf(value), key);
+}

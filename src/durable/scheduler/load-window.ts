@@ -11,6 +11,8 @@ const MAX = 1_000;
 const TARGET_MS = 500;
 /** The largest window while the node has callers, plus one for each of their pending requests. */
 const BESIDE_CALLERS = 32;
+/** If more kinds load at once, they divide the largest windows of this many kinds. */
+const FULL_WINDOWS = 4;
 /** How long after its last request a node counts as having callers. */
 const CALLERS_MS = 1_000;
 
@@ -25,12 +27,15 @@ export interface Callers {
 export class LoadWindow<T> {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #callers: Callers;
+  readonly #inUse: Set<LoadWindow<T>>;
   /** The entities in the window, each with the time at which it entered, oldest first. */
   readonly entered = new Map<T, number>();
   #size = INITIAL;
   #shrunkAt = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, 'now'>, callers: Callers) {
+  /** Each kind has a window. The windows of one store share `inUse`, which they maintain. */
+  constructor(clock: Pick<Clock, 'now'>, callers: Callers, inUse: Set<LoadWindow<T>>) {
+    this.#inUse = inUse;
     this.#clock = clock;
     this.#callers = callers;
   }
@@ -39,10 +44,21 @@ export class LoadWindow<T> {
     const { lastAt, pending } = this.#callers;
     // Background work keeps as large a share as the callers, so that they cannot starve it.
     const most = this.#clock.now() - lastAt < CALLERS_MS ? BESIDE_CALLERS + pending : MAX;
-    return this.entered.size < Math.min(this.#size, most);
+    return this.entered.size < Math.min(this.#size, most) && this.#fitsInto(FULL_WINDOWS * most);
+  }
+
+  /** A kind may always use an equal share of `total`, so that other kinds cannot starve it. */
+  #fitsInto(total: number): boolean {
+    let taken = 0;
+    for (const window of this.#inUse) {
+      taken += window.entered.size;
+      if (window.entered.size === 0) this.#inUse.delete(window);
+    }
+    return taken < total || this.entered.size * this.#inUse.size < total;
   }
 
   enter(entity: T): void {
+    this.#inUse.add(this);
     this.entered.set(entity, this.#clock.now());
   }
 

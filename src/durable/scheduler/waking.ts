@@ -7,7 +7,7 @@
 import type { Clock } from '../../ports.ts';
 import type { Entity } from '../entity/entity.ts';
 import { Alarm } from '../support/timers.ts';
-import { type Callers, LoadWindow } from './load-window.ts';
+import type { LoadWindow } from './load-window.ts';
 
 /**
  * Maximum number of entities that were woken through this queue and are working at once, including
@@ -46,12 +46,12 @@ export class Waking {
 
   constructor(
     clock: Clock,
-    callers: Callers,
+    loading: LoadWindow<Entity>,
     wake: Wake,
     awake: (key: string) => Entity | undefined,
   ) {
     this.#clock = clock;
-    this.#loading = new LoadWindow(clock, callers);
+    this.#loading = loading;
     this.#wake = wake;
     this.#awake = awake;
     this.#alarm = new Alarm(clock, () => this.#expireSlots());

@@ -9,7 +9,7 @@ import { KindSite } from '../entities/kind-site.ts';
 function start() {
   let now = 0;
   const callers = { lastAt: Number.NEGATIVE_INFINITY, pending: 0 };
-  const window = new LoadWindow<number>({ now: () => now }, callers);
+  const window = new LoadWindow<number>({ now: () => now }, callers, new Set());
   let [entered, left] = [0, 0];
   const fill = () => {
     while (window.hasRoom) window.enter(entered++);
@@ -47,33 +47,67 @@ test('beside callers the window is small, and grows with their requests', () => 
   expect(round(1_000)).toBe(52);
 });
 
-test('a node that answers a caller loads 32 due entities at a time', { tags: 'slow' }, async () => {
-  let [loading, most] = [0, 0];
-  const count = (change: number) => {
-    loading += change;
-    most = Math.max(most, loading);
-    return {};
-  };
-  // The first action runs in the transition, and the second one after its write.
-  const actions = [assign(() => count(1)), () => void count(-1)];
-  const plans = defineKind({
-    name: 'plans',
-    machine: createMachine({ after: { 10000: { actions } } }),
-    idleMs: 10,
-  });
-  const carts = defineKind({
-    name: 'carts',
-    machine: createMachine({ on: { add: {} } }),
-    input: () => undefined,
-  });
-  const site = await KindSite.start([plans, carts]);
-  await site.sim.settle(
-    Promise.all(Array.from({ length: 100 }, (_, n) => site.of(plans).create(`${n}`))),
+/** The windows of 16 kinds on a node with a caller. */
+function startKinds() {
+  const inUse = new Set<LoadWindow<number>>();
+  return Array.from(
+    { length: 16 },
+    () => new LoadWindow({ now: () => 0 }, { lastAt: 0, pending: 0 }, inUse),
   );
-  await site.sim.advance(9_500);
-  await site.ask(carts, 'c', 'add');
-  expect([loading, most]).toEqual([0, 32]);
+}
+
+function filled(window: LoadWindow<number>) {
+  while (window.hasRoom) window.enter(window.entered.size);
+  return window.entered.size;
+}
+
+test('a kind gets its share of four windows, even if other kinds have filled them', () => {
+  const windows = startKinds();
+  for (const window of windows) window.enter(0);
+  expect(windows.slice(0, 6).map(filled)).toEqual([32, 32, 32, 20, 8, 8]);
 });
+
+test('kinds that no longer load have no share', () => {
+  const windows = startKinds();
+  for (const window of windows) window.enter(0);
+  for (const window of windows) window.leave(0);
+  expect(windows.slice(0, 5).map(filled)).toEqual([32, 32, 32, 32, 26]);
+});
+
+test.for([
+  [1, 32],
+  [6, 136],
+])(
+  'a node that answers a caller loads the due entities of %i kinds %i at a time',
+  { tags: 'slow' },
+  async ([length = 0, expected]) => {
+    let [loading, most] = [0, 0];
+    const count = (change: number) => {
+      loading += change;
+      most = Math.max(most, loading);
+      return {};
+    };
+    // The first action runs in the transition, and the second one after its write.
+    const actions = [assign(() => count(1)), () => void count(-1)];
+    const machine = createMachine({ after: { 10000: { actions } } });
+    const plans = Array.from({ length }, (_, n) =>
+      defineKind({ name: `plans${n}`, machine, idleMs: 10 }),
+    );
+    const carts = defineKind({
+      name: 'carts',
+      machine: createMachine({ on: { add: {} } }),
+      input: () => undefined,
+    });
+    const site = await KindSite.start([...plans, carts]);
+    const keys = Array.from({ length: 100 }, (_, n) => `${n}`);
+    await site.sim.settle(
+      Promise.all(plans.flatMap((kind) => keys.map((key) => site.of(kind).create(key)))),
+    );
+    await site.sim.advance(9_500);
+    await site.ask(carts, 'c', 'add');
+    expect([loading, most]).toEqual([0, expected]);
+  },
+);
 
 /** `pinged` has the keys that have run `ping`. After `go`, an entity awaits a promise forever. */
 function jobKind(pinged: string[]) {

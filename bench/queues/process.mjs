@@ -1,6 +1,6 @@
 // A worker or the producer of one measurement. It answers the calls of `measure.mjs`.
+import { createRequire } from 'node:module';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import pg from 'pg';
 import { SYSTEMS } from './systems.mjs';
 
 const BATCH = 1_000;
@@ -14,12 +14,15 @@ let release;
 let released;
 let statements = 0;
 
-// Only chartmesh uses this copy of pg.
-const { query } = pg.Client.prototype;
-pg.Client.prototype.query = function (...args) {
-  statements += 1;
-  return query.apply(this, args);
-};
+/** Resolves pg from the measured build, because a release may load another copy of it. */
+function countStatements(dist) {
+  const { prototype } = createRequire(dist)('pg').Client;
+  const { query } = prototype;
+  prototype.query = function (...args) {
+    statements += 1;
+    return query.apply(this, args);
+  };
+}
 
 async function work({ id }) {
   if (released) await released;
@@ -31,6 +34,7 @@ async function work({ id }) {
 const CALLS = {
   async start(given) {
     options = { ...given, ...(given.importer && (await import(given.importer))) };
+    if (options.dist) countStatements(options.dist);
     if (options.isHeld) {
       released = new Promise((resolve) => {
         release = resolve;

@@ -5,7 +5,8 @@ export type Release =
   | '121bcbef'
   | 'e7da767b'
   | 'fb84526c'
-  | 'e189fb79';
+  | 'e189fb79'
+  | '7119e738';
 
 export declare const RELEASES: readonly Release[];
 export declare function releaseFolder(release: Release, checkout?: string): string;

@@ -21,6 +21,7 @@ const COMMITS = {
   e7da767b: 'e7da767b6d60bf653ee74882d2fe2dfc3c28c80a',
   fb84526c: 'fb84526cc6c642ee6aeaab2ebe2833158b1716a6',
   e189fb79: 'e189fb7967c39f8d7212924f98e668a6bb3cab32',
+  '7119e738': '7119e73815c3b1360c00432a25dfa7a3a089c5ab',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [

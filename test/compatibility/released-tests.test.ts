@@ -18,10 +18,7 @@ const ALIASES: Record<string, string> = {};
 const CHANGED_INTERNALS: Record<string, string> = {};
 
 /** Tests that expect a wrong result, each with that result. The changelog has its correction. */
-const EXEMPTIONS: Record<string, string> = {
-  'test/durable/entities/kinds.test.ts > mistakes are refused at once: 8':
-    'the option `store` is refused for a kind that is given by its name',
-};
+const EXEMPTIONS: Record<string, string> = {};
 
 describeRelease(PREVIOUS, 'the tests of release', () => {
   function open(): ReleasedSuite {

@@ -21,11 +21,11 @@ export class BatchParts implements Parts {
    * if one of them has been deleted since it was read, because the batch would store the result of
    * a message that is gone.
    */
-  readonly consumed: InboxRowId[] = [];
+  consumed: InboxRowId[] = [];
   /** Set if the processed rows come from the queue of the deferred events with this type. */
   queue: string | undefined;
   /** The ids of the processed inbox rows that the write deletes without leaving a dead letter. */
-  readonly ran: number[] = [];
+  ran: number[] = [];
   /** The inbox rows that become dead letters. */
   readonly refused: RefusedRow[] = [];
   /**
@@ -57,6 +57,13 @@ export class BatchParts implements Parts {
    */
   addReceipt(id: string, hash: string | null, { bytes }: Reply): void {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });
+  }
+
+  /** Takes rows out of those that the write deletes. */
+  omitRows(rows: readonly InboxRowId[]): void {
+    const ids = new Set(rows.map(({ id }) => id));
+    this.consumed = this.consumed.filter(({ id }) => !ids.has(id));
+    this.ran = this.ran.filter((id) => !ids.has(id));
   }
 
   refuseRow(row: number, id: string | null, at: number, { reason, cause }: Refusal): void {

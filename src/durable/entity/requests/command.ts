@@ -71,6 +71,8 @@ export interface Command {
   /** The ids under which the store may have its receipt. They are read before it runs. */
   readonly receiptIds: readonly string[];
   readonly launchOptions?: LaunchOptions;
+  /** Whether it may give the halted run up, so that a waiting creation must start a new one. */
+  readonly mayGiveUp?: boolean;
   /** Whether the entity's next owner must treat the command as a repeated one. */
   readonly mayHaveRun?: boolean;
 

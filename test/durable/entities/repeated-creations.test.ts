@@ -1,0 +1,127 @@
+/** Creations that wait behind a halted job do not run that job a second time. */
+import { expect, test } from 'vitest';
+import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
+import { sequence, step } from '../../../src/machine.ts';
+import { KindSite, machineWith } from './kind-site.ts';
+
+const LATER = { wait: false, ifExists: 'replaceFinished' };
+type Refund = (args: { input: { order: string } }) => Promise<string>;
+const once = (refund: Refund) =>
+  sequence<{ order: string }>().step('refund', refund, { atMostOnce: true }).done();
+
+/** The refund of the order `a` halts, by default because its first call gets no response. */
+async function halted(build: (refund: Refund) => AnyKind['machine'] = once, isLost = true) {
+  const calls: string[] = [];
+  const machine = build(async ({ input }) => {
+    if (calls.push(input.order) === 1 && isLost) throw new Error('socket hang up');
+    return 'refunded';
+  });
+  const kind = defineKind({ name: 'refunds', machine });
+  const site = await KindSite.start([kind]);
+  const refunds = () => site.of(kind);
+  const add = (order: string, length = 1) =>
+    site.run(Promise.all(Array.from({ length }, () => refunds().create('r', { order }, LATER))));
+  await add('a');
+  expect((await site.snapshot(kind, 'r')).halted).toEqual(expect.any(String));
+  const resolve = () => refunds().resolve('r', 'refund', { output: 'found' });
+  return { site, kind, calls, refunds, add, resolve };
+}
+
+test.for([1, 256, 257, 600])('resolve settles %i of them', { tags: 'slow' }, async (count) => {
+  const { site, calls, add, resolve } = await halted();
+  await add('a', count);
+  expect(await site.run(resolve())).toBeUndefined();
+  expect(calls).toEqual(['a']);
+  expect(await site.letters()).toEqual([]);
+  await add('a');
+  expect(calls).toEqual(['a', 'a']);
+});
+
+test('a creation with another input runs', async () => {
+  const { site, calls, add, resolve } = await halted();
+  await add('a', 2);
+  await add('b');
+  await site.run(resolve());
+  expect(calls).toEqual(['a', 'b']);
+});
+
+test('a creation behind a posted event runs', async () => {
+  const { site, calls, add, refunds, resolve } = await halted();
+  await site.run(refunds().get('r').post({ type: 'cancel' }));
+  await add('a');
+  await site.run(resolve());
+  expect(calls).toEqual(['a', 'a']);
+});
+
+test.for(['resolve', 'forget'])('it runs if %s gives the job up', async (way) => {
+  const { site, calls, add, refunds } = await halted();
+  await add('a');
+  await site.run(refunds().resolve('r', 'unknown', { output: 1 }));
+  if (way === 'forget') await site.run(refunds().forget('r'));
+  else await site.run(refunds().resolve('r', 'refund', { error: 'never sent' }));
+  expect(calls).toEqual(['a', 'a']);
+});
+
+const chart = (refund: Refund, atMostOnce: boolean, entry = () => {}) =>
+  machineWith(
+    { refund: step(refund, { atMostOnce, retries: 0 }) },
+    {
+      initial: 'refunding',
+      states: {
+        refunding: {
+          invoke: { id: 'refund', src: 'refund', input: { order: 'a' }, onDone: 'over' },
+          on: { close: 'over', cancel: 'over' },
+        },
+        over: { type: 'final', entry },
+      },
+    },
+  );
+
+test.for([
+  ['close', true, 1],
+  ['cancel', true, 2],
+  ['close', false, 2],
+] as const)('retry with %s, atMostOnce %s: %i calls', async ([type, atMostOnce, count]) => {
+  const { site, calls, add, refunds } = await halted((refund) => chart(refund, atMostOnce));
+  await add('a');
+  expect(await site.run(refunds().retry('r', { event: { type } }))).toBe(true);
+  expect(calls).toHaveLength(count);
+});
+
+test.for([false, true])('retry settles 300, lost call: %s', { tags: 'slow' }, async (isLost) => {
+  let json = '{';
+  const build = (refund: Refund) =>
+    sequence<{ order: string }>()
+      .step('refund', refund, { retries: 0 })
+      .done(() => JSON.parse(json));
+  const { site, calls, add, refunds } = await halted(build, isLost);
+  await add('a', 300);
+  json = '{}';
+  expect(await site.run(refunds().retry('r', {}))).toBe(true);
+  expect(calls).toHaveLength(isLost ? 2 : 1);
+});
+
+test('an entity that has halted after its end is replaced', async () => {
+  let json = '{';
+  const build = (refund: Refund) => chart(refund, true, () => JSON.parse(json));
+  const { site, calls, add, refunds } = await halted(build, false);
+  await add('a');
+  json = '{}';
+  await site.run(refunds().retry('r'));
+  expect(calls).toEqual(['a', 'a']);
+});
+
+test('a crash leaves the job resolved, or halted with a creation', { tags: 'slow' }, async () => {
+  const outcomes = new Set<string>();
+  for (let afterMs = 0; afterMs < 12; afterMs += 1) {
+    const { site, kind, calls, add, refunds, resolve } = await halted();
+    await add('a', 300);
+    resolve().catch(() => {});
+    await site.sim.advance(afterMs);
+    await site.crash();
+    const { status } = await site.snapshot(kind, 'r');
+    await site.run(refunds().forget('r'));
+    outcomes.add(`${status}: ${calls.length > 1 ? 'runs again' : 'one call'}`);
+  }
+  expect([...outcomes]).toEqual(['active: runs again', 'done: one call']);
+});

@@ -3,6 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { leaseMachine } from '../src/durable/ownership/lease-chart.ts';
+import { shardMachine } from '../src/durable/ownership/shard-chart.ts';
 import { clusterMachine } from '../src/machines/cluster.ts';
 import { peerMachine } from '../src/machines/peer.ts';
 import { seedMachine } from '../src/machines/seed.ts';
@@ -14,14 +16,21 @@ export const PAGE_PATH = fileURLToPath(
 
 const INTRO = `# State charts
 
-<!-- Written by \`npm run docs:charts\` from src/machines. Change the charts, not this page. -->
+<!-- Written by \`npm run docs:charts\` from the source. Change the charts, not this page. -->
 
-The charts decide which nodes are connected, and which runs a singleton.
+The charts decide which nodes are connected, which runs a singleton, and which owns an entity.
 An arrow shows an event, or \`after\` and the name of a
 delay, with the guard in brackets. The table below a drawing lists actions without a change of state.
 `;
 
-const CHARTS: readonly { readonly machine: AnyStateMachine; readonly about: string }[] = [
+interface Chart {
+  readonly machine: AnyStateMachine;
+  readonly about: string;
+  /** Default: the file in `src/machines` that is named after the machine. */
+  readonly source?: string;
+}
+
+const CHARTS: readonly Chart[] = [
   {
     machine: clusterMachine,
     about:
@@ -40,6 +49,18 @@ const CHARTS: readonly { readonly machine: AnyStateMachine; readonly about: stri
     about:
       "This node's candidacy for one singleton. The substate of `waiting` says why it does not run the actor.",
   },
+  {
+    machine: leaseMachine,
+    about:
+      "This node's lease in one store. A node whose lease has ended loses its shards, and joins again.",
+    source: 'src/durable/ownership/lease-chart.ts',
+  },
+  {
+    machine: shardMachine,
+    about:
+      'One shard of one kind on this node. Shards have no actors, so the inspector does not show them.',
+    source: 'src/durable/ownership/shard-chart.ts',
+  },
 ];
 
 interface Edge {
@@ -49,11 +70,10 @@ interface Edge {
 }
 
 export function chartsPage(): string {
-  return [INTRO, ...CHARTS.map(({ machine, about }) => section(machine, about))].join('\n');
+  return [INTRO, ...CHARTS.map(section)].join('\n');
 }
 
-function section(machine: AnyStateMachine, about: string): string {
-  const source = `src/machines/${machine.id}.ts`;
+function section({ machine, about, source = `src/machines/${machine.id}.ts` }: Chart): string {
   const inPlace = descendants(machine.root).flatMap(inPlaceRows);
   return [
     `## ${machine.id}`,

@@ -8,6 +8,7 @@
  */
 
 import { type Actor, createActor } from 'xstate';
+import type { Inspect } from '../../actors/running/launch.ts';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock, Random } from '../../ports.ts';
@@ -47,6 +48,8 @@ export interface OwnershipOptions {
   readonly mesh: OwnershipMesh;
   readonly host: ShardHost;
   readonly load?: Load;
+  /** The name of the lease's actor, and the inspector that receives its events. */
+  readonly inspected?: { readonly id: string; readonly inspect: Inspect };
   /** The number of shards of each kind; the same on all nodes. */
   readonly shards: number;
   readonly timing?: OwnershipTiming;
@@ -398,7 +401,8 @@ export class Ownership {
         rest: () => this.#shutDown(),
       },
     });
-    return createActor(machine, { clock: chartClock(this.#options.clock) });
+    const { clock, inspected } = this.#options;
+    return createActor(machine, { clock: chartClock(clock), ...inspected });
   }
 
   /** Sends an event to the state machine of the lease, unless this node has already left. */

@@ -205,6 +205,7 @@ export class StoreParts {
       clock,
       random,
       host: this.table,
+      ...(node.inspect && { inspected: { id: `lease:${name}`, inspect: node.inspect } }),
       load: {
         fullLimits: () => this.permits.fullLimits,
         offersOf: (limit) => offersOf(limit, this.permits.backlogOf(limit)),

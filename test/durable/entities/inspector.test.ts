@@ -120,3 +120,12 @@ test('an observer that changes what it gets, and throws, does not affect the ent
   });
   expect(failures).toHaveLength(1);
 });
+
+test('the inspector gets the chart of the lease, named after its store', async () => {
+  const states = new Set<unknown>();
+  await payOrder((event) => {
+    if (event.type === '@xstate.snapshot' && Reflect.get(event.actorRef, 'id') === 'lease:memory')
+      states.add(Reflect.get(event.snapshot, 'value'));
+  });
+  expect([...states]).toEqual(['joining', 'serving']);
+});

@@ -14,7 +14,7 @@ import { LocalCluster } from './cluster.ts';
 import { systemPorts } from './config/cluster-ports.ts';
 import type { ClusterConfig } from './config/config.ts';
 
-const LISTENING = ['host', 'port', 'advertiseHost', 'advertisePort'] as const;
+const LISTENING = ['host', 'port', 'lastPort', 'advertiseHost', 'advertisePort'] as const;
 
 type GuestOptions = Omit<
   ClusterConfig,

@@ -104,9 +104,10 @@ describePostgres('the guide', () => {
     expect([await bundle.exit(), bundle.stdout], bundle.log).toEqual([0, '2\n']);
   });
 
-  test('for pm2 answers every request during a reload', LONG, async () => {
+  /** Runs the server in pm2. `reload` calls `request` until each process has been replaced. */
+  async function startPm2(server: string) {
     const [app, port] = [await frameworkProject(tarball.path), await freePort()];
-    app.writeBlocks(...everyBlockOf('docs/guides/pm2.md', 'js'));
+    app.writeBlocks(server, blockOf('docs/guides/pm2.md', 'exec_mode'));
     app.write('order.js', ORDER);
     app.env.PORT = `${port}`;
     const pm2 = (...args: readonly string[]) => app.run('node_modules/pm2/bin/pm2', ...args);
@@ -121,14 +122,39 @@ describePostgres('the guide', () => {
     const [start = [], reload = []] = lines.map((line) => line.split(' ').slice(1));
     const pids = async () => (await pm2('pid', 'shop')).stdout.trim().split('\n');
     await pm2(...start);
-    const before = await pids();
-    let isReloading = true;
-    const reloaded = pm2(...reload).finally(() => {
-      isReloading = false;
-    });
-    for (let count = 1; isReloading; count += 1) expect(await get(port)).toBe(`${count}`);
-    await reloaded;
-    expect(new Set([...before, ...(await pids())]).size).toBe(4);
+    return {
+      port,
+      async reload(request: () => Promise<void>) {
+        const before = await pids();
+        let isReloading = true;
+        const reloaded = pm2(...reload).finally(() => {
+          isReloading = false;
+        });
+        while (isReloading) await request();
+        await reloaded;
+        expect(new Set([...before, ...(await pids())]).size).toBe(4);
+        expect(readFileSync(join(app.folder, '.pm2/pm2.log'), 'utf8')).not.toContain('code [1]');
+      },
+    };
+  }
+
+  test('for pm2 keeps one cluster through reloads, without a store', LONG, async () => {
+    const offset = (await freePort()) - 4001;
+    const server = blockOf('docs/guides/pm2.md', 'lastPort');
+    const { port, reload } = await startPm2(
+      server.replace(/40\d\d/g, (at) => `${Number(at) + offset}`),
+    );
+    // The first reload moves the nodes to higher ports, and the second moves them back.
+    for (const _ of [1, 2]) {
+      await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
+      await expect.poll(() => get(port)).toBe('peers: 1');
+    }
+  });
+
+  test('for pm2 answers every request to an entity during a reload', LONG, async () => {
+    const { port, reload } = await startPm2(blockOf('docs/guides/pm2.md', 'postgresStore'));
+    let count = 0;
+    await reload(async () => expect(await get(port)).toBe(`${++count}`));
   });
 
   describeBrowser('for Vue and Svelte', () => {

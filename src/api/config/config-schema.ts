@@ -237,6 +237,7 @@ export const CONFIG_SCHEMA = {
   reconnectMaxDelayMs: upToTimer(1, CLUSTER_DEFAULTS.RECONNECT_MAX_DELAY_MS),
   advertiseHost: v.optional(advertiseHost),
   advertisePort: v.optional(integer(1, 65_535)),
+  lastPort: v.optional(integer(1, 65_535)),
   clusterName: v.optional(clusterName, CLUSTER_DEFAULTS.CLUSTER_NAME),
   joinTimeoutMs: upToTimer(1, CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS),
   leaveTimeoutMs: upToTimer(0, CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS),

@@ -42,6 +42,14 @@ export interface ClusterConfig {
   /** The port to bind to, from 1 to 65,535. Default 4369. */
   readonly port?: number | undefined;
   /**
+   * Makes the node bind the first free port from `port` to this one, so that the workers of pm2 or
+   * `node:cluster` can share one configuration. List the first three ports as `seeds`.
+   *
+   * The range has at most 256 ports. If all are taken, `start` fails with `port_in_use`. The option
+   * cannot be combined with `advertisePort`.
+   */
+  readonly lastPort?: number | undefined;
+  /**
    * Addresses of nodes to join, as `name@host:port` or `host:port`. A string may hold several
    * addresses, separated by commas, semicolons or white space. Blank entries are skipped.
    *
@@ -253,7 +261,8 @@ export interface ClusterConfig {
    *
    * The event `node.held` reports the delay. If the node goes down during it, the callbacks,
    * `nodeUp$` and `nodeDown$` report neither change. `connect()` and `events$` are never delayed. A
-   * quiet minute resets the count. A goodbye and the start that follows it do not count.
+   * quiet minute resets the count. A goodbye and the start that follows it do not count. Without
+   * `stopOnSignals`, a process that a file watcher restarts says no goodbye, so its restarts count.
    */
   readonly flapDamping?: boolean | undefined;
   /**
@@ -366,11 +375,12 @@ export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
    * `CHARTMESH_NOT_LISTED`. `stop` removes the entry. A killed node leaves it behind, and `start`
    * waits until such an entry is two seconds old.
    *
-   * The node tries 256 ports, unless `port` or `advertisePort` is set. On a private IPv6 network
-   * (`fc00::/7`), "every interface" includes IPv6, and the node also lists its IPv6 address. The
-   * store keeps the address that a node had at its start. If two running nodes both get a new IP
-   * address, one is isolated until it restarts; where that can happen, also set `seeds` with host
-   * names. Set `seeds` as well if some nodes run without this option.
+   * The node tries 256 ports, unless `port`, `lastPort` or `advertisePort` is set.
+   * On a private IPv6 network (`fc00::/7`), "every interface" includes IPv6, and the node also
+   * lists its IPv6 address. The store keeps the address that a node had at its start. If two
+   * running nodes both get a new IP address, one is isolated until it restarts; where that can
+   * happen, also set `seeds` with host names. Set `seeds` as well if some nodes run without this
+   * option.
    *
    * If two live nodes cannot connect, one isolates itself. It warns with `CHARTMESH_APART`, is not
    * ready (`alone`), and gives up its entities. Its calls for a kind that no connected node serves
@@ -460,7 +470,8 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   // Do not search for a free port if `advertisePort` is set: it is forwarded to one fixed port.
   const searchesPort =
     store !== null && !isFreePort && (values.port ?? advertisePort) === undefined;
-  const lastPort = searchesPort ? port + LISTING.ports - 1 : port;
+  if (rest.lastPort !== undefined) checkLastPort(rest.lastPort, port, advertisePort);
+  const lastPort = rest.lastPort ?? (searchesPort ? port + LISTING.ports - 1 : port);
   const resolved = {
     ...config,
     host,
@@ -490,6 +501,19 @@ export function parseSecrets(input: unknown): readonly Uint8Array[] {
   const parsed = v.safeParse(SECRETS_SCHEMA, { clusterSecret: input }, { abortEarly: true });
   if (!parsed.success) throw new InvalidClusterConfigError(reasonOf(parsed.issues[0]));
   return parsed.output.clusterSecret;
+}
+
+function checkLastPort(lastPort: number, port: number, advertisePort: number | undefined): void {
+  if (advertisePort !== undefined) {
+    throw new InvalidClusterConfigError(
+      'lastPort cannot be combined with advertisePort, which is forwarded to one fixed port',
+    );
+  }
+  if (lastPort < port || lastPort >= port + LISTING.ports) {
+    throw new InvalidClusterConfigError(
+      `port to lastPort must be a range of 1 to ${LISTING.ports} ports, got ${port} to ${lastPort}`,
+    );
+  }
 }
 
 function refuseContradictions(config: ResolvedConfig): void {

@@ -354,7 +354,7 @@ describe('refuses, naming option, value and rule', () => {
     expect(refusal({ nodeName: 'a', whatever: 1 })).toBe(
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, links, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
-        'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
+        'reconnectMaxDelayMs, advertiseHost, advertisePort, lastPort, clusterName, joinTimeoutMs, ' +
         'leaveTimeoutMs, leaseMs, entityCacheBytes, environment, metadata, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',
     );
   });

@@ -8,7 +8,6 @@ Cluster.onStatusChange((status) => console.log(`status: ${status}`));
 Cluster.onNodeUp((node) => console.log(`node up: ${node.id.split('@')[0]}`));
 Cluster.onNodeDown((id, reason) => console.log(`node down: ${id.split('@')[0]} (${reason})`));
 
-// The library installs no signal handlers: how a process ends is the service's own business.
 // `stop` says goodbye, so the others report graceful_shutdown instead of a lost connection. After
 // it nothing keeps the process alive, so there is no need for process.exit().
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {

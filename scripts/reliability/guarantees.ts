@@ -180,7 +180,8 @@ afresh on another. These campaigns have no partitions or pauses, in which a mach
   {
     title: 'Membership converges',
     text: `Nodes that can reach each other end up with exactly one session, and a failed node is
-[reported as down](../cluster/failures.md). All nodes of these campaigns share one machine. When many
+[reported as down](../cluster/failures.md). All nodes of these campaigns share one machine. Each process
+needs about 0.65 s of CPU time to start and join, so 50 take about 17 s on two shared cores. When many
 start at once and saturate its cores, live nodes may be reported as down and then up again.`,
     campaigns: {
       simulation: {

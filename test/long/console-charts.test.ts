@@ -1,4 +1,4 @@
-/** A large chart with a transition on its root, in Chromium: zoom, fit and the full window. */
+/** Charts in Chromium: zoom, fit and the full window. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { consoleHandler } from '../../src/console/index.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import type { LocalCluster } from '../../src/index.ts';
 import { toNode } from '../../src/web/index.ts';
 import { ADMIN } from '../console/client.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
@@ -31,23 +32,58 @@ const machine = createMachine({
   },
 });
 
+async function open(cluster: LocalCluster, path: string, width: number, user = ADMIN) {
+  const handler = consoleHandler(cluster, { basePath: '/ops', user: () => user });
+  const server = createServer(toNode(handler));
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage({ viewport: { width, height: 900 } });
+  page.setDefaultTimeout(100_000);
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/ops${path}`;
+  await page.goto(url);
+  await isDrawn(page);
+  return { page, url };
+}
+
+describeBrowser('a cluster without kinds or actors', () => {
+  test('is the first view, and leads to the whole chart of a peer', async () => {
+    const { cluster } = await LocalNode.start({ nodeName: 'a' });
+    await LocalNode.start({ nodeName: 'b', seeds: [cluster.getLocalNodeId()] });
+    const { page } = await open(cluster, '/', 1_280);
+    await expect.poll(() => textsOf(page, 'h1')).toEqual(['Cluster']);
+
+    await page.getByLabel('a sees b: connected').click();
+    await expect.poll(() => textsOf(page, '.leaf .name')).toContain('suspect');
+    const hiddenPixels = () =>
+      page.evaluate(`((area) => [
+        area.scrollWidth - area.clientWidth,
+        area.scrollHeight - area.clientHeight,
+        Math.max(0, area.getBoundingClientRect().bottom - innerHeight),
+      ])(document.querySelector('.chart .scroller'))`);
+    await expect.poll(hiddenPixels).toEqual([0, 0, 0]);
+
+    await page.goBack();
+    cluster.actors.behaviors.register('loan', machine);
+    await cluster.actors.spawn('loan');
+    await expect.poll(() => textsOf(page, 'h1')).toEqual(['Overview']);
+  });
+
+  test('stays hidden from a user who may see only some kinds', async () => {
+    const { cluster } = await LocalNode.start({ nodeName: 'a' });
+    const { page } = await open(cluster, '/', 1_280, { ...ADMIN, kinds: ['loans'] });
+    await expect.poll(() => textsOf(page, 'h1')).toEqual(['Overview']);
+  });
+});
+
 describeBrowser('a large chart in a browser', () => {
   test('is drawn with its path, and the keyboard zooms it, fits it and fills the window', async () => {
     const { cluster } = await LocalNode.start({ store: memoryStore() });
     const kind = defineKind({ name: 'loans', machine, history: { keepMs: 3_600_000 } });
     const loan = await entities(cluster, kind).create('a');
     for (const type of ['earn', 'cancel']) await loan.ask({ type });
-    const handler = consoleHandler(cluster, { basePath: '/ops', user: () => ADMIN });
-    const server = createServer(toNode(handler));
-    onTestFinished(() => server.close().closeAllConnections());
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    const browser = await openBrowser();
-    onTestFinished(() => browser.close());
-    const page = await browser.newPage({ viewport: { width: 1_440, height: 900 } });
-    page.setDefaultTimeout(100_000);
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/ops/entities/loans/a`;
-    await page.goto(url);
-    await isDrawn(page);
+    const { page, url } = await open(cluster, '/entities/loans/a', 1_440);
 
     await expect
       .poll(() => textsOf(page, '.timeline button'))

@@ -1,7 +1,5 @@
 import { Observable } from 'rxjs';
 
-// A deep import, because the index of `rxjs` would double the load time of this package.
-
 /** Gets any number of values, then at most an error or a completion. */
 export interface Sink<T> {
   next(value: T): void;

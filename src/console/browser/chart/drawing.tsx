@@ -8,7 +8,7 @@ import { Empty } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { sleep } from '../parts/platform.ts';
 import { get } from '../parts/requests.ts';
-import { messageOf, titleOf } from '../parts/words.ts';
+import { messageOf, NODE_CHARTS, titleOf } from '../parts/words.ts';
 import { headPath, linePath } from './shapes.ts';
 import { Viewport } from './viewport.tsx';
 
@@ -139,7 +139,13 @@ export function ChartDrawing({ machine, hash, painter, focus }: Props) {
     </>
   );
   return (
-    <Viewport label={`Chart of ${titleOf(machine)}`} size={drawing} focus={focus} draw={draw} />
+    <Viewport
+      label={`Chart of ${titleOf(machine)}`}
+      size={drawing}
+      startsFitted={machine in NODE_CHARTS}
+      focus={focus}
+      draw={draw}
+    />
   );
 }
 

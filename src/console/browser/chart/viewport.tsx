@@ -6,6 +6,8 @@ import { fittingScale, initialScale, MAX_SCALE, type Size, zoomed } from './scal
 interface Props {
   label: string;
   size: Size;
+  /** Whether the whole chart is visible at first, even if its labels get small. */
+  startsFitted: boolean;
   /** Whenever this changes, the chart scrolls to the state that matters most. */
   focus: unknown;
   /** Returns the content of the SVG element. */
@@ -45,10 +47,11 @@ function FullWindow({ onClose, ...props }: Props & { onClose(): void }) {
   );
 }
 
-function ZoomArea({ label, size, focus, draw, children }: Props & { children: ComponentChildren }) {
+function ZoomArea(props: Props & { children: ComponentChildren }) {
+  const { label, size, startsFitted, focus, draw, children } = props;
   const scroller = useRef<HTMLElement>(null);
   const room = useRoom(scroller);
-  const [chosen, choose] = useState<number | 'fit'>();
+  const [chosen, choose] = useState<number | 'fit' | undefined>(startsFitted ? 'fit' : undefined);
   const fitting = fittingScale(size, room);
   const scale = chosen === 'fit' ? fitting : (chosen ?? initialScale(size, room));
   const middle = useRef<readonly [number, number]>(undefined);

@@ -3,6 +3,7 @@ import type { MachineSummary, Overview, UnservedKind } from '../../protocol/view
 import { Badge, Card, Empty, Heading, StatePath, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { capSign, counted, number, titleOf } from '../parts/words.ts';
+import { ClusterPage } from './cluster.tsx';
 import { Problems } from './problems.tsx';
 import { QueueFigures } from './queue.tsx';
 
@@ -11,7 +12,9 @@ const MAX_STATES = 6;
 export const summaryOf = (problems: number): string =>
   problems === 0 ? 'No problems' : counted(problems, 'problem');
 
-export function OverviewPage({ view: { problems, machines, unserved } }: { view: Overview }) {
+export function OverviewPage({ view }: { view: Overview }) {
+  const { problems, machines, unserved, cluster } = view;
+  if (cluster) return <ClusterPage view={{ ...cluster, problems }} />;
   return (
     <>
       <Heading

@@ -260,13 +260,17 @@ describe('an observation', () => {
     }
   }
 
-  test('fails when nothing arrives in time', async () => {
+  test('asks again after a timeout, and fails if that is refused', async () => {
     const stage = new Stage();
     const sink = new Sink();
-    new StateSubscriptions(stage.clock, () => false).subscribe(stage.association(), NUMBER, sink);
+    const association = stage.association();
+    new StateSubscriptions(stage.clock, () => false).subscribe(association, NUMBER, sink);
     stage.clock.advance(6_000);
     await flush();
-    expect(sink.heard).toMatchObject([{ reason: 'timeout', target: 'b@10.0.0.2:1#5' }]);
+    expect([sink.heard, association.pending.size]).toEqual([[], 1]);
+    for (const ask of association.pending.all()) association.failed(ask, ['busy', 'no']);
+    await flush();
+    expect(sink.heard).toMatchObject([{ reason: 'busy', target: 'b@10.0.0.2:1#5' }]);
   });
 
   test('that is unconfirmed when its node is lost fails with delivered: maybe', async () => {

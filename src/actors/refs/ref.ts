@@ -128,9 +128,9 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
    * last state when the actor finishes or is stopped, and when this node stops.
    *
    * Fails with an AskError in all other cases: `node_down`, `failed` (with the actor's error as
-   * `cause`), `not_serializable`, `no_actor`, `timeout`, or `busy` when this node observes more
-   * than `limits.maxObservers` actors there. Fails with an OverloadedError when too many messages
-   * are queued for the node.
+   * `cause`), `not_serializable`, `no_actor`, or `busy` when this node observes more than
+   * `limits.maxObservers` actors there. Fails with an OverloadedError when too many messages are
+   * queued for the node. It has no timeout: it waits for a slow node until that node is down.
    */
   get snapshots$(): Observable<StateOf<TBehavior>> {
     const states$ = this.#host.snapshots(this.nodeId, this.uid, this.number);

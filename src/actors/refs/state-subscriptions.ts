@@ -47,7 +47,10 @@ export class StateSubscriptions implements ServicePart {
     const subscription = { token, association, number, sink, isGranted: false };
     this.#subscriptions.set(token, subscription);
     this.#ask(subscription).catch((error: unknown) => {
-      if (!subscription.isGranted) this.#fail(subscription, error);
+      if (subscription.isGranted || !this.#subscriptions.has(token)) return;
+      // A paused node is still up. If it never answers, its loss fails the subscription.
+      if (error instanceof AskError && error.reason === 'timeout') this.#askAgain(subscription);
+      else this.#fail(subscription, error);
     });
     return () => {
       if (this.#subscriptions.delete(token))
@@ -131,7 +134,8 @@ export class StateSubscriptions implements ServicePart {
       // The peer knows the token, and refuses a second subscription with the same token.
       if (reason === 'failed') subscription.isGranted = true;
       if (reason === 'failed' || !this.#subscriptions.has(subscription.token)) return;
-      if (reason === 'no_actor') return this.#fail(subscription, error);
+      const isRefused = reason === 'busy' && !subscription.isGranted;
+      if (reason === 'no_actor' || isRefused) return this.#fail(subscription, error);
       this.#unconfirmed.add(subscription);
       this.#retry.plan();
     });

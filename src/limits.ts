@@ -154,6 +154,11 @@ export const FIXED = {
    * 10 s after which Docker and Cloud Run kill a process.
    */
   httpDrainMs: 4_000,
+  /**
+   * How long `stopOnSignals` keeps HTTP servers open for a peer that has not confirmed that this
+   * node is leaving. A frozen peer must not use up the platform's grace period.
+   */
+  leavingNoticeMs: 250,
   /** How long a process may outlive its node after a signal, until `stopOnSignals` warns. */
   exitWarningMs: 3_000,
   maxSecrets: 4,

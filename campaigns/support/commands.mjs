@@ -43,6 +43,7 @@ export const COMMANDS = {
     singletons: 'campaigns/rooms/singletons.mjs',
     timing: 'campaigns/timing/run.mjs',
     'tls-join': 'campaigns/tls/join.mjs',
+    topics: 'campaigns/topics/run.mjs',
     all: '--import tsx scripts/all-campaigns.mjs',
   },
   bench: {

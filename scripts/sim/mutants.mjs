@@ -613,8 +613,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/session/outbox.ts',
-        'if (this.#waiting.bytes >= this.#limits.maxDataQueueBytes && !isUrgent) return this.#refuse();',
-        '',
+        'this.#isBegun ? this.#waiting.bytes :',
+        'this.#isBegun ? 0 :',
       ),
     ],
   },

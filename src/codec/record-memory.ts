@@ -65,6 +65,11 @@ export class RecordMemory {
     return record;
   }
 
+  /** Returns the current record without finishing it. The bytes are valid until the next write. */
+  peek(): Uint8Array {
+    return new Uint8Array(this.view.buffer, this.start, this.length);
+  }
+
   /** Like `finish`, but copies the record to the start of `into`, or to a new buffer. */
   finishCopy(reservedBytes: number, into: Slab | null = null): Buffer {
     const length = this.length + reservedBytes;

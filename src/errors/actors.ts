@@ -257,7 +257,7 @@ export class NameTakenError extends ClusterError {
 
 const NAME_ADVICE = {
   hints: {
-    invalid: 'Names of actors and groups have 1 to 255 bytes as UTF-8.',
+    invalid: 'Names of actors, groups and topics have 1 to 255 bytes as UTF-8.',
     no_actor: 'There is no such actor any more: find or spawn another one.',
     full: 'Its node has as many names and memberships as `limits.maxNames` allows.',
     timeout: 'The node did not answer in time, but may have done what it was asked.',

@@ -25,8 +25,8 @@ export interface NodeInfo {
   /** The node's uptime, as of its last heartbeat. */
   readonly uptimeMs: number;
   /**
-   * The node's option `metadata`. Empty for a node known only by gossip, as a guest knows the nodes
-   * to which it has had no link.
+   * The node's option `metadata`, or its last `setMetadata`. Empty for a node known only by gossip,
+   * as a guest knows the nodes to which it has had no link.
    */
   readonly metadata: Readonly<Record<string, string>>;
 }

@@ -30,6 +30,7 @@ import type { DataPlane, DataPlaneHost, LinkMaker } from './session/data-plane.t
 import { Pings } from './session/pings.ts';
 import type { Session } from './session/session.ts';
 import { SessionTable } from './session/session-table.ts';
+import { About } from './view/about.ts';
 import { Corroboration } from './view/corroboration.ts';
 import { DialAddresses } from './view/dial-addresses.ts';
 import { GossipExchange } from './view/gossip-exchange.ts';
@@ -87,13 +88,15 @@ export function createCore(input: CoreInput): Core {
       if (isReaped) sessionLifecycle.resumeDialling(id);
     },
   });
-  const nodes = new KnownNodes({ ...base, members });
+  const about = new About(base);
+  const nodes = new KnownNodes({ ...base, about, members });
   const dialAddresses = new DialAddresses({ ...base, members });
-  const known = { ...base, corroboration, dialAddresses, members, nodes };
+  const known = { ...base, about, corroboration, dialAddresses, members, nodes };
   const view: ViewParts = { ...known, exchange: new GossipExchange(known) };
 
   const turnedAway = (session: Session): void => dataPlane.turnedAway(session);
-  const sessionLifecycle = new SessionLifecycle({ ...view, opened, gone, turnedAway });
+  const published = (): number => dataPlane.topicPublisher.count;
+  const sessionLifecycle = new SessionLifecycle({ ...view, opened, gone, published, turnedAway });
   const links: LinkMaker | null = config.isGuest
     ? {
         open: (id) => guestLinks?.open(id),

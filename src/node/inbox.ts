@@ -25,7 +25,7 @@ type Of<T extends ControlMessage['type']> = Extract<ControlMessage, { readonly t
 
 /** The messages about members and their addresses, which are ignored if a guest sends them. */
 const MEMBERS_ONLY: ReadonlySet<ControlMessage['type']> = new Set([
-  ...(['accused', 'answersAt', 'contact', 'moved', 'unreachable'] as const),
+  ...(['about', 'accused', 'answersAt', 'contact', 'moved', 'unreachable'] as const),
 ]);
 
 /** Passes a control message of a peer to the part of the node that handles it. */
@@ -40,6 +40,8 @@ export function receive(parts: Parts, session: Session, message: ControlMessage)
       return greeted(parts, session, message);
     case 'heartbeat':
       return receiveHeartbeat(parts, session, message);
+    case 'about':
+      return parts.nodes.receiveAbout(session, message);
     case 'view':
       return exchange.receive(session, message);
     case 'ping':
@@ -47,6 +49,7 @@ export function receive(parts: Parts, session: Session, message: ControlMessage)
     case 'pong':
       return pings.answered(session, message.nonce);
     case 'leave':
+      session.published = message.published ?? 0;
       session.send({ type: 'leaveAck' });
       return sessionLifecycle.lose(session, 'left', { type: 'leave' });
     case 'leaveAck':
@@ -80,7 +83,7 @@ function greeted(parts: Parts, session: Session, hello: Of<'hello'>): void {
   if (session.hasGreeted) return;
   const { exchange, members, nodes, sessionLifecycle } = parts;
   if (session.isGuest) return sessionLifecycle.greeted(session);
-  nodes.receiveMetadata(session, hello.metadata);
+  nodes.receiveAbout(session, hello);
   nodes.receiveVitals(session, hello);
   if (hello.knownIncarnation > 0) members.raiseIncarnationAbove(hello.knownIncarnation);
   sessionLifecycle.greeted(session);

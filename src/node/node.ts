@@ -29,7 +29,7 @@ export interface NodeInput extends Omit<CoreInput, 'boundHost' | 'secrets' | 'se
 export type RunningNode = Pick<
   NodeParts,
   | ('clock' | 'config' | 'nodes' | 'peers' | 'pings' | 'sessionLifecycle' | 'sessions')
-  | ('dialAddresses' | 'dialling' | 'rotation' | 'seeds')
+  | ('about' | 'dialAddresses' | 'dialling' | 'rotation' | 'seeds')
 >;
 
 const START_REASONS: ReadonlyMap<string, ClusterStartReason> = new Map([

@@ -5,7 +5,7 @@ import type { NodeParts } from './parts.ts';
 
 type Parts = Pick<
   NodeParts,
-  'config' | 'corroboration' | 'damper' | 'event' | 'members' | 'sessionLifecycle'
+  'changed' | 'config' | 'corroboration' | 'damper' | 'event' | 'members' | 'sessionLifecycle'
 >;
 
 export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted): void {
@@ -28,6 +28,7 @@ export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted):
     }
     case 'suspect':
     case 'fresh':
+      parts.changed();
       return event({ type: `peer.${emitted.type}`, nodeId });
     default:
       return emitted satisfies never;

@@ -11,15 +11,20 @@ const SHARED = Symbol.for('chartmesh.signals');
 
 type Signal = NodeJS.Signals;
 type Stop = () => Promise<void>;
+/** Notifies the peers of the stop, and resolves once they know of it. */
+type Announce = () => Promise<void>;
 
-/** Calls `stop` on SIGTERM or SIGINT. Returns a function that cancels this. */
-export function stopOnSignals(stop: Stop): () => void {
+/**
+ * On SIGTERM or SIGINT, calls `announce`, drains the HTTP requests, and calls `stop`. Returns a
+ * function that cancels this.
+ */
+export function stopOnSignals(stop: Stop, announce?: Announce): () => void {
   const shutdown: Shutdown = Reflect.get(globalThis, SHARED) ?? new Shutdown();
-  return shutdown.add(stop);
+  return shutdown.add(stop, announce);
 }
 
 class Shutdown {
-  readonly #stops = new Set<Stop>();
+  readonly #stops = new Map<Stop, Announce | undefined>();
   readonly #requests = new HttpRequests();
   readonly #listener = (signal: Signal): void => void this.#run(signal);
   #hasBegun = false;
@@ -30,8 +35,8 @@ class Shutdown {
     for (const signal of SIGNALS) process.prependListener(signal, this.#listener);
   }
 
-  add(stop: Stop): () => void {
-    this.#stops.add(stop);
+  add(stop: Stop, announce?: Announce): () => void {
+    this.#stops.set(stop, announce);
     return () => {
       this.#stops.delete(stop);
       if (this.#stops.size === 0 && !this.#hasBegun) this.#close();
@@ -43,8 +48,11 @@ class Shutdown {
     if (this.#hasBegun) process.exit(128 + constants.signals[signal]);
     this.#hasBegun = true;
     const endsProcess = process.listenerCount(signal) === 1;
+    const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
+    // Peers route requests to this process until they know that it is leaving.
+    if (endsProcess) await announced;
     await this.#drainRequests(endsProcess);
-    await Promise.allSettled([...this.#stops].map((stop) => stop()));
+    await Promise.allSettled([...this.#stops.keys()].map((stop) => stop()));
     if (endsProcess) process.exit();
     this.#close();
     await warnIfAlive(signal);

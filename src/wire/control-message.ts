@@ -49,7 +49,10 @@ export type ControlMessage =
     }
   | { readonly type: 'ping'; readonly nonce: number }
   | { readonly type: 'pong'; readonly nonce: number }
-  | { readonly type: 'leave'; readonly incarnation: number }
+  /** The sender's present metadata, and whether it has begun to stop. */
+  | { readonly type: 'about'; readonly isLeaving: boolean; readonly metadata: Metadata }
+  /** `published` counts the messages that the sender's run has published to topics. Default 0. */
+  | { readonly type: 'leave'; readonly incarnation: number; readonly published?: number }
   | { readonly type: 'leaveAck' }
   /** Gossip claims that the receiver is dead, or has another run. The receiver may refute it. */
   | { readonly type: 'accused'; readonly uid: string; readonly incarnation: number }

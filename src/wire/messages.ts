@@ -2,7 +2,7 @@
  * Converts control messages to records and back. A body is `[type, fields, type, fields, ...]`.
  * Later releases may append to the array `fields`; a receiver ignores fields unknown to it.
  */
-import { type Metadata, readMetadata } from '../codec/metadata.ts';
+import { type Metadata, NO_METADATA, readMetadata } from '../codec/metadata.ts';
 import { decode, encode } from './codec.ts';
 import {
   DIGEST_BYTES,
@@ -45,6 +45,7 @@ const CODES: Readonly<Record<ControlMessage['type'], number>> = {
   contact: 130,
   answersAt: 131,
   moved: 132,
+  about: 133,
 };
 
 function fieldsOf(message: ControlMessage): readonly unknown[] {
@@ -81,7 +82,9 @@ function fieldsOf(message: ControlMessage): readonly unknown[] {
     case 'pong':
       return [message.nonce];
     case 'leave':
-      return [message.incarnation];
+      return message.published ? [message.incarnation, message.published] : [message.incarnation];
+    case 'about':
+      return [message.isLeaving, Object.entries(message.metadata)];
     case 'accused':
       return [fromHex(message.uid), message.incarnation];
     case 'unreachable':
@@ -111,7 +114,7 @@ const READ: ReadonlyMap<number, Read> = new Map<number, Read>([
   [CODES.view, readView],
   [CODES.ping, ([nonce]) => (isNumber(nonce) ? { type: 'ping', nonce } : null)],
   [CODES.pong, ([nonce]) => (isNumber(nonce) ? { type: 'pong', nonce } : null)],
-  [CODES.leave, ([incarnation]) => (isCount(incarnation) ? { type: 'leave', incarnation } : null)],
+  [CODES.leave, readLeave],
   [CODES.leaveAck, () => ({ type: 'leaveAck' })],
   [CODES.accused, readAccused],
   [CODES.bye, () => ({ type: 'bye' })],
@@ -120,6 +123,7 @@ const READ: ReadonlyMap<number, Read> = new Map<number, Read>([
   [CODES.contact, readContact],
   [CODES.answersAt, readAnswersAt],
   [CODES.moved, readMoved],
+  [CODES.about, readAbout],
 ]);
 
 function readHello(fields: readonly unknown[]): ControlMessage | null {
@@ -141,6 +145,16 @@ function readHello(fields: readonly unknown[]): ControlMessage | null {
     services,
     ...(metadata && { metadata }),
   };
+}
+
+function readAbout([isLeaving, pairs]: readonly unknown[]): ControlMessage | null {
+  if (typeof isLeaving !== 'boolean') return null;
+  return { type: 'about', isLeaving, metadata: toMetadata(pairs) ?? NO_METADATA };
+}
+
+function readLeave([incarnation, published]: readonly unknown[]): ControlMessage | null {
+  if (!isCount(incarnation)) return null;
+  return { type: 'leave', incarnation, ...(isCount(published) && { published }) };
 }
 
 /** Invalid metadata is ignored, so that a later release can raise the limit and still join. */

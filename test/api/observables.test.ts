@@ -9,7 +9,9 @@ const ids = (nodes: readonly NodeInfo[]) => nodes.map(({ id }) => id);
 it('has observables as fields, which can be spread, wrapped and replaced', () => {
   const { cluster } = virtualWorld().node(A);
   const names = (owner: object) => Object.keys({ ...owner }).filter((name) => name.endsWith('$'));
-  expect(names(cluster).join()).toBe('status$,nodes$,connectedNodes$,nodeUp$,nodeDown$,events$');
+  expect(names(cluster).join()).toBe(
+    'status$,nodes$,connectedNodes$,availableNodes$,nodeUp$,nodeDown$,events$',
+  );
   expect(names(cluster.actors).join()).toBe('nameLost$,deadLetters$,busy$');
   expect(new Proxy(cluster.actors, {}).busy$).toBe(cluster.actors.busy$);
   expect(Object.assign(cluster, { nodeUp$: EMPTY }).nodeUp$).toBe(EMPTY);

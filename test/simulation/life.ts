@@ -107,6 +107,10 @@ class WatchedPlane implements DataPlane {
     return this.#node.foreign;
   }
 
+  get topicPublisher() {
+    return this.#node.topicPublisher;
+  }
+
   get drain() {
     return this.#node.drain;
   }

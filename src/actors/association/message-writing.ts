@@ -43,12 +43,25 @@ export function closeMessage(
     writer.payload(payload);
   } catch (error) {
     outbox.undo();
-    if (error !== REFUSED) throw error;
-    const { path, reason } = payloadFault(payload, foreign, writer.takesBrokenText);
-    throw new NotSerializableError(path, reason);
+    throw refusalOf(error, payload, foreign, writer);
   }
-  if (!outbox.close(target, isOneWay))
-    throw new NotSerializableError('', 'is larger than `limits.maxMessageBytes`', TOO_LARGE_HINT);
+  if (!outbox.close(target, isOneWay)) throw tooLarge();
+}
+
+/** The error for the caller, after the writer has thrown on a payload. */
+export function refusalOf(
+  thrown: unknown,
+  payload: unknown,
+  foreign: Foreign,
+  writer: Writer,
+): unknown {
+  if (thrown !== REFUSED) return thrown;
+  const { path, reason } = payloadFault(payload, foreign, writer.takesBrokenText);
+  return new NotSerializableError(path, reason);
+}
+
+export function tooLarge(): NotSerializableError {
+  return new NotSerializableError('', 'is larger than `limits.maxMessageBytes`', TOO_LARGE_HINT);
 }
 
 /** `error` is the error of the actor, if there is one. */

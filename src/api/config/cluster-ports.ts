@@ -40,8 +40,8 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly warn: (message: string, code: string) => void;
   /** Prints a line of the default log, which a node without a `logger` uses. Optional. */
   readonly print?: ((line: string) => void) | undefined;
-  /** Calls `stop` on SIGTERM or SIGINT, until the returned function is called. */
-  readonly stopOnSignals?: ((stop: () => Promise<void>) => () => void) | undefined;
+  /** Calls `announce` and then `stop` on a signal, until the returned function is called. */
+  readonly stopOnSignals?: typeof stopOnSignals | undefined;
   /** Whether `port: 0`, for any free port, is accepted. It is meant for tests. */
   readonly allowPortZero: boolean;
   /** Whether the object is a guest, which does not listen. Default false. */

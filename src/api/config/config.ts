@@ -1,5 +1,6 @@
 /** The options of `Cluster.start`, and their validation. */
 import * as v from 'valibot';
+import type { Metadata } from '../../codec/metadata.ts';
 import { InvalidClusterConfigError, preview } from '../../errors.ts';
 import { FIXED, LIMITS, LISTING, type Limits } from '../../limits.ts';
 import { isLoopback } from '../../membership/address.ts';
@@ -247,8 +248,8 @@ export interface ClusterConfig {
   readonly environment?: string | undefined;
   /**
    * Strings that other nodes read in `NodeInfo.metadata`, such as this node's role, version or HTTP
-   * port. Default: none. Names and values may have 1,024 bytes of UTF-8 in all, and are fixed until
-   * the node stops. An undefined value is left out.
+   * port. Default: none. Names and values may have 1,024 bytes of UTF-8 in all. An undefined value
+   * is left out. `setMetadata` replaces them while the node runs.
    *
    * Every peer and guest receives the metadata, and commands and the console show it, so keep
    * secrets out of it.
@@ -308,6 +309,9 @@ export interface ClusterConfig {
    * Stops the node on SIGTERM and SIGINT. Default false. Running HTTP requests get up to 4 s to
    * finish first. Unless the signal has another listener, the process exits after the stop. A
    * second signal ends the process at once.
+   *
+   * At the signal, peers remove the node from `availableNodes$`. It waits up to 250 ms for them to
+   * confirm that, before it closes a server.
    *
    * The process exits with code 0, and its HTTP servers close first. Event streams are not awaited,
    * and the warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal
@@ -516,6 +520,20 @@ function checkLastPort(lastPort: number, port: number, advertisePort: number | u
   }
 }
 
+const METADATA_SCHEMA = v.object({ metadata: CONFIG_SCHEMA.metadata.wrapped });
+const GUEST_METADATA = 'metadata describes a node: leave it out for a guest';
+
+/** Applies the rules of the option `metadata` to new metadata. */
+export function parseMetadata(
+  input: unknown,
+  { isGuest }: Pick<ParseOptions, 'isGuest'>,
+): Metadata {
+  if (isGuest) throw new InvalidClusterConfigError(GUEST_METADATA);
+  const parsed = v.safeParse(METADATA_SCHEMA, { metadata: input }, { abortEarly: true });
+  if (!parsed.success) throw new InvalidClusterConfigError(reasonOf(parsed.issues[0]));
+  return parsed.output.metadata;
+}
+
 function refuseContradictions(config: ResolvedConfig): void {
   if (config.links !== 'tcp' && (config.store === null || !requiresAuth(config))) {
     const missing = config.store === null ? 'the option store' : 'a clusterSecret, or certificates';
@@ -525,7 +543,7 @@ function refuseContradictions(config: ResolvedConfig): void {
     throw new InvalidClusterConfigError('seeds must name a node: a guest cannot be alone');
   }
   if (config.isGuest && Object.keys(config.metadata).length > 0) {
-    throw new InvalidClusterConfigError('metadata describes a node: leave it out for a guest');
+    throw new InvalidClusterConfigError(GUEST_METADATA);
   }
   if (config.store !== null && !requiresAuth(config) && !isLoopback(config.host)) {
     throw new InvalidClusterConfigError(

@@ -14,7 +14,9 @@ export interface NodeDown {
 }
 
 /** Returns the node lists behind the queries, or undefined while the node is not running. */
-export type NodeLists = () => Pick<KnownNodes, 'connected' | 'others' | 'self'> | undefined;
+export type NodeLists = () =>
+  | Pick<KnownNodes, 'available' | 'connected' | 'others' | 'self'>
+  | undefined;
 
 export class Streams {
   readonly status = new BehaviorSubject<ClusterStatus>('stopped');
@@ -30,15 +32,20 @@ export class Streams {
   readonly events$ = this.events.asObservable();
   readonly nodes$: Observable<readonly NodeInfo[]>;
   readonly connectedNodes$: Observable<readonly NodeInfo[]>;
+  readonly availableNodes$: Observable<readonly NodeInfo[]>;
 
   constructor(lists: NodeLists) {
     this.nodes$ = listOf(() => lists()?.others(), this.nodesChanged, isDeepStrictEqual);
-    this.connectedNodes$ = listOf(
-      () => lists()?.connected(),
-      this.connectedChanged,
-      (a, b) => a.length === b.length && a.every(({ id }, index) => id === b[index]?.id),
-    );
+    this.connectedNodes$ = listOf(() => lists()?.connected(), this.connectedChanged, areSameNodes);
+    this.availableNodes$ = listOf(() => lists()?.available(), this.connectedChanged, areSameNodes);
   }
+}
+
+/** Compares ids and metadata, and not the figures that change with each heartbeat. */
+function areSameNodes(a: readonly NodeInfo[], b: readonly NodeInfo[]): boolean {
+  const isSame = ({ id, metadata }: NodeInfo, index: number): boolean =>
+    id === b[index]?.id && isDeepStrictEqual(metadata, b[index].metadata);
+  return a.length === b.length && a.every(isSame);
 }
 
 /** An observable that emits the current list, and then the list after each real change. */

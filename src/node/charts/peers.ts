@@ -66,6 +66,10 @@ export class Peers extends Part<Parts> {
     this.parts.lifecycle.send({ type: 'peer.forgotten', peer: id });
   }
 
+  isSuspect(id: NodeId): boolean {
+    return this.#actors.get(id)?.getSnapshot().matches({ connected: 'suspect' }) ?? false;
+  }
+
   /** The chart's top-level state. Avoids `matches`, as it is read for each peer on each change. */
   statusOf(id: NodeId): NodeStatus {
     const state = this.#actors.get(id)?.getSnapshot().value;

@@ -22,6 +22,8 @@ export interface SessionLifecycleParts
   readonly gone: (session: Session) => void;
   /** Called before the goodbye to a guest whose session was never in the table. */
   readonly turnedAway: (session: Session) => void;
+  /** The number of messages that this run has published to topics. */
+  readonly published: () => number;
 }
 
 /**
@@ -217,7 +219,8 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   }
 
   #sayLeave(session: Session): void {
-    session.send({ type: 'leave', incarnation: this.parts.members.self.incarnation });
+    const { members, published } = this.parts;
+    session.send({ type: 'leave', incarnation: members.self.incarnation, published: published() });
   }
 
   /**

@@ -3,12 +3,12 @@ import type { ControlMessage } from '../../wire/messages.ts';
 /** The number of small messages in one record. Even with ids of the greatest length they fit. */
 const MAX_SMALL = 128;
 
-/** Groups messages into records, in order. Small messages share one; a list of nodes does not. */
+/** Groups messages into records, in order. Small messages share one; nodes and metadata do not. */
 export function batches(messages: readonly ControlMessage[]): readonly ControlMessage[][] {
   const records: ControlMessage[][] = [];
   let open: ControlMessage[] | null = null;
   for (const message of messages) {
-    if (message.type === 'hello' || message.type === 'view') {
+    if (message.type === 'hello' || message.type === 'view' || message.type === 'about') {
       records.push([message]);
       open = null;
     } else if (open && open.length < MAX_SMALL) {

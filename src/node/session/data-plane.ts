@@ -18,6 +18,8 @@ export interface DataPlane {
   /** Calls `done` once: when the peer's names are known, it is gone, or the time is up. */
   whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void;
   readonly drain: DrainPhases;
+  /** Counts the messages that this run has published to topics, for its goodbye. */
+  readonly topicPublisher: { readonly count: number };
   /** Called when the node stops. */
   stop(): void;
   /** Set only on a guest. */

@@ -98,17 +98,26 @@ export class Outbox {
     return this.#isBusy || this.queuedBytes >= this.#share(FIXED.busyShare);
   }
 
+  /** Whether `open` would refuse a message. */
+  get isFull(): boolean {
+    // Check the backlog even while a record is open, since one tick may fill many records.
+    const bytes = this.#isBegun ? this.#waiting.bytes : this.queuedBytes;
+    return bytes >= this.#limits.maxDataQueueBytes;
+  }
+
+  /** Whether the peer can decode strings with lone surrogates. */
+  get takesBrokenText(): boolean {
+    return this.#writer.takesBrokenText;
+  }
+
   /**
    * Returns the writer for one message. Null if the queue is full, unless the message is urgent.
    * End the message with `close` or `undo`.
    */
   open(isUrgent = false): Writer | null {
     if (this.#isWriting) throw new ReentryError();
-    // Check the backlog even while a record is open, since one tick may fill many records.
-    if (this.#waiting.bytes >= this.#limits.maxDataQueueBytes && !isUrgent) return this.#refuse();
+    if (this.isFull && !isUrgent) return this.#refuse();
     if (!this.#isBegun) {
-      const isFull = this.queuedBytes >= this.#limits.maxDataQueueBytes;
-      if (isFull && !isUrgent) return this.#refuse();
       this.#begin();
       this.#host.plan();
     } else if (this.#writer.length + this.#lastBytes > FULL_BYTES) {

@@ -91,6 +91,8 @@ export class Session {
   /** Set by the data plane. Data without a receiver is dropped. */
   receiver: DataReceiver | null = null;
   hasGreeted = false;
+  /** Set by the peer's goodbye: the number of messages that its run has published to topics. */
+  published?: number;
   /**
    * Whether the link was healthy when it was replaced. If so, it may be idle longer while closing.
    */

@@ -4,6 +4,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
+import type { About } from './about.ts';
 import type { Corroboration } from './corroboration.ts';
 import type { DialAddresses } from './dial-addresses.ts';
 import type { KnownNodes } from './known-nodes.ts';
@@ -12,6 +13,7 @@ import { ViewOffers } from './view-offers.ts';
 
 interface Parts extends Pick<BaseParts, 'clock' | 'config' | 'random' | 'sessions'> {
   readonly corroboration: Corroboration;
+  readonly about: About;
   readonly dialAddresses: DialAddresses;
   readonly members: Members;
   readonly nodes: KnownNodes;
@@ -37,7 +39,7 @@ export class GossipExchange extends Part<Parts> {
    * Hundreds of links with hundreds of entries each would overload a joining machine.
    */
   greet(session: Session, peerIncarnation: number): void {
-    const { members, config, dialAddresses, nodes } = this.parts;
+    const { about, members, config, dialAddresses, nodes } = this.parts;
     const { peerId: id, peerUid: uid } = session;
     const sendsWholeView =
       session.isIntroduction || members.view.size <= config.limits.maxHelloEntries;
@@ -46,6 +48,8 @@ export class GossipExchange extends Part<Parts> {
     if (session.initiator === 'remote') session.sentView = sent;
     // Send the addresses first, since the peer is about to dial the nodes in `hello`.
     dialAddresses.sendAll(session);
+    // Before `hello`, or the peer would list a leaving node as available for a moment.
+    about.sendTo(session);
     session.send({
       type: 'hello',
       incarnation: members.self.incarnation,
@@ -57,7 +61,7 @@ export class GossipExchange extends Part<Parts> {
         : members.view.digestWith({ id, uid, incarnation: peerIncarnation }),
       entries: first?.entries ?? [],
       services: [],
-      metadata: config.metadata,
+      metadata: about.metadata,
     });
     sendView(session, rest);
   }
@@ -67,6 +71,7 @@ export class GossipExchange extends Part<Parts> {
    * Otherwise two nodes that join at the same moment would not learn of each other.
    */
   catchUp(session: Session): void {
+    this.parts.about.sendTo(session);
     this.parts.dialAddresses.sendAll(session);
     sendView(session, this.parts.members.newsSince(session.sentView));
     session.sentView = [];

@@ -6,10 +6,11 @@ import type { RunIdentity } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
+import type { About } from './about.ts';
 import type { Members } from './members.ts';
 
-interface Parts
-  extends Pick<BaseParts, 'changed' | 'clock' | 'config' | 'counters' | 'peers' | 'sessions'> {
+interface Parts extends Pick<BaseParts, 'changed' | 'clock' | 'counters' | 'peers' | 'sessions'> {
+  readonly about: About;
   readonly members: Members;
 }
 
@@ -18,13 +19,19 @@ type Vitals = Pick<NodeInfo, 'processCount' | 'uptimeMs'>;
 
 type Details = Omit<NodeInfo, 'id' | 'metadata' | 'status'>;
 
+/** What a run of a node has reported in `hello` and `about`. */
+interface Reported {
+  readonly uid: string;
+  readonly metadata: Metadata;
+  readonly isLeaving: boolean;
+}
+
 /** Answers the queries of users about this node and its peers. */
 export class KnownNodes extends Part<Parts> {
   readonly #startedAt = this.parts.clock.now();
   /** A cache, since every change lists all nodes, and parsing an id is slow. */
   readonly #details = new Map<NodeId, Details>();
-  /** The metadata of each node, with the run that has sent it. */
-  readonly #metadata = new Map<NodeId, { readonly uid: string; readonly metadata: Metadata }>();
+  readonly #reported = new Map<NodeId, Reported>();
 
   get self(): RunIdentity {
     return this.parts.members.self;
@@ -53,12 +60,16 @@ export class KnownNodes extends Part<Parts> {
     changed();
   }
 
-  receiveMetadata({ peerId, peerUid: uid }: Session, metadata = NO_METADATA): void {
-    this.#metadata.set(peerId, { uid, metadata });
+  receiveAbout({ peerId, peerUid: uid }: Session, about: Partial<Omit<Reported, 'uid'>>): void {
+    const known = this.#reported.get(peerId);
+    // A run never stops leaving, and `hello` has no such flag.
+    const isLeaving = about.isLeaving ?? (known?.uid === uid && known.isLeaving);
+    this.#reported.set(peerId, { uid, metadata: about.metadata ?? NO_METADATA, isLeaving });
+    this.parts.changed();
   }
 
   forget(id: NodeId): void {
-    this.#metadata.delete(id);
+    this.#reported.delete(id);
     this.#details.delete(id);
   }
 
@@ -87,11 +98,12 @@ export class KnownNodes extends Part<Parts> {
   }
 
   #metadataOf(id: NodeId): Metadata {
-    const { config, members } = this.parts;
-    if (id === this.self.id) return config.metadata;
-    const known = this.#metadata.get(id);
+    const { about, members, sessions } = this.parts;
+    if (id === this.self.id) return about.metadata;
+    const known = this.#reported.get(id);
     // The view may already hold a later run of the node, whose metadata has yet to arrive.
-    return known && known.uid === members.view.get(id)?.uid ? known.metadata : NO_METADATA;
+    const uid = sessions.with(id)?.peerUid ?? members.view.get(id)?.uid;
+    return known && known.uid === uid ? known.metadata : NO_METADATA;
   }
 
   #detailsOf(id: NodeId): Details {
@@ -131,6 +143,14 @@ export class KnownNodes extends Part<Parts> {
     // Start from the sessions, which may be far fewer than the known nodes.
     const ids = this.peerIds().filter((id) => this.isConnected(id));
     return ids.map((id) => this.infoOf(id));
+  }
+
+  /** The connected nodes that are neither suspect nor leaving. */
+  available(): readonly NodeInfo[] {
+    const { peers } = this.parts;
+    return this.connected().filter(
+      ({ id }) => !this.#reported.get(id)?.isLeaving && !peers.isSuspect(id),
+    );
   }
 
   /** The ids of all nodes with a session, sorted. */

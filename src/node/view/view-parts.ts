@@ -1,4 +1,5 @@
 import type { BaseParts } from '../charts/base-parts.ts';
+import type { About } from './about.ts';
 import type { Corroboration } from './corroboration.ts';
 import type { DialAddresses } from './dial-addresses.ts';
 import type { GossipExchange } from './gossip-exchange.ts';
@@ -7,6 +8,7 @@ import type { Members } from './members.ts';
 
 /** The parts of `view/`, created in this order. Each may use those above it. */
 export interface ViewParts extends BaseParts {
+  readonly about: About;
   readonly corroboration: Corroboration;
   readonly members: Members;
   readonly nodes: KnownNodes;

@@ -34,6 +34,7 @@ function announcer() {
     self: { id: info('a').id, uid: '', incarnation: 1 },
     others: () => nodes,
     connected: () => nodes,
+    available: () => nodes,
   }));
   const hold = () => all.begin(chart, parseConfig({ nodeName: 'a' }));
   hold();

@@ -1,0 +1,47 @@
+/** Encodes a topic's message once for all nodes, so that a refused message reaches none of them. */
+import type { Foreign } from '../../codec/foreign.ts';
+import { Writer } from '../../codec/writer.ts';
+import { ReentryError } from '../../node/session/outbox.ts';
+import { DATA, SERVICE } from '../../wire/data.ts';
+import { refusalOf, tooLarge } from '../association/message-writing.ts';
+
+/** Begins a one-way message to the service, whose payload is a MessagePack array of three items. */
+const HEAD = Uint8Array.of(DATA.send, SERVICE, 0x93);
+
+export class TopicEncoder {
+  readonly #foreign: Foreign;
+  readonly #maxBytes: number;
+  readonly #writer: Writer;
+  #isWriting = false;
+
+  constructor(foreign: Foreign, maxBytes: number) {
+    this.#foreign = foreign;
+    this.#maxBytes = maxBytes;
+    this.#writer = new Writer(foreign, true);
+  }
+
+  /**
+   * Returns the data message `['topic', name, message]`, which is valid until the next call. Its
+   * items are written one by one, so that the limits and an error's path apply to `message` alone.
+   *
+   * @throws NotSerializableError
+   */
+  encode(name: string, message: unknown): Uint8Array {
+    if (this.#isWriting) throw new ReentryError();
+    const writer = this.#writer;
+    writer.begin(0);
+    writer.put(HEAD);
+    writer.payload('topic');
+    writer.payload(name);
+    this.#isWriting = true;
+    try {
+      writer.payload(message);
+    } catch (error) {
+      throw refusalOf(error, message, this.#foreign, writer);
+    } finally {
+      this.#isWriting = false;
+    }
+    if (writer.length > this.#maxBytes) throw tooLarge();
+    return writer.peek();
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Sends the messages of all topics to every node, and counts them. Wherever messages may have been
+ * lost, the count follows: on each new link, after a full outbox, and in the node's goodbye.
+ */
+import { ClusterNotStartedError } from '../../errors.ts';
+import { TOPICS } from '../../limits/topics.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+import type { DataPlaneHost } from '../../node/session/data-plane.ts';
+import { SERVICE } from '../../wire/data.ts';
+import type { Association } from '../association/association.ts';
+import { pauseBefore } from '../association/planned.ts';
+import { isSent } from '../association/retry-queue.ts';
+import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
+import { TopicEncoder } from './encoder.ts';
+import type { TopicSubscribers } from './subscribers.ts';
+
+interface PublisherHost extends Pick<PartHost, 'foreign' | 'limits' | 'ports'> {
+  readonly host: Pick<DataPlaneHost, 'isLeaving' | 'warn'>;
+  readonly loopback: Association;
+  readonly topicSubscribers: TopicSubscribers;
+}
+
+export class TopicPublisher extends NodePart<PublisherHost> implements ServicePart {
+  /** The number of messages that this run has published. */
+  count = 0;
+  readonly #encoder = new TopicEncoder(this.node.foreign, this.node.limits.maxMessageBytes);
+  readonly #nodes = new Set<Association>();
+  /** The nodes whose outbox was full, and that have yet to get the count. */
+  readonly #behind = new Set<Association>();
+  readonly #retry = pauseBefore(() => this.#sendCounts(), this.node.ports.clock, TOPICS.retryMs);
+  #warnedAt = Number.NEGATIVE_INFINITY;
+
+  /** @throws NotSerializableError, ClusterNotStartedError */
+  publish(name: string, message: unknown): void {
+    const { host, loopback, topicSubscribers } = this.node;
+    // The goodbye has the final count, so nobody would learn of a later message.
+    if (host.isLeaving()) throw new ClusterNotStartedError();
+    const bytes = this.#encoder.encode(name, message);
+    for (const to of this.#nodes) {
+      if (to === loopback && !topicSubscribers.has(name)) continue;
+      // The count goes first, or a fast publisher would never leave room for it.
+      if (this.#behind.has(to) && !to.outbox?.isFull) this.sendCount(to);
+      if (!to.sendEncoded(bytes)) this.#dropped(to);
+    }
+    this.count += 1;
+  }
+
+  met(association: Association): void {
+    // A release that cannot decode every string has no topics either.
+    if (association.isGuest || !association.outbox?.takesBrokenText) return;
+    this.#nodes.add(association);
+    this.sendCount(association);
+  }
+
+  lost(association: Association): void {
+    this.#nodes.delete(association);
+    this.#behind.delete(association);
+  }
+
+  stopped(): void {
+    this.#retry.stop();
+  }
+
+  sendCount(to: Association): void {
+    if (this.count === 0 || !this.#nodes.has(to)) return;
+    if (isSent(to, SERVICE, ['topic.count', this.count])) this.#behind.delete(to);
+    else this.#sendCountLater(to);
+  }
+
+  #sendCountLater(to: Association): void {
+    this.#behind.add(to);
+    this.#retry.plan();
+  }
+
+  #sendCounts(): void {
+    for (const to of this.#behind) this.sendCount(to);
+  }
+
+  #dropped(to: Association): void {
+    this.#sendCountLater(to);
+    const { clock } = this.node.ports;
+    if (clock.now() - this.#warnedAt < TOPICS.warningIntervalMs) return;
+    this.#warnedAt = clock.now();
+    // Deferred, since a listener for the warning may publish.
+    clock.endOfTurn(() => this.#warn(to.nodeId));
+  }
+
+  #warn(nodeId: NodeId): void {
+    const message =
+      `messages of topics are dropped for ${nodeId}, because its send queue is full. Its ` +
+      'subscribers get a gap. Check that node and its network, publish more slowly, or raise ' +
+      '`limits.maxDataQueueBytes`';
+    this.node.host.warn?.([{ code: 'CHARTMESH_TOPIC_OVERFLOW', message }]);
+  }
+}

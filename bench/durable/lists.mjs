@@ -13,6 +13,7 @@ import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { defineKind, entities, postgresStore, sqliteStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { short } from '../support/rounds.mjs';
+import { measureClearing } from './clearing.mjs';
 import {
   consolePage,
   fillJobs,
@@ -29,12 +30,13 @@ const DATA = {
   'tenth-of-jobs': (database) => measureJobs(database, Math.floor(COUNT / 10), false),
   'worst-jobs': (database) => measureJobs(database, COUNT, true),
 };
+const PARTS = [...Object.keys(DATA), 'clearing'];
 
 const { rounds, only, data, ...values } = readOptions({
   entities: whole(1_000_000, { min: 100_000, max: 10_000_000 }),
   rounds: whole(5, { max: 100 }),
   only: text(undefined, 'postgres, sqlite', (name) => Object.hasOwn(STORES, name)),
-  data: text(undefined, Object.keys(DATA).join(', '), (name) => Object.hasOwn(DATA, name)),
+  data: text(undefined, PARTS.join(', '), (name) => PARTS.includes(name)),
 });
 const COUNT = values.entities;
 const NOW = Date.now();
@@ -99,6 +101,7 @@ for (const [title, measure] of Object.entries(DATA)) {
   console.log(title);
   console.table(table);
 }
+if ((data ?? 'clearing') === 'clearing' && only !== 'sqlite') await measureClearing();
 
 /** Fills the table, and times a scan of it. `time` adds further results to `rows`. */
 async function prepare({ run, tidy = () => {}, serverMs = () => 0 }, statements) {

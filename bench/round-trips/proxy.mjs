@@ -18,6 +18,8 @@ export class CountingProxy {
   /** Options of `pg` that lead through this proxy. */
   options;
   tally = newTally();
+  /** The delay in each direction. Lowering it under traffic would reorder the bytes. */
+  delayMs = DELAY_MS;
   #listener;
 
   static async start({ options }) {
@@ -59,10 +61,10 @@ export class CountingProxy {
     });
     onMessages(server, false, (type) => {
       const answered = type === READY && pending.shift();
-      if (answered) setTimeout(answered, DELAY_MS);
+      if (answered) setTimeout(answered, this.delayMs);
     });
-    forward(client, server);
-    forward(server, client);
+    forward(client, server, this);
+    forward(server, client, this);
   }
 
   /** Counts a request, and returns the function to call when it has been answered. */
@@ -82,9 +84,9 @@ function newTally() {
   return { depth: 0, requests: 0, open: 0 };
 }
 
-function forward(from, to) {
-  from.on('data', (chunk) => setTimeout(() => to.write(chunk), DELAY_MS));
-  from.on('error', () => {}).on('close', () => setTimeout(() => to.destroy(), DELAY_MS));
+function forward(from, to, proxy) {
+  from.on('data', (chunk) => setTimeout(() => to.write(chunk), proxy.delayMs));
+  from.on('error', () => {}).on('close', () => setTimeout(() => to.destroy(), proxy.delayMs));
 }
 
 /** Splits a stream into messages. A client's first message, the startup, has no type byte. */

@@ -7,14 +7,17 @@ import { FailureTally } from './failure-tally.ts';
 /** Enough to share the writes of the store, and few enough to leave room for the service. */
 const AT_ONCE = 32;
 
+/** Resolves to whether one key of a turn still matches. */
+export type KeyCheck = (key: string) => Promise<boolean>;
+
 export interface BulkAction {
   readonly kind: string;
   /** The entities that match the filter now. */
   readonly pages: AsyncIterable<{ readonly rows: readonly { readonly key: string }[] }>;
   /** Resolves to whether it had an effect. */
   act(key: string): Promise<boolean>;
-  /** Checks an entity again just before its turn, for a filter that changes within a page. */
-  readonly stillMatches?: ((key: string) => Promise<boolean>) | undefined;
+  /** Checks the keys of a turn again, for a filter that changes within a page. */
+  readonly stillMatches?: ((keys: readonly string[]) => KeyCheck) | undefined;
   onProgress?(): void;
 }
 
@@ -42,9 +45,9 @@ export class Bulk {
    * their turn, and only those are taken that were counted and still match.
    */
   async run({ kind, pages, act, stillMatches, onProgress }: BulkAction): Promise<void> {
-    const actOn = async (key: string) => {
+    const actOn = async (key: string, matches: KeyCheck | undefined) => {
       try {
-        if (stillMatches && !(await stillMatches(key))) this.#unmatched += 1;
+        if (matches && !(await matches(key))) this.#unmatched += 1;
         else if (await act(key)) this.#counts.done += 1;
         else this.#counts.noEffect += 1;
       } catch (error) {
@@ -57,7 +60,12 @@ export class Bulk {
     };
     for await (const { rows } of pages) {
       const keys = rows.map(({ key }) => key).filter((key) => this.#left.delete(`${kind}/${key}`));
-      await inTurns(keys, actOn);
+      while (keys.length > 0) {
+        // All checked keys must start at once, or their check would be out of date.
+        const turn = keys.splice(0, stillMatches ? AT_ONCE : keys.length);
+        const matches = stillMatches?.(turn);
+        await inTurns(turn, (key) => actOn(key, matches));
+      }
       if (this.#left.size === 0) break;
     }
   }

@@ -15,9 +15,11 @@ export function silentNodes({ counts, names }: Scene): readonly string[] {
 /** Without a count, a kind's indexed fields, feeds and dead letters are unknown, too. */
 export function uncountedKinds({ counts, isVacant }: Scene): readonly string[] {
   if (isVacant) return [NO_WORKER];
-  return counts.machines.flatMap(({ machine, total }) =>
-    total === null ? `the store of ${titleOf(machine)} has not answered` : [],
+  const silent = counts.machines.flatMap(({ machine, total, isCounting }) =>
+    total === null && !isCounting ? `the store of ${titleOf(machine)} has not answered` : [],
   );
+  const isCounting = counts.machines.some((each) => each.isCounting);
+  return isCounting ? [...silent, 'some kinds are still being counted'] : silent;
 }
 
 /** A read of a store that is known to be slow may hold up a poll for this long. */

@@ -20,6 +20,7 @@ export class LastKnown<T> {
   #endedAt = Number.NEGATIVE_INFINITY;
   #isExpired = false;
   #wasLate = false;
+  #hasFailed = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -41,6 +42,11 @@ export class LastKnown<T> {
     return this.#last && { ...this.#last, isLate };
   }
 
+  /** Whether the last read that has ended was a failure. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
   /** Makes the next call read again. */
   expire(): void {
     this.#isExpired = true;
@@ -54,12 +60,14 @@ export class LastKnown<T> {
       .then(
         (value) => {
           this.#last = { value, at };
+          this.#hasFailed = false;
           this.#endedAt = this.#clock.now();
           this.#wasLate = this.#endedAt - startedAt > WAIT_MS;
         },
         () => {
           this.#isExpired = true;
           this.#wasLate = true;
+          this.#hasFailed = true;
         },
       );
     this.#pending = undefined;

@@ -47,6 +47,7 @@ export function summaryOf(counted: MachineTotal, chart: Chart | undefined): Mach
   return {
     machine: total.machine,
     total: total.total,
+    ...(total.isCounting && { isCounting: true }),
     halted: total.halted,
     states,
     ...(total.queue && { queue: queueViewOf(total.queue) }),

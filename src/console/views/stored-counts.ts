@@ -2,9 +2,10 @@
 import { isStored } from '../../inventory/machine-id.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InventoryReader } from '../../operations/inventory/reader.ts';
-import { withStored } from '../../operations/inventory/totals.ts';
+import { storeOf, withStored } from '../../operations/inventory/totals.ts';
 import type { Clock } from '../../ports.ts';
 import type { MachineTotal } from '../problems/source.ts';
+import { CountProgress } from './count-progress.ts';
 import { LastKnown } from './last-known.ts';
 
 /** A count reads one index entry for each entity. This keeps a kind to 200 of them a second. */
@@ -16,8 +17,12 @@ const OPEN_FACTOR = 3;
 const OPEN_MS = 3_000;
 /** A count takes several round trips, and a slow store seconds for each. */
 const IN_BACKGROUND = { timeoutMs: 30_000 };
+/** At this age a count is late, even if it only waits behind those of other kinds. */
+const MAX_AGE_MS = 45_000;
 
 interface Counted {
+  /** When the first count was requested, in milliseconds since 1970. */
+  readonly firstAt: number;
   readonly totals: LastKnown<StoredTotals>;
   openUntil: number;
 }
@@ -26,6 +31,8 @@ export class StoredCounts {
   readonly #reader: Pick<InventoryReader, 'stored'>;
   readonly #clock: Clock;
   readonly #kinds = new Map<string, Counted>();
+  /** By the id of the store. */
+  readonly #progress = new Map<string, CountProgress>();
 
   constructor(reader: Pick<InventoryReader, 'stored'>, clock: Clock) {
     this.#reader = reader;
@@ -52,16 +59,22 @@ export class StoredCounts {
   async #count(running: MachineTotal): Promise<MachineTotal> {
     const clock = this.#clock;
     const counted = this.#kinds.get(running.machine) ?? {
+      firstAt: clock.wallNow(),
       totals: new LastKnown<StoredTotals>(clock),
       openUntil: Number.NEGATIVE_INFINITY,
     };
     this.#kinds.set(running.machine, counted);
+    const progress = this.#progress.get(storeOf(running)) ?? new CountProgress(clock);
+    this.#progress.set(storeOf(running), progress);
     const factor = clock.now() < counted.openUntil ? OPEN_FACTOR : 1;
     const known = await counted.totals.get(
-      () => this.#reader.stored(running, IN_BACKGROUND),
+      () => progress.track(this.#reader.stored(running, IN_BACKGROUND)),
       ({ total }) => Math.min(total * KEEP_MS_PER_ENTITY, MAX_KEEP_MS) / factor,
     );
     const total = withStored(running, known?.value ?? null);
+    const ageMs = clock.wallNow() - (known?.at ?? counted.firstAt);
+    if (!progress.isSlow && !counted.totals.hasFailed && ageMs < MAX_AGE_MS)
+      return known ? total : { ...total, isCounting: true };
     return known?.isLate ? { ...total, countedAt: known.at } : total;
   }
 }

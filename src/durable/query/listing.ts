@@ -62,6 +62,7 @@ export async function listEntities(host: ListHost, args: unknown): Promise<PageP
   const selection = selectionOf(host.kind, filter);
   const order = orderOf(host.kind, filter);
   return Listing.run(host, selection, async (listing) => {
+    if (filter.keys) return { items: await listing.matching(filter.keys), next: null };
     const { records, next } = await listing.part(order, filter.after, filter.limit);
     const items = records.map(({ position, ...record }) => {
       const item = itemOf(record, filter.sort === null ? null : position, host);
@@ -181,21 +182,32 @@ class Listing {
     // Remove duplicates. A search may take several statements, and finds an entity twice if its
     // sort value changes between two of them.
     const distinct = [...new Set(fitting.map(({ key }) => key))];
-    const loading = this.#shared.loading.then(() =>
-      Promise.all(distinct.map((key) => this.#load(key))),
-    );
-    this.#shared.loading = loading.then(ignore, ignore);
+    const loading = this.#loadAll(distinct);
     const isLast = keys.length < limit && !hasMore;
     const next = isLast ? null : (fitting.at(-1)?.position ?? null);
     // A record's sort value may have changed since the search, so compute its position from the
     // loaded record. Leave it out if it no longer lies between `after` and `next`.
-    const records = (await loading).flat().flatMap((record) => {
+    const records = (await loading).flatMap((record) => {
       const position = order.positionOf(record.key, record.columns.fields);
       if (position === null || !this.#takes(record)) return [];
       if (after !== '' && order.compare(position, after) <= 0) return [];
       return next !== null && order.compare(position, next) > 0 ? [] : { ...record, position };
     });
     return { records: records.sort((a, b) => order.compare(a.position, b.position)), next };
+  }
+
+  /** The keys that match the filter. Their states are left out, since they may not fit a message. */
+  async matching(keys: readonly string[]): Promise<ListedItem[]> {
+    const records = await this.#loadAll(keys);
+    return records.filter((record) => this.#takes(record)).map(bareItemOf);
+  }
+
+  async #loadAll(keys: readonly string[]): Promise<readonly Loaded[]> {
+    const loading = this.#shared.loading.then(() =>
+      Promise.all(keys.map((key) => this.#load(key))),
+    );
+    this.#shared.loading = loading.then(ignore, ignore);
+    return (await loading).flat();
   }
 
   async #load(key: string): Promise<readonly Loaded[]> {
@@ -224,7 +236,7 @@ class Listing {
 function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedItem {
   const { key, columns } = record;
   const state = stateOf(record, host);
-  const own = { key, since: new Date(columns.since), revision: columns.revision ?? 0 };
+  const own = bareItemOf(record);
   // Operators' lists need the column: an item lacks the steps' inputs, which an error may quote.
   const isRedacted = columns.halted !== null && columns.halted !== fieldsOf(state).halted;
   const redacted = isRedacted && { redactedHalted: columns.halted };
@@ -235,6 +247,10 @@ function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedIt
   const remedy = `pass ${position} as \`after\` to continue after it`;
   const cause = new RangeError(`The entity ${preview(key)} does not fit into a message: ${remedy}`);
   throw new EntityError(host.kind.name, 'too_large', 'no', { cause });
+}
+
+function bareItemOf({ key, columns }: Loaded): ListedItem {
+  return { key, since: new Date(columns.since), revision: columns.revision ?? 0 };
 }
 
 function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {

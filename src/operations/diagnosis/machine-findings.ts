@@ -81,7 +81,7 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
   const causesOf = (isUnreadable: boolean) =>
     causes.filter((cause) => cause.isUnreadable === isUnreadable);
   const all: readonly MachineFinding[] = [
-    ...(total.total === null || countedAt !== null
+    ...((total.total === null && !total.isCounting) || countedAt !== null
       ? [{ type: 'uncounted', machine, countedAt } as const]
       : []),
     ...(trouble?.shortenings ?? []).map(

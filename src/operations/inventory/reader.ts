@@ -21,12 +21,20 @@ import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock } from '../../ports.ts';
+import { CountQueue } from './count-queue.ts';
 import { type Examined, examine } from './examined.ts';
 import { type InstancePage, type NodePage, onePage, readCursors } from './merged-pages.ts';
 import { NotKnownError } from './not-known.ts';
 import { Reach, type ReadCluster } from './reach.ts';
 import { countsLater, NodeTimes, rowLater, totalsLater, viewLater } from './times.ts';
-import { type MachineTotal, type NodeCounts, outdatedIn, totalsOf, withStored } from './totals.ts';
+import {
+  type MachineTotal,
+  type NodeCounts,
+  outdatedIn,
+  storeOf,
+  totalsOf,
+  withStored,
+} from './totals.ts';
 
 export interface ClusterCounts {
   readonly nodes: readonly NodeCounts[];
@@ -62,6 +70,8 @@ export class InventoryReader {
   readonly #reach: Reach;
   readonly #clock: Clock;
   readonly #times: NodeTimes;
+  /** By the id of the store. */
+  readonly #countQueues = new Map<string, CountQueue>();
   /** By hash. */
   readonly #charts = new Map<string, Chart>();
   /** The `secretNames` of each run of a node that has reported them. */
@@ -79,8 +89,8 @@ export class InventoryReader {
   }
 
   /**
-   * Never rejects: a node without an answer has a `problem`. The kinds lack `queue`, because the
-   * statements of all of them must fit into one timeout.
+   * Never rejects: a node without an answer has a `problem`. The kinds lack `queue`, which would take
+   * further statements for each of them.
    */
   async counts(options?: AskOptions): Promise<ClusterCounts> {
     const { nodes, machines } = await this.running(options);
@@ -119,7 +129,9 @@ export class InventoryReader {
   /** What the store of a kind has. Rejects when none of the kind's nodes gets its answer. */
   async stored(total: MachineTotal, options?: AskOptions, withQueue = true): Promise<StoredTotals> {
     const request: ServiceAsk = ['inventory.totals', total.machine, withQueue];
-    const answered = await this.#first(request, total.nodes, options);
+    const queue = this.#countQueues.get(storeOf(total)) ?? new CountQueue();
+    this.#countQueues.set(storeOf(total), queue);
+    const answered = await queue.run(() => this.#first(request, total.nodes, options));
     const [now, totals] = readTotals(answered.answer);
     return totalsLater(totals, this.#times.offsetOf(answered.nodeId, now));
   }

@@ -37,6 +37,8 @@ export interface MachineTotal extends MachineCounts {
   >;
   /** Set if the store has not answered for a while: its counts are those of this time. */
   readonly countedAt?: number | undefined;
+  /** Set while `total` is null only because the first count waits behind those of other kinds. */
+  readonly isCounting?: true;
   /** Entities that stand still: halted or unreadable. */
   readonly halted: number;
   /** Only of entities, and only with an answer of their store through a node of this release. */
@@ -53,6 +55,11 @@ export interface MachineTotal extends MachineCounts {
   readonly serving?: readonly (Partial<ServedKind> & { readonly node: NodeId })[];
   /** Those with the highest `version` come first. */
   readonly nodes: readonly NodeId[];
+}
+
+/** The id of a kind's store. Nodes up to 0.6.0 report none, so their stores count as one. */
+export function storeOf({ serving }: MachineTotal): string {
+  return serving?.find(({ storeId }) => storeId !== undefined)?.storeId ?? '';
 }
 
 /** `more`: from a store itself. A node may lack its link to the nodes of a kind that is served. */

@@ -20,7 +20,13 @@ export function OverviewPage({ view }: { view: Overview }) {
       <Heading
         title="Overview"
         badge={
-          <Badge tone={problems.length > 0 ? 'alarm' : 'good'}>{summaryOf(problems.length)}</Badge>
+          problems.length === 0 && machines.some(({ isCounting }) => isCounting) ? (
+            <Badge tone="plain">Counting…</Badge>
+          ) : (
+            <Badge tone={problems.length > 0 ? 'alarm' : 'good'}>
+              {summaryOf(problems.length)}
+            </Badge>
+          )
         }
       />
       <Problems problems={problems} />
@@ -55,7 +61,7 @@ export function UnservedTile({ machine, queue }: UnservedKind) {
   );
 }
 
-function Tile({ machine, total, halted, states, queue }: MachineSummary) {
+function Tile({ machine, total, isCounting, halted, states, queue }: MachineSummary) {
   if (total === null) {
     return (
       <section class="card tile" aria-label={titleOf(machine)}>
@@ -64,7 +70,7 @@ function Tile({ machine, total, halted, states, queue }: MachineSummary) {
             <a href={href({ machine })}>{titleOf(machine)}</a>
           </h2>
         </div>
-        <Unknown what="counts" />
+        {isCounting ? <Empty icon="chart" title="Counting…" /> : <Unknown what="counts" />}
       </section>
     );
   }

@@ -70,6 +70,7 @@ export const COMMANDS = {
     rooms: 'bench/rooms/run.mjs',
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
+    topics: 'bench/topics/run.mjs',
     web: 'bench/web/run.mjs',
     workers: 'bench/workers/run.mjs',
     workflows: 'bench/workflows/run.mjs',

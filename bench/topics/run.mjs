@@ -1,0 +1,122 @@
+// Topics beside Redis pub/sub and NATS: one process publishes, and the others subscribe. Needs the
+// programs redis-server and nats-server, which it starts on loopback.
+//
+//   npm run bench -- topics [--rounds 5] [--ms 1000]
+import { spawnSync } from 'node:child_process';
+import { on, once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { fork, spawn } from '../../campaigns/support/child-process.mjs';
+import { freePort } from '../../campaigns/support/free-port.mjs';
+import { readOptions, whole } from '../../campaigns/support/options.mjs';
+import { judged, showGoals } from '../support/goals.mjs';
+import { machine } from '../support/machine.mjs';
+import { natsServerVersion, startNatsServer } from '../support/nats-server.mjs';
+import { Packages } from '../support/packages.mjs';
+import { median, short } from '../support/rounds.mjs';
+import { SYSTEMS } from './systems.mjs';
+
+const IOREDIS = 'ioredis@6.2.0';
+const LOADS = [
+  { name: '3 processes, small', processes: 3, textBytes: 16, batch: 1_000 },
+  { name: '10 processes, small', processes: 10, textBytes: 16, batch: 1_000 },
+  { name: '3 processes, 10 kB', processes: 3, textBytes: 10_000, batch: 50 },
+];
+const TIMED_MESSAGES = 300;
+const { rounds, ms } = readOptions({ rounds: whole(5), ms: whole(1_000) });
+
+const redisVersion = spawnSync('redis-server', ['--version'], { encoding: 'utf8' }).stdout;
+if (!redisVersion || !natsServerVersion()) throw new Error('install redis-server and nats-server');
+const packages = new Packages(fileURLToPath(new URL('../../.tmp/topic-rivals', import.meta.url)));
+const problem = packages.has(IOREDIS) ? null : packages.install(IOREDIS);
+if (problem) throw new Error(`${IOREDIS} cannot be installed: ${problem}`);
+const servers = {
+  importer: packages.importer(),
+  redisPort: await startRedis(),
+  natsAddress: await startNatsServer(),
+};
+
+console.log(machine(), redisVersion.trim(), natsServerVersion());
+const results = [];
+for (const load of LOADS) results.push(await measure(load));
+console.table(
+  results.flat().map(({ load, system, rate, latencyUs }) => ({
+    load,
+    system,
+    'deliveries/s': short(rate),
+    'median latency, us': short(latencyUs),
+  })),
+);
+const [[own, ...rivals]] = results;
+const bestRate = Math.max(...rivals.map(({ rate }) => rate));
+const bestLatency = Math.min(...rivals.map(({ latencyUs }) => latencyUs));
+showGoals([
+  judged('rate beside the best rival', { measured: own.rate / bestRate }, { atLeast: 1.5 }),
+  judged('latency beside the best rival', { measured: own.latencyUs / bestLatency }, { atMost: 1 }),
+]);
+// The servers end with this process.
+process.exit();
+
+/** The systems take turns in each round. The first round only warms them up. */
+async function measure(load) {
+  const groups = [];
+  for (const system of Object.keys(SYSTEMS)) {
+    groups.push({ system, members: await startGroup(system, load), rates: [], latencies: [] });
+  }
+  for (let round = 0; round <= rounds; round += 1) {
+    for (const { system, members, rates, latencies } of groups) {
+      const [publisher, ...subscribers] = members;
+      const rate = await publisher.call('flood', ms);
+      await publisher.call('trickle', TIMED_MESSAGES);
+      const figures = await Promise.all(subscribers.map(({ call }) => call('figures')));
+      if (figures.some(({ gaps }) => gaps > 0)) throw new Error(`${system} has had a gap`);
+      if (round === 0) continue;
+      rates.push(rate);
+      latencies.push(...figures.map(({ latencyUs }) => latencyUs));
+    }
+  }
+  await Promise.all(groups.flatMap(({ members }) => members.map(({ end }) => end())));
+  return groups.map(({ system, rates, latencies }) => ({
+    load: load.name,
+    system,
+    rate: median(rates),
+    latencyUs: median(latencies),
+  }));
+}
+
+async function startGroup(system, load) {
+  const ports = await Promise.all(Array.from({ length: load.processes }, () => freePort()));
+  const members = [];
+  for (const index of ports.keys())
+    members.push(await startMember({ ...servers, ...load, system, ports, index }));
+  await Promise.all(members.map(({ call }) => call('ready')));
+  return members;
+}
+
+async function startMember(options) {
+  const child = fork(fileURLToPath(new URL('process.mjs', import.meta.url)), [
+    JSON.stringify(options),
+  ]);
+  const answer = async () => {
+    const [[value]] = await once(child, 'message', { signal: AbortSignal.timeout(ms + 60_000) });
+    return value;
+  };
+  await answer();
+  return {
+    call: (...command) => {
+      child.send(command);
+      return answer();
+    },
+    end: () => child.kill('SIGKILL') && once(child, 'exit'),
+  };
+}
+
+async function startRedis() {
+  const port = await freePort();
+  const server = spawn('redis-server', ['--bind', '127.0.0.1', '--port', `${port}`, '--save', '']);
+  let log = '';
+  for await (const [text] of on(server.stdout, 'data', { signal: AbortSignal.timeout(30_000) })) {
+    log += text;
+    if (log.includes('Ready to accept connections')) break;
+  }
+  return port;
+}

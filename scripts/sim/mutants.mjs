@@ -671,11 +671,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/actors/actor-node.ts',
-        'if (present?.association.uid === peerUid) return present.move(session);',
-        `if (present?.association.uid === peerUid) {
-      this.incomingMonitors.lost(present.association);
-      return present.move(session);
-    }`,
+        'present.move(session);',
+        'this.incomingMonitors.lost(present.association); present.move(session);',
       ),
     ],
   },

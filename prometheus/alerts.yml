@@ -1,7 +1,8 @@
 # Alerts for the entities of chartmesh. Name this file under `rule_files` of Prometheus.
 #
 # Each node that serves a kind reports the numbers of the whole store, so the rules take the maximum
-# of the nodes and never their sum. `job` keeps clusters apart.
+# of the nodes. Only the metrics of steps are each node's own, and are summed.
+# `job` keeps clusters apart.
 groups:
   - name: chartmesh
     rules:
@@ -79,3 +80,32 @@ groups:
         annotations:
           summary: "No node can count {{ $labels.entity }}"
           description: "Their store is away or too slow, or their nodes have stopped: see `chartmesh doctor`."
+
+      # A counter appears with its first failures, which `increase` misses, so a new one counts in full.
+      - alert: ChartmeshStepsFailed
+        expr: |
+          sum by (job, entity, step) (
+            (
+              chartmesh_step_failures_total{outcome="final"}
+              unless last_over_time(chartmesh_step_failures_total{outcome="final"}[1d] offset 15m)
+            )
+            or increase(chartmesh_step_failures_total{outcome="final"}[15m])
+          ) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The step {{ $labels.step }} of {{ $labels.entity }} has failed its last attempt"
+          description: "See the causes with `chartmesh ls entities KIND --failed`, or with `--halted`. Remove them, then use `chartmesh retry` with that flag."
+
+      # A wait is measured when it ends, so a paused limit raises this alert only after `resume`.
+      - alert: ChartmeshStepsWaiting
+        expr: |
+          sum by (job, entity, step) (
+            rate(chartmesh_step_wait_sum[15m]) or rate(chartmesh_step_wait_seconds_sum[15m])
+          ) / sum by (job, entity, step) (
+            rate(chartmesh_step_wait_count[15m]) or rate(chartmesh_step_wait_seconds_count[15m])
+          ) > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The step {{ $labels.step }} of {{ $labels.entity }} waits {{ $value | humanizeDuration }} for a permit, on average"
+          description: "See `chartmesh ls limits`. Raise the limit, or add workers if it has `perNode`."

@@ -156,3 +156,55 @@ tests:
             exp_annotations:
               summary: No node can count orders
               description: "Their store is away or too slow, or their nodes have stopped: see `chartmesh doctor`."
+  # The first failures come at once, scrapes fail for ten minutes, and a further job fails later.
+  - interval: 1m
+    input_series:
+      - series: 'chartmesh_step_failures_total{job="shop", instance="a", entity="orders", step="pay", outcome="final"}'
+        values: _x5 50x19 _x10 50x24 51x20
+      - series: 'chartmesh_step_failures_total{job="shop", instance="b", entity="orders", step="pay", outcome="final"}'
+        values: _x5 3x75
+      - series: 'chartmesh_step_failures_total{job="shop", instance="a", entity="carts", step="pay", outcome="retried"}'
+        values: 0+9x80
+    alert_rule_test:
+      - { alertname: ChartmeshStepsFailed, eval_time: 4m, exp_alerts: [] }
+      - alertname: ChartmeshStepsFailed
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { job: shop, entity: orders, step: pay, severity: warning }
+            exp_annotations:
+              summary: The step pay of orders has failed its last attempt
+              description: "See the causes with `chartmesh ls entities KIND --failed`, or with `--halted`. Remove them, then use `chartmesh retry` with that flag."
+      - { alertname: ChartmeshStepsFailed, eval_time: 22m, exp_alerts: [] }
+      - { alertname: ChartmeshStepsFailed, eval_time: 48m, exp_alerts: [] }
+      - alertname: ChartmeshStepsFailed
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { job: shop, entity: orders, step: pay, severity: warning }
+            exp_annotations:
+              summary: The step pay of orders has failed its last attempt
+              description: "See the causes with `chartmesh ls entities KIND --failed`, or with `--halted`. Remove them, then use `chartmesh retry` with that flag."
+      - { alertname: ChartmeshStepsFailed, eval_time: 78m, exp_alerts: [] }
+  # The node b reports through the Collector, which adds the unit.
+  - interval: 1m
+    input_series:
+      - series: 'chartmesh_step_wait_sum{job="shop", instance="a", entity="orders", step="pay"}'
+        values: 0+600x30
+      - series: 'chartmesh_step_wait_count{job="shop", instance="a", entity="orders", step="pay"}'
+        values: 0+1x30
+      - series: 'chartmesh_step_wait_seconds_sum{job="shop", instance="b", entity="orders", step="pay"}'
+        values: 0+1801x30
+      - series: 'chartmesh_step_wait_seconds_count{job="shop", instance="b", entity="orders", step="pay"}'
+        values: 0+1x30
+      - series: 'chartmesh_step_wait_sum{job="shop", instance="a", entity="carts", step="pay"}'
+        values: 0+8000x30
+      - series: 'chartmesh_step_wait_count{job="shop", instance="a", entity="carts", step="pay"}'
+        values: 0+10x30
+    alert_rule_test:
+      - { alertname: ChartmeshStepsWaiting, eval_time: 4m, exp_alerts: [] }
+      - alertname: ChartmeshStepsWaiting
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: shop, entity: orders, step: pay, severity: warning }
+            exp_annotations:
+              summary: The step pay of orders waits 20m 0s for a permit, on average
+              description: "See `chartmesh ls limits`. Raise the limit, or add workers if it has `perNode`."

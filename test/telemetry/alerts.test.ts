@@ -8,7 +8,7 @@ import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine, fromPromise, sendTo, setup } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
-import { entity } from '../../src/machine.ts';
+import { entity, limit, sequence } from '../../src/machine.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { LocalNode } from '../support/local-node.ts';
@@ -57,11 +57,31 @@ test('the exporter has each metric and label of the rules', async () => {
   expect(lines).toContain('chartmesh_entity_stuck{entity="orders",state="packing"} 1');
   expect(lines).toContainEqual(expect.stringMatching(/^chartmesh_feed_waiting{.*"mail"} [1-9]/));
   const used = [...rules.matchAll(/expr: \w+ by \(job, (.*?)\) \((\w+)/g)];
-  expect(used).toHaveLength(alertsIn(rules).length);
+  expect(used).toHaveLength(alertsIn(rules).filter((name) => !name.includes('Steps')).length);
   for (const [, labels = '', name] of used) {
     const line = lines.find((each) => each.startsWith(`${name}{`));
     expect(line?.match(/\w+(?==")/g), name).toEqual(labels.split(', '));
   }
+});
+
+test('the exporter has the metrics and labels of the rules on steps', async () => {
+  const { scrape, cluster } = await shop();
+  const machine = sequence()
+    .step('send', () => Promise.reject(new Error('503')), {
+      retries: 0,
+      mayFail: 'always',
+      limit: limit('smtp', { concurrency: 1 }),
+    })
+    .done();
+  await (await entities(cluster, defineKind({ name: 'mails', machine })).create('m')).result();
+  const lines = await scrape();
+  expect(lines).toContain(
+    'chartmesh_step_failures_total{entity="mails",step="send",outcome="final"} 1',
+  );
+  const names = new Set(rules.replaceAll('_seconds', '').match(/chartmesh_step_\w+/g));
+  expect(names.size).toBe(3);
+  for (const name of names)
+    expect(lines).toContainEqual(expect.stringContaining(`${name}{entity="mails",step="send"`));
 });
 
 test('a store outage is reported, and clears no alert', async () => {
@@ -112,7 +132,7 @@ describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => 
     execFileSync(promtool ?? '', args, { encoding: 'utf8' });
 
   test('accepts the rules', { tags: 'slow' }, () => {
-    expect(run('check', 'rules', RULES)).toContain('SUCCESS: 9 rules found');
+    expect(run('check', 'rules', RULES)).toContain('SUCCESS: 11 rules found');
   });
 
   test('sees each alert fire once per kind, whatever the number of nodes', {

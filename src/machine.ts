@@ -4,7 +4,7 @@ export type { ReplyTo } from './actors/association/reply-to.ts';
 export { reply } from './actors/refs/reply.ts';
 export type * from './durable/machine/action-key.ts';
 export type { StepArgs } from './durable/machine/attempts.ts';
-export { cron } from './durable/machine/cron.ts';
+export { cron, nextCronTime } from './durable/machine/cron.ts';
 export { withDeferred } from './durable/machine/defer.ts';
 export { isDefiniteFailure } from './durable/machine/definite-failure.ts';
 export { type Limit, type LimitOptions, limit, type Rate } from './durable/machine/limit.ts';

@@ -36,7 +36,11 @@ const RECIPES = {
   saga: [everyBlockOf('docs/recipes/saga.md', 'ts'), everyBlockOf('docs/recipes/saga.md', 'text')],
   schedule: [
     everyBlockOf('docs/recipes/schedule.md', 'ts'),
-    everyBlockOf('docs/recipes/schedule.md', 'text'),
+    everyBlockOf('docs/recipes/schedule.md', 'text').slice(0, 1),
+  ],
+  'edited schedule': [
+    everyBlockOf('docs/recipes/schedule.md', 'ts').slice(1),
+    everyBlockOf('docs/recipes/schedule.md', 'text').slice(1),
   ],
   webhook: [
     everyBlockOf('docs/recipes/webhook.md', 'ts'),
@@ -64,7 +68,7 @@ test('each recipe requires names, and has no cast beside the `types` of XState',
   // The agent's page shows parts of examples/agent, which has its own tests.
   const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent)/.test(page)).flatMap(fencesOf);
   const programs = blocks.filter(({ language }) => language !== 'text');
-  expect(programs).toHaveLength(13);
+  expect(programs).toHaveLength(14);
   for (const { code } of programs) {
     expect(code.match(/requireNames: true/g)?.length, code).toBe(
       code.match(/defineKind\(/g)?.length,

@@ -14,6 +14,7 @@ import { backfill } from './operate/backfill.ts';
 import { drain } from './operate/drain.ts';
 import { dropFeed } from './operate/drop-feed.ts';
 import { forget, retry } from './operate/manage.ts';
+import { withWorkerAdvice } from './operate/needs-worker.ts';
 import { reopen } from './operate/reopen.ts';
 import { repair } from './operate/repair.ts';
 import { resolve } from './operate/resolve.ts';
@@ -55,7 +56,7 @@ export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand>
     resolve,
     repair,
     reopen,
-    forget,
+    forget: withWorkerAdvice(forget),
     resend,
     discard,
     backfill,

@@ -72,6 +72,8 @@ export interface Command extends Usage {
   run(call: Call): Promise<void>;
   /** In place of `run`, when no node of the given store answers. */
   fromStore?(call: StoreCall): Promise<void>;
+  /** The same for a command that changes something. After false, it fails for the lack of nodes. */
+  withoutNodes?(call: BaseCall & Pick<Call, 'entityStore'>): Promise<boolean>;
 }
 
 /** Works on the store, and joins no cluster. */

@@ -8,8 +8,9 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { ClusterError } from '../../errors.ts';
 import { schedulerIdOf, schedulerNameOf } from '../../inventory/schedules.ts';
 import { systemClock } from '../../system/clock.ts';
-import type { Call, Command } from '../call/call.ts';
+import type { BaseCall, Call, Command } from '../call/call.ts';
 import { operatorOf } from '../call/targets.ts';
+import { changeInStore } from '../stores/stored-limits.ts';
 import { durationText, readDuration } from '../terminal/durations.ts';
 import { quoted } from '../terminal/failures.ts';
 
@@ -20,7 +21,8 @@ class UnlistedLimitsError extends ClusterError {
 
 class NoWorkerError extends ClusterError {
   readonly code = 'NO_WORKER';
-  readonly hint = 'Start a worker. Stored pauses still apply.';
+  readonly hint =
+    'Start a worker. Stored pauses still apply, and `pause LIMIT --store` needs no worker.';
 }
 
 export async function listLimits({ guest, kind, options, printer, note }: Call): Promise<void> {
@@ -66,39 +68,86 @@ export function pauseLines({ name, queued, paused }: LimitStatus): readonly stri
   ];
 }
 
+class UnstoredLimitError extends ClusterError {
+  readonly code = 'UNSTORED_LIMIT';
+  readonly hint = 'Check its name. A limit is stored once a step has used it.';
+}
+
 export const pause: Command = {
   takes: ['LIMIT'],
   own: ['duration'],
-  read: async ({ flags }) => (flags.for === undefined ? undefined : readDuration('for', flags.for)),
+  read: async (call) => pauseArgs(call),
   run: async (call) => {
-    const { guest, target: name, options, printer } = call;
-    const ms = call.event as number | undefined;
+    const { guest, target: name, options } = call;
+    const args = pauseArgs(call);
     const earlier = (await limits(guest).list(options)).find((each) => each.name === name)?.paused;
     await limits(guest)
-      .pause(name, { ...options, ms, by: operatorOf(call) })
-      .catch((error: unknown) => pointToSchedule(call, 'pause', error));
-    const end = ms === undefined ? 'until resumed' : `for ${durationText(ms)}`;
-    const lines = [`the limit ${name} is paused ${end}`];
-    if (earlier) lines.push(`this replaces the pause ${pauseText(earlier)}`);
-    printer.say(lines, { limit: name, ms: ms ?? null });
+      .pause(name, { ...options, ...args })
+      .catch((error: unknown) => changeUnlisted(call, error, 'pause', args));
+    sayPaused(call, earlier);
+  },
+  withoutNodes: async (call) => {
+    const isStored = await changeInStore(call, 'pause', pauseArgs(call));
+    if (isStored) sayPaused(call);
+    else noteUnstored(call);
+    return isStored;
   },
 };
 
 export const resume: Command = {
   takes: ['LIMIT'],
   run: async (call) => {
-    const { guest, target: name, options, printer } = call;
-    await limits(guest)
-      .resume(name, options)
-      .catch((error: unknown) => pointToSchedule(call, 'resume', error));
-    printer.say([`the limit ${name} is resumed`], { limit: name });
+    await limits(call.guest)
+      .resume(call.target, call.options)
+      .catch((error: unknown) => changeUnlisted(call, error, 'resume'));
+    sayResumed(call);
+  },
+  withoutNodes: async (call) => {
+    const isStored = await changeInStore(call, 'resume');
+    if (isStored) sayResumed(call);
+    else noteUnstored(call);
+    return isStored;
   },
 };
 
-/** Rethrows `error`. If the unknown limit is a scheduled kind, it adds the command for that. */
-async function pointToSchedule({ guest, target }: Call, event: string, error: unknown) {
+function pauseArgs(call: BaseCall) {
+  const ms = call.flags.for === undefined ? undefined : readDuration('for', call.flags.for);
+  return { ms, by: operatorOf(call) };
+}
+
+function sayPaused(call: BaseCall, earlier?: LimitStatus['paused']): void {
+  const { ms } = pauseArgs(call);
+  const end = ms === undefined ? 'until resumed' : `for ${durationText(ms)}`;
+  const lines = [`the limit ${call.target} is paused ${end}`];
+  if (earlier) lines.push(`this replaces the pause ${pauseText(earlier)}`);
+  call.printer.say(lines, { limit: call.target, ms: ms ?? null });
+}
+
+function sayResumed({ target: name, printer }: BaseCall): void {
+  printer.say([`the limit ${name} is resumed`], { limit: name });
+}
+
+function noteUnstored({ target: name, note }: BaseCall): void {
+  note(new UnstoredLimitError(`the store has no limit ${name}`));
+}
+
+/**
+ * Changes the limit in the store if no node lists it, or else rethrows `error`. If the unknown limit
+ * is a scheduled kind, it adds the command for that.
+ */
+async function changeUnlisted(
+  call: Call,
+  error: unknown,
+  event: 'pause' | 'resume',
+  args?: object,
+) {
+  const { guest, target } = call;
   if (!(error instanceof InvalidEntityOptionError)) throw error;
-  if (!(await announcedKinds(guest)).includes(schedulerNameOf(target))) throw error;
-  const command = `chartmesh send ${quoted(schedulerIdOf(target))} ${event}`;
-  throw new InvalidEntityOptionError(`${error.reason}. To ${event} the schedule, run: ${command}`);
+  if ((await announcedKinds(guest)).includes(schedulerNameOf(target))) {
+    const command = `chartmesh send ${quoted(schedulerIdOf(target))} ${event}`;
+    throw new InvalidEntityOptionError(
+      `${error.reason}. To ${event} the schedule, run: ${command}`,
+    );
+  }
+  if (!(await changeInStore(call, event, args))) throw error;
 }

@@ -1,4 +1,4 @@
-/** Runs a command that only reads on the store, when none of its nodes answers. */
+/** Runs a command on the store, when none of its nodes answers. */
 import { ClusterError, ConnectError, type ConnectReason } from '../../errors.ts';
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
 import { systemClock } from '../../system/clock.ts';
@@ -23,7 +23,9 @@ export async function withoutNodes(
   failure: unknown,
 ): Promise<void> {
   const isAbsent = failure instanceof ConnectError && ABSENT.includes(failure.reason);
-  if (!isAbsent || !opened || !command.fromStore) throw failure;
+  if (!isAbsent || !opened) throw failure;
+  if (await command.withoutNodes?.({ ...call, entityStore: opened.store })) return;
+  if (!command.fromStore) throw failure;
   const name = call.flags['cluster-name'] ?? CLUSTER_DEFAULTS.CLUSTER_NAME;
   const session = await opened.store.open(name, systemClock, { mustExist: true });
   try {

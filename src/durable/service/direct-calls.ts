@@ -12,7 +12,7 @@ import { DURABLE, LISTS } from '../../limits/durable.ts';
 import type { Clock, Random } from '../../ports.ts';
 import type { Poster } from '../inbox/poster.ts';
 import { isLimitName } from '../machine/limit.ts';
-import { pauseLimit, resumeLimit } from '../permits/limit-queries.ts';
+import { changeStoredLimit } from '../permits/limit-queries.ts';
 import { countDirectly } from '../query/direct-count.ts';
 import type { CheckedFilter } from '../query/filter.ts';
 import type { Routes } from '../routing/routes.ts';
@@ -35,8 +35,8 @@ export interface DirectHost {
   readonly random: Random;
   /** The kinds whose store was stated, and which this node does not serve. */
   kinds(): readonly string[];
-  /** Resolves once the node runs, and knows which nodes serve which kinds. Null after a stop. */
-  running(): Promise<Running | null>;
+  /** Resolves once the node runs, and knows whether these kinds are served. Null after a stop. */
+  running(kinds: readonly string[]): Promise<Running | null>;
 }
 
 export class DirectCalls {
@@ -54,7 +54,7 @@ export class DirectCalls {
 
   /** Resolves to null if a node of the kind has to answer. @throws EntityError */
   count(kind: string, filter: CheckedFilter, options?: AskOptions): Promise<number | null> {
-    return this.#run(kind, 'no', options, async ({ poster, routes, isGuest }) => {
+    return this.#run([kind], 'no', options, async ({ poster, routes, isGuest }) => {
       // A node applies the migrations, and a guest's database role may only be allowed to post.
       if ((filter.paths || isGuest) && routes.isServed(kind)) return null;
       const store = await poster.sessionFor(kind);
@@ -77,25 +77,29 @@ export class DirectCalls {
     const { clock, random } = this.#host;
     const [first] = this.#host.kinds();
     if (first === undefined || !isLimitName(args.name)) return false;
-    return this.#run(first, 'maybe', options, async ({ poster, routes, isGuest }, isOver) => {
-      if (isGuest && isServed) return false;
-      const kinds = this.#host.kinds().filter((kind) => !routes.isServed(kind));
-      const stores = new Set(await Promise.all(kinds.map((kind) => poster.sessionFor(kind))));
-      let isFound = false;
-      for (const store of stores) {
-        if (!store || (await store.readLimit(args.name)).tag === null || isOver()) continue;
-        if (isGuest) throw new EntityError(first, 'not_allowed', 'no', { wording: GUEST });
-        const limits = { store, clock, random, notify() {}, requestPause() {} };
-        await (query === 'pause' ? pauseLimit : resumeLimit)({ kind: null, limits }, args);
-        isFound = true;
-      }
-      return isFound;
-    });
+    return this.#run(
+      this.#host.kinds(),
+      'maybe',
+      options,
+      async ({ poster, routes, isGuest }, isOver) => {
+        if (isGuest && isServed) return false;
+        const kinds = this.#host.kinds().filter((kind) => !routes.isServed(kind));
+        const stores = new Set(await Promise.all(kinds.map((kind) => poster.sessionFor(kind))));
+        let isFound = false;
+        for (const store of stores) {
+          if (!store || (await store.readLimit(args.name)).tag === null || isOver()) continue;
+          if (isGuest) throw new EntityError(first, 'not_allowed', 'no', { wording: GUEST });
+          await changeStoredLimit(query, args, { store, clock, random });
+          isFound = true;
+        }
+        return isFound;
+      },
+    );
   }
 
   /** Runs idempotent work as a query would run: with its timeout, signal, retries and errors. */
   async #run<T>(
-    kind: string,
+    kinds: readonly string[],
     delivered: Delivered,
     options: AskOptions | undefined,
     work: (running: Running, isOver: () => boolean) => Promise<T>,
@@ -105,14 +109,14 @@ export class DirectCalls {
     const timeoutMs = timeLimitMs(options?.timeoutMs ?? DURABLE.askMs);
     const signal = usableSignal(options?.signal);
     const failure = (reason: EntityErrorReason, cause?: unknown) =>
-      new EntityError(kind, reason, delivered, { cause, isRepeatable: true });
+      new EntityError(kinds[0] ?? '', reason, delivered, { cause, isRepeatable: true });
     if (signal?.aborted) throw failure('cancelled', signal.reason);
     if (this.#open >= LISTS.maxOpen)
       throw failure('overloaded', new RangeError(`${LISTS.maxOpen} calls are under way`));
     let isOver = false;
     let lastError: unknown;
     const attempts = async () => {
-      const running = await this.#host.running();
+      const running = await this.#host.running(kinds);
       for (let failures = 0; running && !isOver; failures += 1) {
         try {
           return await work(running, () => isOver);

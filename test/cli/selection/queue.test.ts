@@ -168,11 +168,44 @@ describeSqlite('a queue', () => {
     const { stdout } = await cli('ls', 'entities', 'scans', '--halted');
     expect(stdout).toContain('torn: patient=[hidden]');
     expect((await cli('ls', 'limits')).stderr).toContain('the limits are not known');
-    expect((await cli('resume', 'scanner')).stderr).toContain('without a worker');
     await cluster.stop();
     expect(await cli('ls')).toMatchObject(shown);
     expect(await listed('--status', 'queued')).toEqual(['ab', 'c']);
   });
+
+  test.for(['another node', 'no node'])(
+    'with %s and no worker, --store resumes and pauses a limit',
+    async (left) => {
+      const { cluster, store, cli, stopWorker } = await queue();
+      await stopWorker();
+      const seeded = await callProgram(['resume', 'scanner', '--seed', cluster.getLocalNodeId()]);
+      expect(seeded).toMatchObject({ code: 2, stderr: expect.stringContaining('with --store') });
+      if (left === 'no node') await cluster.stop();
+      for (const args of [['scans/c'], ['scans', '--status', 'queued']]) {
+        const { code, stderr } = await cli('forget', ...args, '--yes');
+        expect(stderr).toMatch(/chartmesh pause LIMIT.*start a worker/s);
+        expect(code).toBe(left === 'no node' ? 3 : 1);
+      }
+      expect((await cli('pause', 'scaner')).code).toBe(left === 'no node' ? 3 : 2);
+      expect(await cli('pause', 'scanner', '--for', '1h', '--strict')).toMatchObject({
+        code: 0,
+        stderr: '',
+      });
+
+      const worker = (await LocalNode.start({ nodeName: 'worker', store })).cluster;
+      const scans = entities(worker, kind);
+      await expect
+        .poll(() => limits(worker).list())
+        .toMatchObject([{ running: 0, queued: 2, paused: { until: expect.any(Date) } }]);
+      // This worker lists the limit, so its lack of `guestsMayManage` decides.
+      expect((await cli('resume', 'scanner')).stderr).toContain('guestsMayManage');
+      await scans.stop();
+      await worker.stop();
+      expect((await cli('resume', 'scanner')).stdout).toBe('the limit scanner is resumed\n');
+      const next = entities((await LocalNode.start({ nodeName: 'next', store })).cluster, kind);
+      await expect.poll(() => next.count({ status: 'running' })).toBe(1);
+    },
+  );
 
   test('without a worker, a guest adds and counts jobs, but cannot pause them', async () => {
     const { store, stopWorker } = await queue();

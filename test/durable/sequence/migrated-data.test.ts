@@ -20,7 +20,7 @@ const linesInCents = ofInput((old) => ({
 }));
 
 /** Deploys the migrations while `pay` waits for its second attempt. */
-async function deploy(
+async function deployWithAllNotes(
   migrations: readonly object[],
   build = (call: Call): AnyKind['machine'] => sequence<Refund>().step('pay', call, LATER).done(),
   isRewritten = false,
@@ -47,6 +47,22 @@ async function deploy(
   await site.sim.skip(20_000);
   return { inputs, notes };
 }
+
+/** The same, with only the notes on what the migrations miss. */
+async function deploy(...given: Parameters<typeof deployWithAllNotes>) {
+  const { inputs, notes } = await deployWithAllNotes(...given);
+  return { inputs, notes: notes.filter((note) => !note.includes('with a migrated')) };
+}
+
+test('check names the step and the paths whose values will change, unless `inputs` decides', async () => {
+  expect((await deployWithAllNotes([ofInput(inCents), linesInCents])).notes).toEqual([
+    expect.stringContaining(
+      'will run `pay` with a migrated `input.amount`, `input.lines[].price`: if the step expects the old values, add `inputs: { pay: (old) => old }`',
+    ),
+  ]);
+  const kept = { ...ofInput(inCents), inputs: { pay: (old: Refund) => old } };
+  expect(await deployWithAllNotes([kept])).toEqual({ inputs: [{ amount: 7, lines }], notes: [] });
+});
 
 test.for<[string, object[], object]>([
   ['a changed value', [ofInput(inCents)], { amount: 700, lines }],

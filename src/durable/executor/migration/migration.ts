@@ -77,7 +77,8 @@ export interface Migration<TMachine = AnyStateMachine> {
    * if that migration has `context` too, and the step then gets exactly the migrated data.
    * That input keeps a top-level field that the migration removes or that only loses nested fields,
    * and a value that already differs from the context. The input of an `invoke` and the items of an
-   * `each` stay as they are too. `check` notes each of these if it misses a change.
+   * `each` stay as they are too. `check` notes each of these if it misses a change. It also
+   * notes the paths that change in a step's input.
    */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */

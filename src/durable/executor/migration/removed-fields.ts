@@ -26,6 +26,16 @@ export function removedPath(value: unknown, versions: readonly unknown[]): strin
   return null;
 }
 
+/** The paths at which two values differ. All items of an array share the path `[]`. */
+export function changedPaths(before: unknown, after: unknown, path: string): readonly string[] {
+  if (isDeepStrictEqual(before, after)) return [];
+  if (!areComparable(before, after)) return [path];
+  const [old, next] = [fieldsOf(before), fieldsOf(after)];
+  return Object.keys({ ...old, ...next }).flatMap((key) =>
+    changedPaths(old[key], next[key], Array.isArray(before) ? `${path}[]` : `${path}.${key}`),
+  );
+}
+
 function areComparable(one: unknown, other: unknown): boolean {
   if (Array.isArray(one) && Array.isArray(other)) return one.length === other.length;
   return isPlain(one) && isPlain(other);

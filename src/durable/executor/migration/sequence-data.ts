@@ -10,7 +10,9 @@ import type { StoredActor } from '../../record/entity-record.ts';
 import { type Data, type Part, passedResultsOf } from '../../sequence/parts.ts';
 import type { Incompatibility } from './incompatibilities.ts';
 import { convertsContext, own, renamed, rewritten, type Stage } from './migrations.ts';
-import { isSubset, removedPath } from './removed-fields.ts';
+import { changedPaths, isSubset, removedPath } from './removed-fields.ts';
+
+const MAX_NAMED_PATHS = 5;
 
 export class SequenceData {
   readonly #parts: readonly Part[];
@@ -23,6 +25,8 @@ export class SequenceData {
   #isPostponed = false;
   /** The first path that a migration changes, and at which the step's input had another value. */
   #conflict: string | null = null;
+  /** The paths of the step's input that `follow` has changed. */
+  readonly #changed = new Set<string>();
 
   constructor(parts: readonly Part[], stages: readonly Stage[]) {
     this.#stages = stages;
@@ -40,7 +44,11 @@ export class SequenceData {
   follow(name: string, input: unknown, stageIndex: number): unknown {
     this.#lacksInputs = true;
     if (!this.#parts.some((part) => part.name === name && part.type === 'step')) return input;
-    if (this.#mayFollow(name, input, stageIndex)) return this.#followed(input, stageIndex);
+    if (this.#mayFollow(name, input, stageIndex)) {
+      const followed = this.#followed(input, stageIndex);
+      for (const path of changedPaths(input, followed, 'input')) this.#changed.add(path);
+      return followed;
+    }
     this.#isPostponed = true;
     return input;
   }
@@ -135,6 +143,16 @@ export class SequenceData {
     }
     this.#conflict ??= path;
     return stored;
+  }
+
+  /** Describes the changes to the waiting step's input, which that step may convert once more. */
+  changedIn(name: string): Incompatibility | null {
+    const paths = [...this.#changed].sort().map((path) => `\`${path}\``);
+    if (paths.length === 0) return null;
+    const more = paths.length > MAX_NAMED_PATHS ? ' and more' : '';
+    const what = `a migrated ${paths.slice(0, MAX_NAMED_PATHS).join(', ')}${more}`;
+    const remedy = `if the step expects the old values, add \`inputs: { ${name}: (old) => old }\``;
+    return { ...staleData(name, what, remedy), reason: 'migrated_input' };
   }
 
   /** Describes what the migrations have missed in the waiting part. Both arguments are migrated. */

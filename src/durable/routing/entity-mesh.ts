@@ -7,6 +7,7 @@ import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
+import { withShortError } from '../record/long-error.ts';
 import { RecordCodec } from '../record/record-codec.ts';
 import { keyFault } from '../store/storable.ts';
 import { ShortLivedMap } from '../support/short-lived-map.ts';
@@ -104,6 +105,10 @@ export class Response {
       // error from that read.
       if (answer.type === 'answer' && answer.after)
         return this.answer({ ...answer, after: undefined });
+      if (isFinal && answer.type === 'state') {
+        const state = withShortError(answer.state);
+        if (state) return this.answer({ ...answer, state });
+      }
       const instead = writeAnswer(this.#request, unsendable(answer, error));
       this.#node.retryQueue.deliver(association, this.#endpoint, isFinal ? instead : wire, instead);
     }

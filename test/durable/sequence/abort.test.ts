@@ -133,3 +133,11 @@ test('a web client can have `cancel` with no data, with `abort`, or with fields 
   assertType<Rule>(v.object({ abort: v.boolean() }));
   assertType<Rule>(v.object({ reason: v.string() }));
 });
+
+test('the node warns once of an `abort` that is not a boolean', async () => {
+  const { site, cancel } = await started();
+  for (const abort of [undefined, null, false]) await cancel(abort);
+  expect(site.troubles).toEqual([]);
+  for (const abort of ['true', 1]) await cancel(abort);
+  expect(site.troubles).toEqual([expect.stringContaining('has the type string, so it aborts no')]);
+});

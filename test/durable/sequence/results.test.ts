@@ -67,6 +67,9 @@ test('the outputs of each and invoke are converted', async () => {
 test.for<[string, unknown]>([
   ['save.cart is an instance of a class with getters', { price, cart: new BigCart({ a: 1 }) }],
   ['save.client.apiKey is inside a class instance', new Row({ client: { apiKey: 'k' } })],
+  ['save.clients[0].apiKey is inside', new Row({ clients: [{ apiKey: 'k' }] })],
+  ['save.rows[0].apiKey is inside', new Row({ rows: [new Row({ apiKey: 'k' })] })],
+  ['save.rows[0].db.apiKey is inside', new Row({ rows: [{ db: new Row({ apiKey: 'k' }) }] })],
   ['save is a class instance without public fields', new WeakMap()],
   ['save.next is a circular reference', loop],
   ['save is nested too deeply', endless()],
@@ -131,4 +134,11 @@ test('an instance with one of the node’s secretNames is not converted', async 
   const job = await sim.settle(entities(sim.node('n1').cluster, kind).create('j'));
   await sim.advance(1_000);
   expect((await sim.settle(job.snapshot()))?.halted).toContain('context.results.save');
+});
+
+test('the names of columns halt no job', async () => {
+  const row = { email: 'a@b', usage: { total_tokens: 12 } };
+  const result = new Row({ rows: [{ ...row, reload: () => {} }], emptyRow: { email: null } });
+  const { output } = await ran(saving(result).done(({ save }) => save));
+  expect(output.value).toEqual({ rows: [row], emptyRow: { email: null } });
 });

@@ -115,21 +115,23 @@ function converted(result: unknown, name: string, isSecret: IsSecret): unknown {
     maxValues: RECORD_LIMITS.maxValues,
     cut: (_, limit) => refuse(LIMIT_TEXTS[limit]),
   });
-  const copy = (container: object, isInInstance: boolean) =>
+  const copy = (container: object, isInInstance: boolean, isInRow: boolean) =>
     walk.into(container, (part, key) => {
       path.push(typeof key === 'string' ? stepTo(key) : `[${String(key)}]`);
-      if (isInInstance && typeof key === 'string' && isSecret(key))
+      if (isInInstance && !isInRow && part != null && typeof key === 'string' && isSecret(key))
         refuse('is inside a class instance, and may be a secret');
-      const plain = convert(part, isInInstance);
+      // A step may return a query's rows by themselves, so refusing their columns protects nothing.
+      const isRow = Array.isArray(container) && path.at(-2) === '.rows' && isPlain(part);
+      const plain = convert(part, isInInstance, isInRow || isRow);
       path.pop();
       return plain;
     });
-  const convert = (given: unknown, isInInstance: boolean): unknown => {
+  const convert = (given: unknown, isInInstance: boolean, isInRow = false): unknown => {
     if (typeof given === 'function' && isInInstance) return undefined;
     if (isOpaque(given) || isError(given)) return given;
     const value: object = Object(given);
     if (isPlain(value) || isCollection(value)) {
-      const plain = copy(value, isInInstance);
+      const plain = copy(value, isInInstance, isInRow);
       const hasShrunk = isSet(value) && fieldsOf(plain).size !== value.size;
       return hasShrunk ? refuse('is a set whose items would become equal') : plain;
     }
@@ -141,7 +143,7 @@ function converted(result: unknown, name: string, isSecret: IsSecret): unknown {
     }
     if (hasGetters(value)) refuse('is an instance of a class with getters');
     if (Object.keys(value).length === 0) refuse('is a class instance without public fields');
-    return copy(value, true);
+    return copy(value, true, false);
   };
   return convert(result, false);
 }

@@ -45,6 +45,7 @@ export class Bulk {
    * their turn, and only those are taken that were counted and still match.
    */
   async run({ kind, pages, act, stillMatches, onProgress }: BulkAction): Promise<void> {
+    if (this.#left.size === 0) return;
     const actOn = async (key: string, matches: KeyCheck | undefined) => {
       try {
         if (matches && !(await matches(key))) this.#unmatched += 1;

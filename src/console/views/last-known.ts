@@ -17,13 +17,14 @@ export class LastKnown<T> {
   readonly #clock: Clock;
   #last: Omit<Known<T>, 'isLate'> | undefined;
   #pending: { readonly done: Promise<void>; readonly since: number } | undefined;
-  #endedAt = Number.NEGATIVE_INFINITY;
+  #endedAt: number;
   #isExpired = false;
   #wasLate = false;
   #hasFailed = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#endedAt = clock.now();
   }
 
   /**
@@ -45,6 +46,11 @@ export class LastKnown<T> {
   /** Whether the last read that has ended was a failure. */
   get hasFailed(): boolean {
     return this.#hasFailed;
+  }
+
+  /** The time since the last result arrived, or the wait for the first one so far. */
+  get ageMs(): number {
+    return this.#clock.now() - this.#endedAt;
   }
 
   /** Makes the next call read again. */

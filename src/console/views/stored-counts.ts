@@ -21,8 +21,6 @@ const IN_BACKGROUND = { timeoutMs: 30_000 };
 const MAX_AGE_MS = 45_000;
 
 interface Counted {
-  /** When the first count was requested, in milliseconds since 1970. */
-  readonly firstAt: number;
   readonly totals: LastKnown<StoredTotals>;
   openUntil: number;
 }
@@ -59,7 +57,6 @@ export class StoredCounts {
   async #count(running: MachineTotal): Promise<MachineTotal> {
     const clock = this.#clock;
     const counted = this.#kinds.get(running.machine) ?? {
-      firstAt: clock.wallNow(),
       totals: new LastKnown<StoredTotals>(clock),
       openUntil: Number.NEGATIVE_INFINITY,
     };
@@ -72,8 +69,8 @@ export class StoredCounts {
       ({ total }) => Math.min(total * KEEP_MS_PER_ENTITY, MAX_KEEP_MS) / factor,
     );
     const total = withStored(running, known?.value ?? null);
-    const ageMs = clock.wallNow() - (known?.at ?? counted.firstAt);
-    if (!progress.isSlow && !counted.totals.hasFailed && ageMs < MAX_AGE_MS)
+    const { hasFailed, ageMs } = counted.totals;
+    if (!progress.isSlow && !hasFailed && ageMs < MAX_AGE_MS)
       return known ? total : { ...total, isCounting: true };
     return known?.isLate ? { ...total, countedAt: known.at } : total;
   }

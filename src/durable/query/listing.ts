@@ -9,6 +9,7 @@ import type { EntityKind } from '../entity/kind/kind.ts';
 import { readOf } from '../entity/kind/read-of.ts';
 import { shownState } from '../entity/storage/shown-state.ts';
 import { activityOf } from '../record/due-times.ts';
+import { withShortError } from '../record/long-error.ts';
 import type { RecordColumns, StoreSession } from '../store/entity-store.ts';
 import { firstRows } from '../store/first-rows.ts';
 import { type Conditions, type Found, meets } from '../store/search.ts';
@@ -60,9 +61,14 @@ interface Loaded {
 export async function listEntities(host: ListHost, args: unknown): Promise<PagePart> {
   const filter = checkFilter('list', args);
   const selection = selectionOf(host.kind, filter);
+  const { keys } = filter;
+  if (keys) {
+    const conditions = selection.rowConditions(host.clock.wallNow());
+    const items = await Listing.run(host, selection, (on) => on.matching(keys), conditions);
+    return { items, next: null };
+  }
   const order = orderOf(host.kind, filter);
   return Listing.run(host, selection, async (listing) => {
-    if (filter.keys) return { items: await listing.matching(filter.keys), next: null };
     const { records, next } = await listing.part(order, filter.after, filter.limit);
     const items = records.map(({ position, ...record }) => {
       const item = itemOf(record, filter.sort === null ? null : position, host);
@@ -134,7 +140,12 @@ class Listing {
     this.#shared = shared;
   }
 
-  static async run<T>(host: ListHost, selection: Selection, work: (on: Listing) => Promise<T>) {
+  static async run<T>(
+    host: ListHost,
+    selection: Selection,
+    work: (on: Listing) => Promise<T>,
+    given?: Conditions,
+  ) {
     const { store, clock } = host;
     const { name } = host.kind;
     const shared = sharedBy(host, name);
@@ -144,7 +155,8 @@ class Listing {
     }
     shared.open += 1;
     try {
-      const conditions = await selection.conditions(store, shared.signatures, clock.wallNow());
+      const conditions =
+        given ?? (await selection.conditions(store, shared.signatures, clock.wallNow()));
       return await work(new Listing(host, selection, conditions, shared));
     } finally {
       shared.open -= 1;
@@ -243,6 +255,8 @@ function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedIt
   const item = { ...state, ...own, ...redacted, ...(cursor !== null && { cursor }) };
   const isLarge = record.body.length > host.maxBytes / 2;
   if (!isLarge || fits(item, host)) return item;
+  const shorter = withShortError(item);
+  if (shorter && fits(shorter, host)) return shorter;
   const position = cursor === null ? 'its key' : JSON.stringify(cursor);
   const remedy = `pass ${position} as \`after\` to continue after it`;
   const cause = new RangeError(`The entity ${preview(key)} does not fit into a message: ${remedy}`);

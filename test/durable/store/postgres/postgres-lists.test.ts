@@ -131,6 +131,25 @@ describePostgres('of 100,000 entities', () => {
     expect(await reads(...statement)).toEqual({ all: ENTITIES, inTable: 0 });
   });
 
+  test('a count along a whole index is one statement, which reads no more than its steps', async () => {
+    const read: number[] = [];
+    const searches = new PostgresSearches('shop', async (text, values) => {
+      read.push((await reads(text, values)).all);
+      return (await client.query({ text, values: [...values], rowMode: 'array' })).rows;
+    });
+    const none = { skippedStates: [], skippedSorts: [], fields: [], status: null, before: null };
+    const scan = { ...none, kind: 'orders', after: '', steps: 500, limit: null };
+    expect(await searches.find({ ...scan, along: 'states' })).toMatchObject({
+      totals: [],
+      reached: '',
+    });
+    expect(await searches.find({ ...scan, along: 'halted' })).toMatchObject({
+      totals: [{ count: 100 }],
+      reached: null,
+    });
+    expect(read.map((rows) => rows < 510)).toEqual([true, true]);
+  });
+
   test('a count reads only an index, and the rows of halted entities', async () => {
     const { all, inTable } = await reads(COUNT, ['shop', 'orders', [], 1, false]);
     // Finding the four states takes a further entry each.

@@ -1,5 +1,5 @@
 /** Mistakes in jobs that only their data shows. A node reports each of them once for each kind. */
-import type { AnyActorLogic, EventObject } from 'xstate';
+import type { AnyActorLogic } from 'xstate';
 import { NotDurableError } from '../../errors/machines.ts';
 import { fieldsOf } from '../../fields.ts';
 import { partsOf } from '../sequence/parts.ts';
@@ -24,18 +24,4 @@ export function warnOfManyStarts(host: EffectHost, kind: string, count: number):
   const what = `One transition starts ${count.toLocaleString('en')} entities of '${kind}', which blocks the node`;
   const remedy = 'Start one entity for each batch of about 1,000 items, and let it start those.';
   host.warn(new NotDurableError(what, remedy));
-}
-
-/** A form or a query string gives `'true'`, with which the step keeps running. */
-export function warnOfIgnoredAbort(
-  host: EffectHost,
-  logic: AnyActorLogic,
-  event: EventObject,
-): void {
-  if (event.type !== 'cancel' || !partsOf(logic)) return;
-  const { abort } = fieldsOf(event);
-  if (abort == null || typeof abort === 'boolean') return;
-  if (!host.attempts.isFirstWarning({ entity: host.id, step: 'cancel' }, 'abort')) return;
-  const what = `The \`abort\` of a \`cancel\` has the type ${typeof abort}, so it aborts no step`;
-  host.warn(new NotDurableError(what, 'Pass the boolean `true`.'));
 }

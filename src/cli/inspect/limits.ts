@@ -132,8 +132,8 @@ function noteUnstored({ target: name, note }: BaseCall): void {
 }
 
 /**
- * Changes the limit in the store if no node lists it, or else rethrows `error`. If the unknown limit
- * is a scheduled kind, it adds the command for that.
+ * Changes the limit in the store if no node lists it, or else rethrows `error`. If the unknown
+ * limit is a scheduled kind, it adds the command for that.
  */
 async function changeUnlisted(
   call: Call,

@@ -208,7 +208,7 @@ class Listing {
     return { records: records.sort((a, b) => order.compare(a.position, b.position)), next };
   }
 
-  /** The keys that match the filter. Their states are left out, since they may not fit a message. */
+  /** The keys that match the filter. It omits their states, which may not fit a message. */
   async matching(keys: readonly string[]): Promise<ListedItem[]> {
     const records = await this.#loadAll(keys);
     return records.filter((record) => this.#takes(record)).map(bareItemOf);

@@ -1,4 +1,4 @@
-/** Shortens the error of a failed sequence, whose state has it twice, so that the state can be sent. */
+/** Shortens the error of a failed sequence, whose state has it twice, to fit a message. */
 import { fieldsOf } from '../../fields.ts';
 
 /** A program's output names the command at its start, and often the cause at its end. */

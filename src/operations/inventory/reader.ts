@@ -89,8 +89,8 @@ export class InventoryReader {
   }
 
   /**
-   * Never rejects: a node without an answer has a `problem`. The kinds lack `queue`, which would take
-   * further statements for each of them.
+   * Never rejects: a node without an answer has a `problem`. The kinds lack `queue`, which would
+   * take further statements for each of them.
    */
   async counts(options?: AskOptions): Promise<ClusterCounts> {
     const { nodes, machines } = await this.running(options);

@@ -77,7 +77,7 @@ type AskParts = readonly [
  */
 type RecordParts = readonly [
   Pick<EntityRecord, 'root' | 'delays'> &
-    Partial<Pick<EntityRecord, 'spent' | 'deferred' | 'parent'>>,
+    Partial<Pick<EntityRecord, 'spent' | 'deferred' | 'parent' | 'failedStep'>>,
   EntityRecord['effects'],
   readonly [
     life: string,
@@ -177,7 +177,9 @@ export class RecordForm {
   #write(record: Unwritten, resolver: ReferenceResolver, limits: SizeLimits): Uint8Array {
     const { root, delays, spent, effects, life, at, counter, firedAt, deferred } = record;
     const own = spent?.length ? { root, delays, spent } : { root, delays };
-    const state = record.parent ? { ...own, parent: record.parent } : own;
+    const { parent, failedStep } = record;
+    const linked = parent ? { ...own, parent } : own;
+    const state = failedStep ? { ...linked, failedStep } : linked;
     const held = new ShortLivedMap<string, number>();
     let holder: number = HOLDER.state;
     this.#resolver = resolver;
@@ -225,7 +227,7 @@ export class RecordForm {
     const parts: readonly unknown[] = this.#codec.readParts(bytes);
     if (parts.length === 1) return this.#upgraded(parts[0] as OldRecord);
     const [
-      { root, delays, spent = [], deferred, parent },
+      { root, delays, spent = [], deferred, parent, failedStep },
       effects,
       [life, at, counter, spilledUntil, stored, firedAt, nested],
     ] = parts as RecordParts;
@@ -246,6 +248,7 @@ export class RecordForm {
       ...(nested && { nested }),
       ...(deferred && { deferred }),
       ...(parent && { parent }),
+      ...(failedStep && { failedStep }),
       messages: [],
     };
   }

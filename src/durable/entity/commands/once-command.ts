@@ -70,10 +70,7 @@ export abstract class OnceCommand<TRequest extends CommandRequest> implements Co
     if (execution === null) return failed('not_found', 'no', undefined);
     const applied = refusal ?? (execution.isFinished ? FINISHED : this.apply(execution));
     if ('reason' in applied) return failed(applied.reason, 'no', applied.cause);
-    const remainingMs = Math.max(0, this.#givenUpAt - host.clock.now());
-    const until = host.clock.wallNow() + remainingMs + DUPLICATE_WINDOW_MS;
-    const ask = execution.asks.begin({ id, print: null, until, back: null });
-    execution.replies.close(ask, host.form.nothing);
+    addReceipt(execution, id, this.#givenUpAt, host);
     execution.deferred.release();
     return { type: 'store', halt: applied.halt?.(), notes: this.#unstoredNotes() };
   }
@@ -81,4 +78,16 @@ export abstract class OnceCommand<TRequest extends CommandRequest> implements Co
   #unstoredNotes(): readonly StoredNote[] {
     return this.#isNoted ? [] : [this.note(this.parts.host.clock.wallNow())];
   }
+}
+
+/** Stores a command's receipt with the next write, for as long as its caller may send it again. */
+export function addReceipt(
+  execution: Execution,
+  id: string,
+  givenUpAt: number,
+  { clock, form }: EntityParts['host'],
+): void {
+  const until = clock.wallNow() + Math.max(0, givenUpAt - clock.now()) + DUPLICATE_WINDOW_MS;
+  const ask = execution.asks.begin({ id, print: null, until, back: null });
+  execution.replies.close(ask, form.nothing);
 }

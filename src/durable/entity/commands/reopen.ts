@@ -14,7 +14,7 @@ import { coreOf, isMachine } from '../../../xstate/machines.ts';
 import type { Execution } from '../../executor/execution.ts';
 import { halts, unreadable } from '../../executor/migration/incompatibilities.ts';
 import { reconcileRecord } from '../../executor/migration/reconcile.ts';
-import { enterStates, reopenedRecord } from '../../executor/reopening/entering.ts';
+import { enterStates, REOPEN_EVENT, reopenedRecord } from '../../executor/reopening/entering.ts';
 import { newFieldsIn, risksOf } from '../../executor/reopening/risks.ts';
 import { stateAt, type Target, targetOf } from '../../executor/reopening/targets.ts';
 import { withClock } from '../../machine/now.ts';
@@ -33,8 +33,6 @@ import { generationOf } from '../storage/next-row.ts';
 import { notedError } from './noted-error.ts';
 import { planOf, type ReopenPlan } from './reopen-plan.ts';
 
-/** The event type of a reopening in the history and in feeds. No machine receives it. */
-const REOPEN_EVENT = 'chartmesh.reopen';
 const RECEIPT_KEPT_MS = 90 * 86_400_000;
 
 export type ReopenRefusal = 'not_found' | 'not_finished' | 'other_state' | 'bad_target' | 'changed';

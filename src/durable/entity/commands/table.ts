@@ -8,6 +8,7 @@ import { ReopenCommand } from './reopen.ts';
 import { RepairCommand } from './repair.ts';
 import { ResolveCommand } from './resolve.ts';
 import { RetryCommand } from './retry.ts';
+import { RetryFailedCommand } from './retry-failed.ts';
 
 const COMMANDS: {
   readonly [T in CommandType]: new (
@@ -17,6 +18,7 @@ const COMMANDS: {
   ) => Command;
 } = {
   retry: RetryCommand,
+  retryFailed: RetryFailedCommand,
   repair: RepairCommand,
   reopen: ReopenCommand,
   resolve: ResolveCommand,

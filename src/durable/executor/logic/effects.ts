@@ -7,7 +7,12 @@ import type { Delayed } from '../../../xstate/actions.ts';
 import type { Inspection } from '../../../xstate/inspection.ts';
 import type { Policies } from '../../compat/policies.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
-import type { ActorPath, StoredActor, StoredEffect } from '../../record/entity-record.ts';
+import type {
+  ActorPath,
+  FailedStep,
+  StoredActor,
+  StoredEffect,
+} from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
 import type { Admissions } from './admission.ts';
 import type { HaltWatch, OpenAttempt } from './halt-watch.ts';
@@ -93,6 +98,10 @@ export interface EffectHost {
   /** Null unless the entity is restored after its process has died or lost its lease. */
   readonly crash: Crash | null;
   readonly halts: HaltWatch;
+  /** The latest step without `atMostOnce` that has ended with the error of its last attempt. */
+  failedStep?: FailedStep | undefined;
+  /** Set while a failed sequence enters its step again, which then continues this call. */
+  retriedStep?: FailedStep | undefined;
   readonly clock: Clock;
   readonly admissions: Admissions;
   readonly attempts: RunningAttempts;

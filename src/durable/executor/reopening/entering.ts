@@ -8,6 +8,9 @@ import { hostOf } from '../logic/hosts.ts';
 import { aftersOf } from '../migration/reconcile-work.ts';
 import { startWork } from '../restore.ts';
 
+/** The event type of a reopening in the history and in feeds. No machine receives it. */
+export const REOPEN_EVENT = 'chartmesh.reopen';
+
 /** The fields that the executor and inspectors look for in any event. */
 const PROBED_FIELDS: readonly string[] = ['replyTo', 'toJSON'];
 
@@ -36,7 +39,8 @@ export function reopenedRecord(
   );
   const children = Object.fromEntries(spawned.map(([id, child]) => [id, stopped(child)]));
   const root = { ...record.root, status: 'active' as const, value, context, children };
-  return { ...record, root: { ...root, output: undefined }, delays: [], effects: [], spent: [] };
+  const { failedStep: _, ...kept } = record;
+  return { ...kept, root: { ...root, output: undefined }, delays: [], effects: [], spent: [] };
 }
 
 /** A finished record of 0.4.0 may list children as active. */

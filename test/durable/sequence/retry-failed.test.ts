@@ -1,0 +1,243 @@
+/** `retry(key, { failed: true })` continues the failed call, or refuses and changes nothing. */
+
+import { expect, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
+import { runEntity, sequence, step } from '../../../src/machine.ts';
+import { explore } from '../../../src/testing/index.ts';
+import { KindSite } from '../entities/kind-site.ts';
+import { Site } from '../entities/site.ts';
+
+const ALWAYS = { mayFail: 'always', retries: 0 } as const;
+const kindOf = (machine: AnyKind['machine'], more: object = {}): AnyKind =>
+  defineKind({ name: 'jobs', machine, ...more });
+
+class Printer {
+  isDown = true;
+  /** The number at the end of each idempotency key, and the attempt. */
+  readonly calls: string[] = [];
+  readonly pass = async ({ key, attempt }: { key: string; attempt: number }) => {
+    this.calls.push(`${key.replace(/.*#/, '#')} ${attempt}`);
+  };
+  readonly print: Printer['pass'] = async (args) => {
+    await this.pass(args);
+    if (this.isDown) throw new Error('out of paper');
+  };
+  job(options: object = {}, name: 'print' | 'press' = 'print') {
+    return sequence()
+      .step('render', this.pass)
+      .step(name, this.print, { ...ALWAYS, ...options })
+      .step('ship', this.pass)
+      .done();
+  }
+}
+
+async function ran(kind: AnyKind, ...others: AnyKind[]) {
+  const site = await KindSite.start([kind, ...others]);
+  await site.create(kind, 'j');
+  const state = () => site.snapshot(kind, 'j');
+  const retry = (more = {}) => site.run(site.of(kind).retry('j', { failed: true, ...more }));
+  const deploy = (machine: AnyKind['machine'], migration = {}) => {
+    site.kinds = [kindOf(machine, { version: 2, migrate: { 1: migration } })];
+    return site.crash();
+  };
+  const expectRefusal = async (text: string) => {
+    const before = await state();
+    const message = expect.stringMatching(`${text}.*reopen`);
+    expect(await retry()).toMatchObject({ reason: 'unexpected', delivered: 'no', message });
+    expect(await state()).toEqual(before);
+  };
+  return { site, jobs: () => site.of(kind), state, retry, deploy, expectRefusal };
+}
+
+test('each round has all retries and the same key, also after a crash', async () => {
+  const printer = new Printer();
+  const { site, state, retry } = await ran(kindOf(printer.job({ retries: 1, maxDelayMs: 1_000 })));
+  expect(JSON.stringify(await state())).not.toContain('#2');
+  expect(await retry({ failed: false })).toBe(false);
+  expect(await retry()).toBe(true);
+  await site.crash();
+  printer.isDown = false;
+  expect(await retry()).toBe(true);
+  expect(await retry()).toBe(false);
+  expect(printer.calls).toEqual(['#1 1', '#2 1', '#2 2', '#2 3', '#2 4', '#2 5', '#5 1']);
+  expect((await state()).value).toBe('done');
+});
+
+test('an `each` continues at its item, from the last checkpoint', async () => {
+  const seen: string[] = [];
+  const machine = sequence()
+    .each(
+      'print',
+      () => ['a', 'b', 'c'],
+      async ({ input, key, progress, report }) => {
+        seen.push(`${input} ${key.at(-1)} ${progress}`);
+        report(7);
+        if (seen.length === 2) throw new Error('jam');
+        return input;
+      },
+      ALWAYS,
+    )
+    .done(({ print }) => print);
+  const { retry, state } = await ran(kindOf(machine));
+  await retry();
+  expect(seen).toEqual(['a 1 undefined', 'b 2 undefined', 'b 2 7', 'c 4 undefined']);
+  expect((await state()).output.value).toEqual(['a', 'b', 'c']);
+});
+
+test('a halted job is retried, and other entities resolve to false', async () => {
+  const printer = new Printer();
+  const machine = createMachine({ initial: 'failed', states: { failed: { type: 'final' } } });
+  const chart = kindOf(machine, { name: 'charts' });
+  const { site, retry } = await ran(kindOf(printer.job({ mayFail: false })), chart);
+  printer.isDown = false;
+  expect(await retry()).toBe(true);
+  expect(printer.calls).toEqual(['#1 1', '#2 1', '#2 2', '#3 1']);
+  await site.create(chart, 'c');
+  for (const key of ['c', 'missing'])
+    expect(await site.run(site.of(chart).retry(key, { failed: true }))).toBe(false);
+  for (const bad of [{ failed: 'yes' }, { event: { type: 'cancel' } }])
+    expect(await retry(bad)).toMatchObject({ name: 'InvalidEntityOptionError' });
+});
+
+test('the history names who retried', async () => {
+  const kind = kindOf(new Printer().job(), { history: { keepMs: 3_600_000 } });
+  const { site, jobs, retry } = await ran(kind);
+  await retry({ by: 'ops' });
+  const event = { type: 'chartmesh.reopen', to: ['print'], changes: {} };
+  expect(await site.run(jobs().get('j').history())).toContainEqual(
+    expect.objectContaining({ event, by: 'ops', from: 'failed', to: 'print' }),
+  );
+});
+
+test('after `reopen`, the new key is retried', async () => {
+  const printer = new Printer();
+  const { site, jobs, retry } = await ran(kindOf(printer.job()));
+  await site.run(jobs().reopen('j', { from: 'failed', to: 'print', accept: ['print', 'ship'] }));
+  await retry();
+  expect(printer.calls).toEqual(['#1 1', '#2 1', '#3 1', '#3 2']);
+});
+
+test('a renamed step keeps its key', async () => {
+  const printer = new Printer();
+  const { deploy, retry } = await ran(kindOf(printer.job()));
+  const names = { print: 'press' };
+  await deploy(printer.job({ key: () => 'own' }, 'press'), { states: names, actors: names });
+  await retry();
+  expect(printer.calls).toEqual(['#1 1', '#2 1', '#2 2']);
+});
+
+test.for<[string, (printer: Printer) => AnyKind['machine'], object?]>([
+  ['no longer has the step', (printer) => printer.job({}, 'press')],
+  ['no idempotency key', (printer) => printer.job(), { actors: { print: null } }],
+  ['has atMostOnce', (printer) => printer.job({ mayFail: true, atMostOnce: true })],
+  [
+    '`render` a second time',
+    ({ pass }) => sequence().step('print', pass).step('render', pass).done(),
+  ],
+  ['a result of `proof`', ({ pass }) => sequence().step('proof', pass).step('print', pass).done()],
+])('an edited sequence is refused: %s', async ([text, build, migration]) => {
+  const printer = new Printer();
+  const { deploy, expectRefusal } = await ran(kindOf(printer.job()));
+  await deploy(build(printer), migration);
+  await expectRefusal(text);
+  expect(printer.calls).toHaveLength(2);
+});
+
+test('a selector that throws leaves the job failed, with its key', async () => {
+  const printer = new Printer();
+  let json = '{}';
+  const machine = sequence()
+    .invoke('print', () => JSON.parse(json), step(printer.print, { retries: 0 }), {
+      mayFail: 'always',
+    })
+    .done();
+  const { retry } = await ran(kindOf(machine));
+  json = '{';
+  expect(await retry()).toMatchObject({ reason: 'threw', cause: { name: 'SyntaxError' } });
+  json = '{}';
+  expect(await retry()).toBe(true);
+  expect(printer.calls).toEqual(['#1 1', '#1 2']);
+});
+
+test('an atMostOnce call is refused, even after the option is removed', async () => {
+  const decline = () => Promise.reject(Object.assign(new Error('no'), { retryable: false }));
+  const job = (atMostOnce: boolean) =>
+    sequence().step('pay', decline, { mayFail: true, atMostOnce }).done();
+  const { deploy, expectRefusal } = await ran(kindOf(job(true)));
+  await expectRefusal('has atMostOnce');
+  await deploy(job(false));
+  await expectRefusal('no idempotency key');
+});
+
+test.for(['cancel', 'resolve'])('a retried job that %s has given up is refused', async (way) => {
+  const printer = new Printer();
+  const { site, jobs, retry, expectRefusal } = await ran(kindOf(printer.job({ retries: 4 })));
+  await site.sim.advance(60_000);
+  await retry();
+  if (way === 'cancel') await site.run(jobs().get('j').ask({ type: 'cancel' }));
+  else await site.run(jobs().resolve('j', 'print', { error: 'printed elsewhere' }));
+  await site.sim.advance(60_000);
+  await expectRefusal(way);
+});
+
+test('a failed child and its parent are refused', async () => {
+  const child = kindOf(new Printer().job(), { name: 'children' });
+  const run = runEntity('children', { key: () => 'c' });
+  const parent = kindOf(
+    sequence()
+      .invoke('run', () => ({}), run)
+      .done(),
+  );
+  const { site, expectRefusal } = await ran(parent, child);
+  await expectRefusal('calls another entity');
+  expect(String(await site.run(site.of(child).retry('c', { failed: true })))).toContain('parent');
+});
+
+test('a request applies once if its node dies after the write', { tags: 'slow' }, async () => {
+  const printer = new Printer();
+  let owner = '';
+  const site = await Site.start(({ name }) => {
+    const print: Printer['print'] = (args) => {
+      owner ||= name;
+      return printer.print(args);
+    };
+    return [{ name: 'jobs', machine: sequence().step('print', print, ALWAYS).done() }];
+  }, 2);
+  await site.outcome(site.get('jobs', 'j').ask({ type: 'start' }));
+  await site.sim.advance(1_000);
+  const jobs = site.of('jobs', owner === 'n1' ? 'n2' : 'n1');
+  site.sim.store.loseReply(owner);
+  const retrying = jobs.retry('j', { failed: true, timeoutMs: 110_000 });
+  await site.sim.advance(50);
+  site.sim.kill(owner);
+  expect(await site.outcome(retrying)).toBe(true);
+  await site.sim.advance(30_000);
+  expect(printer.calls).toEqual(['#1 1', '#1 3']);
+});
+
+test('explore finds no second key', { tags: 'slow' }, async () => {
+  const kind = kindOf(new Printer().job());
+  let mostAttempts = 0;
+  await explore(
+    {
+      kinds: [kind],
+      world: () => ({ keys: [] as string[] }),
+      steps: {
+        render: () => {},
+        ship: () => {},
+        print: ({ world, key, attempt }) => {
+          world.keys.push(key);
+          mostAttempts = Math.max(mostAttempts, attempt);
+          throw new Error('out of paper');
+        },
+      },
+      start: ({ of }) => of(kind).create('j'),
+      may: { retries: ({ of }) => of(kind).retry('j', { failed: true }) },
+      always: { 'one key': ({ world }) => new Set(world.keys).size <= 1 },
+    },
+    { faults: 1 },
+  );
+  // One fault alone allows only a second attempt.
+  expect(mostAttempts).toBeGreaterThan(2);
+});

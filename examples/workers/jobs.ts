@@ -10,7 +10,7 @@ export const thumbnailKind = defineKind({
   ...forWorkers,
   name: 'thumbnails',
   machine: sequence<{ file: string }>()
-    .step('resize', ({ input, signal }) => resize(input.file, signal), {
+    .step('resize', ({ input, key, signal }) => resize(input.file, key, signal), {
       limit: light,
       retries: 2,
       mayFail: 'always',

@@ -2,12 +2,13 @@
 // platform. docs/entities/workers.md walks through the service.
 import { createInterface } from 'node:readline';
 import { Instance } from '../services/platform/instance.ts';
+import { bill, outage, providerUrl } from './provider.ts';
 
-const USAGE = 'type import, stop or start, or press Ctrl+C';
+const USAGE = 'type import, stop, start, outage or bill, or press Ctrl+C';
 const { PORT = '8000' } = process.env;
 const origin = `http://127.0.0.1:${PORT}`;
 const launch = (file: string, name: string) =>
-  new Instance(new URL(file, import.meta.url), name, { PORT });
+  new Instance(new URL(file, import.meta.url), name, { PORT, PROVIDER_URL: providerUrl });
 
 const api = launch('api.ts', 'api');
 let workers: readonly Instance[] = [];
@@ -40,7 +41,7 @@ async function exit(code: number): Promise<void> {
   process.exit(code);
 }
 
-const commands = new Map(Object.entries({ import: importAlbum, start, stop }));
+const commands = new Map(Object.entries({ import: importAlbum, start, stop, outage, bill }));
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void exit(0));
 
 try {

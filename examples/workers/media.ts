@@ -1,10 +1,13 @@
-// These functions stand for an image library and a video encoder. They only take time.
+// These functions stand for the client of an image provider, and for a video encoder.
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Every fiftieth photo is corrupt. */
-export async function resize(file: string, signal: AbortSignal): Promise<void> {
+export async function resize(file: string, key: string, signal: AbortSignal): Promise<void> {
   await sleep(500, undefined, { signal });
   if (/[05]0\.jpg$/.test(file)) throw new Error(`${file} has no JPEG header`);
+  const request = { method: 'POST', headers: { 'idempotency-key': key }, signal };
+  const { ok, status } = await fetch(`${process.env.PROVIDER_URL}/${file}`, request);
+  if (!ok) throw new Error(`${status} from the image provider`);
 }
 
 export function encodeScene(signal: AbortSignal): Promise<void> {

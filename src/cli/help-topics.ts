@@ -97,6 +97,9 @@ state, start with the machine's id, as in \`order.failed\`.
 --halted and --cause also select unreadable entities, but not those that only wait for a
 halted one. In --cause, … is a wildcard.
 
+--failed selects the sequences that have ended as \`failed\`, in key order. \`ls\` prints the step
+and the error of each, and --cause then matches that text.
+
 --key-prefix selects entities by the beginning of their key, and lists them in key order.
 Case matters.
 
@@ -242,6 +245,11 @@ the entity stays halted if the machine throws. After a fix of what the step retu
 --outputs discard, which calls it again. That fails for an \`atMostOnce\` step, which needs
 \`resolve\`. Without --outputs, the output is used, unless the machine throws on it again or has
 another version. The step then gets another attempt, and the node warns with OUTPUT_DISCARDED.
+
+With --failed, a failed job continues at the step that failed, with the same idempotency key and
+all its retries. Name a KIND or one ENTITY. A job is refused, and stays as it is, if it was
+cancelled or resolved with an error, has a parent, failed in an \`atMostOnce\` step or in another
+entity, or was last written by release 0.6.0 or earlier. \`reopen\` runs it under a new key.
 
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.

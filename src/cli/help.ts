@@ -75,7 +75,8 @@ Filters:
   --key-prefix TEXT      entities whose key begins with this text
   --status NAME          entities that are queued, running, delayed, active, done or halted
   --halted               entities that are halted after an error
-  --cause TEXT           halted entities whose error contains this string
+  --failed               jobs (sequences) that have ended as failed
+  --cause TEXT           halted entities, or the selected failed jobs, whose error contains this
   --where FIELD=VALUE    entities of a KIND with this value in its index; may be repeated
 
 Options for managing entities and limits:

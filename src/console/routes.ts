@@ -63,6 +63,9 @@ export const ROUTES = {
   // A handler of 0.5.0 would ignore `outputs`, so the browser sends it to routes that it lacks.
   'retry-outputs': action('retry', retry),
   'retry-many-outputs': action('retry', retryMany),
+  // The same holds for `failed` and a handler of 0.6.0.
+  'retry-failed': action('retry', retry),
+  'retry-many-failed': action('retry', retryMany),
   'send-many': action('send', sendMany),
   'forget-many': action('forget', forgetMany),
   resend: action('deadLetters', takeLetters('resend')),

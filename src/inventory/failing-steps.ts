@@ -20,6 +20,8 @@ export interface FailingStep {
 
 /** How long a step stays listed after its retry is due: twice the default timeout of a step. */
 const LISTED_MS = 120_000;
+/** How much longer a step stays listed after it has ended a job, which nothing will retry. */
+export const FAILED_JOB_MS = 3_600_000 - LISTED_MS;
 /** Bounds the steps of one kind, since spawned machines may have any number of inline steps. */
 const MAX_STEPS = 32;
 /**

@@ -30,6 +30,8 @@ export interface InstanceRow {
   readonly due: number | null;
   /** Why an entity has halted, or null. */
   readonly halted: string | null;
+  /** The step and the error of a failed job, in a list that selects such jobs. */
+  readonly failure?: string;
   /** Set for an entity whose only work is steps that wait for a permit. */
   readonly isQueued?: true;
   /** The status of an active entity of a kind with steps. Missing up to 0.5.0. */

@@ -27,6 +27,7 @@ const MAX_POSITIONS = 10_000;
 
 export class MachineRecord {
   readonly failing = new FailingSteps();
+  readonly failedJobs = new FailingSteps();
   readonly failingFeeds = new FailingSteps();
   readonly id: string;
   readonly chart: Chart;

@@ -69,6 +69,8 @@ export interface IndexQuery {
   readonly filter: object;
   readonly after: string | undefined;
   readonly limit: number;
+  /** Computes `failure` from an item of `list`. */
+  readonly failureOf?: ((item: unknown) => string | undefined) | undefined;
 }
 
 export interface IndexedEntity {
@@ -77,6 +79,8 @@ export interface IndexedEntity {
   readonly value: StateValue;
   /** Only the secrets that it quotes from the entity are hidden. */
   readonly halted: string | null;
+  /** The step and the error of a failed job. */
+  readonly failure?: string;
   /** Set if all its steps wait for a permit. */
   readonly isQueued?: true;
   /** Only if the filter has `internal.showsActivity`. */
@@ -86,7 +90,7 @@ export interface IndexedEntity {
 /** Reads a page with the public `list`. Only the last page, whose `next` is null, is short. */
 export async function listIndexed(
   handle: Handle,
-  { searches, filter, after: cursor = '[0,""]', limit }: IndexQuery,
+  { searches, filter, after: cursor = '[0,""]', limit, failureOf }: IndexQuery,
   options: AskOptions,
 ): Promise<{ readonly entities: readonly IndexedEntity[]; readonly next: string | null }> {
   const [first, after] = parseCursor<[number, string]>(cursor, ([at]) => Number.isInteger(at));
@@ -100,12 +104,14 @@ export async function listIndexed(
       const halted = fieldsOf(item).redactedHalted ?? fieldsOf(item).halted;
       const isQueued = Array.isArray(steps) && steps.every((step) => step.status === 'queued');
       const activity = ACTIVITIES.find((each) => each === fieldsOf(item).activity);
+      const failure = failureOf?.(item);
       entities.push({
         key: item.key,
         since: item.since.getTime(),
         // Logic without states has only a status.
         value: (value ?? status) as StateValue,
         halted: typeof halted === 'string' ? halted : null,
+        ...(failure && { failure }),
         ...(isQueued && { isQueued }),
         ...(activity && { activity }),
       });

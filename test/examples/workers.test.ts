@@ -1,4 +1,8 @@
-/** examples/workers as its guide starts it, with real processes. */
+/**
+ * examples/workers as its guide starts it, with real processes. With WORKERS_PICTURES it leaves
+ * screenshots in that folder.
+ */
+
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +12,7 @@ import { spawn } from '../../campaigns/support/child-process.mjs';
 import type { Live, Overview } from '../../src/console/protocol/views.ts';
 import { ROOT } from '../package/packed.ts';
 import { blockOf, everyBlockOf } from '../readme/blocks.ts';
+import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { callProgram } from '../support/call-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeSqlite } from '../support/sqlite.ts';
@@ -45,7 +50,7 @@ async function started() {
     const response = await fetch(`http://127.0.0.1:${port}/ops/api/overview`);
     return ((await response.json()) as Live<Overview>).view;
   };
-  return { file, printed, overview, type: (line: string) => child.stdin?.write(`${line}\n`) };
+  return { file, port, printed, overview, type: (line: string) => child.stdin?.write(`${line}\n`) };
 }
 
 describeSqlite('the example', () => {
@@ -70,7 +75,7 @@ describeSqlite('the example', () => {
     expect(commands).toHaveLength(3);
     await cli('pause', 'light');
     for (const line of commands) {
-      const yes = line.startsWith('reopen') ? ['--yes'] : [];
+      const yes = line.startsWith('retry') ? ['--yes'] : [];
       expect(await cli(...line.split(' '), ...yes), line).toMatchObject({ code: 0 });
     }
 
@@ -90,5 +95,70 @@ describeSqlite('the example', () => {
     for (const name of ['light', 'heavy']) await cli('resume', name);
     await expect.poll(states, PATIENT).toEqual(['2 done', '394 done', '6 failed']);
     await expect.poll(async () => (await overview())?.unserved, PATIENT).toBeUndefined();
+  });
+
+  describeBrowser('in Chromium', () => {
+    test('Retry all after an outage bills each photo once', { timeout: 480_000 }, async () => {
+      const { file, port, printed, overview, type } = await started();
+      const browser = await openBrowser();
+      onTestFinished(() => browser.close());
+      const page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
+      page.setDefaultTimeout(PATIENT.timeout);
+      const folder = process.env.WORKERS_PICTURES;
+      const picture = async (name: string) =>
+        folder && page.screenshot({ path: join(folder, `${name}.png`), animations: 'disabled' });
+      const button = (name: string) => page.getByRole('button', { name, exact: true });
+      const failed = (count: number) =>
+        page.locator('.queue .alarm').getByLabel(`${count} failed`, { exact: true });
+      const done = async () =>
+        (await overview())?.machines
+          .find(({ machine }) => machine === 'entity:thumbnails')
+          ?.states.find(({ path }) => path === 'done')?.count;
+      await expect.poll(done, PATIENT).toBe(197);
+      type('outage');
+      type('import');
+      await page.goto(`http://127.0.0.1:${port}/ops`);
+      await failed(203).waitFor();
+      await picture('overview');
+      await failed(203).click();
+      const outage = page
+        .getByRole('listitem')
+        .filter({ hasText: '197 thumbnails failed in resize: 504' });
+      await outage.waitFor();
+      await page.getByText('6 thumbnails failed in resize: … has no JPEG header').waitFor();
+      await expect
+        .poll(() => page.locator('.buttons button').allInnerTexts())
+        .toEqual(['Retry all', 'Delete all']);
+      await picture('failed');
+
+      type('outage');
+      await printed('the provider is back');
+      await page.goto(`http://127.0.0.1:${port}/ops/entities/thumbnails/album2-1.jpg`);
+      await button('Retry').waitFor();
+      await picture('job');
+      await button('Retry').click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();
+      await expect.poll(done, PATIENT).toBe(198);
+      await page.goBack();
+      await page
+        .getByRole('listitem')
+        .filter({ hasText: 'failed in resize: 504' })
+        .getByRole('button', { name: 'Retry all' })
+        .click();
+      await button('Retry 196 jobs').waitFor();
+      await picture('dialog');
+      await button('Retry 196 jobs').click();
+      await page.getByText('196 of 196 done').waitFor();
+      await expect.poll(done, PATIENT).toBe(394);
+      await failed(6).waitFor();
+      type('bill');
+      await printed('the provider bills 394 thumbnails for 394 photos');
+
+      type('stop');
+      await printed('the workers have stopped');
+      const args = ['ls', 'entities', 'thumbnails', '--failed', '--cause', 'album2'];
+      const { stdout } = await callProgram(args, { CHARTMESH_STORE: file });
+      expect(stdout.match(/resize: \S+ has no JPEG header/g)).toHaveLength(3);
+    });
   });
 });

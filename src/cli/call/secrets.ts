@@ -1,5 +1,7 @@
 /** Hides in whole values what the nodes hide in their views. */
+
 import { fieldsOf } from '../../fields.ts';
+import { failureIn } from '../../inventory/failed-jobs.ts';
 import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
 import { redactedSender, redactedText } from '../../inventory/redacted-text.ts';
 import { hidden, isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
@@ -10,6 +12,8 @@ export interface Hide {
   value(value: unknown): unknown;
   /** For the text of an error. */
   text(text: string): string;
+  /** The step and the error of a failed job. Undefined for the snapshot of any other entity. */
+  failure(snapshot: unknown): string | undefined;
   /** For a `by`, which keeps its email address. */
   sender(by: string): string;
   /** Also hides the secret values of this snapshot, where an error quotes them. */
@@ -19,6 +23,7 @@ export interface Hide {
 const REVEALING: Hide = {
   value: (value) => value,
   text: (text) => text,
+  failure: (snapshot) => failureIn(snapshot, null),
   sender: (by) => by,
   about: () => REVEALING,
 };
@@ -50,6 +55,7 @@ export function hidingNames(flags: Call['flags'], names: readonly unknown[]): Hi
   const quoting = (secrets: readonly string[]): Hide => ({
     value: (value) => hidden(value, isSecret, secrets),
     text: (text) => redactedText(withoutQuoted(text, secrets), isSecret),
+    failure: (snapshot) => failureIn(snapshot, isSecret),
     sender: (by) => redactedSender(by, isSecret),
     about: (snapshot) => quoting(secretsOfActor(snapshot, isSecret)),
   });

@@ -11,6 +11,7 @@ import { isCut, valueIn } from '../../durable/query/stored-states.ts';
 import { EnvelopeCodec } from '../../durable/record/envelope.ts';
 import type { StoreSession } from '../../durable/store/entity-store.ts';
 import { thrownText } from '../../errors/short-text.ts';
+import { failureIn } from '../../inventory/failed-jobs.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
@@ -100,12 +101,12 @@ export class StoreReader implements Reader {
     return undefined;
   }
 
-  async list(query: InstanceQuery & Pick<ListFilter, 'keyPrefix' | 'status'>) {
+  async list(query: InstanceQuery & Pick<ListFilter, 'keyPrefix' | 'status' | 'isFailed'>) {
     const { machine, state, olderThanMs = 0, isHalted = false, keyPrefix, after } = query;
     const kind = machine.slice(PREFIX.length);
     const host = { kind, chart: null, store: this.#store, clock: systemClock, form, envelopes };
     const { rows: found, last } = await listOldestFirst(host, {
-      state: state ?? null,
+      state: query.isFailed ? 'failed' : (state ?? null),
       olderThanMs,
       isHalted,
       keyPrefix,
@@ -126,7 +127,13 @@ export class StoreReader implements Reader {
       };
       return redactedRow(row, this.#isSecret);
     });
-    return { rows, next: last ? JSON.stringify({ since: last.since, key: last.key }) : null };
+    const next = last ? JSON.stringify({ since: last.since, key: last.key }) : null;
+    if (!query.isFailed) return { rows, next };
+    const failed = rows.map(async (row) => {
+      const failure = failureIn(await storedRoot(this.#store, kind, row.key), this.#isSecret);
+      return failure === undefined ? [] : { ...row, failure };
+    });
+    return { rows: (await Promise.all(failed)).flat(), next };
   }
 
   async find(key: string, { machines = [] }: FindOptions = {}): Promise<readonly FoundView[]> {

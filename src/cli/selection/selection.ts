@@ -63,7 +63,7 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
       hasRows ||= picked.length > 0;
       isEmpty &&= !hasRows;
       const rows = picked.filter(
-        ({ halted }) => cause === undefined || hasCause(halted ?? '', cause),
+        ({ halted, failure }) => cause === undefined || hasCause(failure ?? halted ?? '', cause),
       );
       if (rows.length > 0) yield { kind, isKeyed: machine.startsWith(KEYED), rows };
       after = page.next ?? undefined;

@@ -183,6 +183,12 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const remedy = `Fix the cause if it lasts. See whether another attempt follows with: chartmesh show ${quoted(`${kind}/${key}`)}`;
       return one(attempts, `${what}; ${latest}`, remedy);
     }
+    case 'failed_jobs': {
+      const { step, at, key, error } = finding.latest;
+      const latest = `the latest, ${durationText(now - at)} ago in ${step}: ${error} (${kind}/${key})`;
+      const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. Fix the cause, then run: chartmesh retry ${name} --failed`;
+      return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}failed; ${latest}`, remedy);
+    }
     case 'late':
       return one(
         finding.count,

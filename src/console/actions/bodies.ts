@@ -12,6 +12,7 @@ export const SentEvent = v.custom<{ readonly type: string }>(
 
 export const RetryBody = v.object({
   resetAttempts: v.optional(v.boolean(), false),
+  failed: v.optional(v.boolean()),
   outputs: v.optional(v.picklist(['use', 'discard'])),
 });
 

@@ -36,7 +36,7 @@ const SingleRetryBody = v.object({
 });
 
 export async function retry(call: Call, body: unknown): Promise<Outcome> {
-  const { resetAttempts, outputs, event, confirmed } = v.parse(SingleRetryBody, body);
+  const { resetAttempts, outputs, failed, event, confirmed } = v.parse(SingleRetryBody, body);
   if (event) requireRight(call.user, 'send');
   const { handle, key } = await entityIn(call);
   // The entity compares the calls too, since it may halt again after this read.
@@ -47,7 +47,7 @@ export async function retry(call: Call, body: unknown): Promise<Outcome> {
     if (!isCurrent) return confirmed.length > 0 ? overtaken(call, STALE) : UNCONFIRMED;
   }
   const plain = { resetAttempts, [CONFIRMED]: confirmed };
-  const options = { by: call.user.id, outputs, ...(event ? { event } : plain) };
+  const options = { by: call.user.id, outputs, failed, ...(event ? { event } : plain) };
   try {
     if (await handle.retry(key, options)) return {};
   } catch (error) {
@@ -57,7 +57,7 @@ export async function retry(call: Call, body: unknown): Promise<Outcome> {
     if (outcome) return outcome;
     throw error;
   }
-  return overtaken(call, 'The entity is not halted now.');
+  return overtaken(call, failed ? 'The job is no longer failed.' : 'The entity is not halted now.');
 }
 
 /** Undefined if the entity is missing or cannot be read now. The action reports that itself. */

@@ -1,16 +1,20 @@
 /** The console's wording of the findings in kinds and other machines. */
 
 import { shortened } from '../../errors/short-text.ts';
+import type { Cause } from '../../inventory/causes.ts';
 import { spanText } from '../../inventory/labels.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
+import { failedIn } from '../protocol/place.ts';
 import type { Problem } from '../protocol/views.ts';
 import { instances, several, titleOf } from './sentences.ts';
 
 /** The causes of one kind on the overview. The kind's own view has more. */
 const MAX_CAUSES = 3;
+/** Failed jobs are normal in many kinds, and must not push the kind's table out of view. */
+const MAX_FAILED_CAUSES = 5;
 const MAX_CAUSE_LENGTH = 160;
 /** A cause is part of an address, where its beginning selects the same entities. */
 const MAX_FILTER_LENGTH = 300;
@@ -69,6 +73,26 @@ function byCause({ type: kind, machine, count: all, causes }: Stopped, most: num
   const title = `${instances(rest, machine)} ${rest === 1 ? 'is' : 'are'} ${kind}${other}`;
   const detail = 'The list of halted entities has their errors';
   return [...named, [named.length > 0 ? 0 : rest, { kind, title, detail, since: null, place }]];
+}
+
+/** `causes` may cover only some of the failed jobs. */
+export function failedByCause(
+  machine: string,
+  all: { readonly count: number; readonly isCapped?: boolean | undefined },
+  causes: readonly Cause[],
+): readonly Problem[] {
+  const sumOf = (some: readonly Cause[]) => some.reduce((sum, { count }) => sum + count, 0);
+  const [named, isAtLeast] = [causes.slice(0, MAX_FAILED_CAUSES), sumOf(causes) < all.count];
+  const common = { kind: 'failed', since: null, place: failedIn(machine) } as const;
+  const problems = named.map(({ count, text }) => ({
+    ...common,
+    title: `${atLeast({ machine, count, isAtLeast })} failed in ${shortened(text, MAX_CAUSE_LENGTH)}`,
+    detail: 'Fix the cause, then retry',
+    place: { ...common.place, cause: filterOf(text) },
+  }));
+  if (sumOf(named) >= all.count) return problems;
+  const title = `${atLeast({ machine, count: all.count, isAtLeast: !!all.isCapped })} failed in total`;
+  return [...problems, { ...common, title, detail: 'The list of failed jobs has all errors' }];
 }
 
 function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
@@ -134,6 +158,12 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       const title = `${several(attempts, 'failed attempt')} of the step ${step} in ${name}`;
       const detail = `The latest: ${shortened(error, MAX_CAUSE_LENGTH)}`;
       return { kind: 'failing', title, detail, since, place: { machine, key } };
+    }
+    case 'failed_jobs': {
+      const { step, error } = finding.latest;
+      const detail = `The latest, in ${step}: ${shortened(error, MAX_CAUSE_LENGTH)}`;
+      const title = `${atLeast(finding)} failed`;
+      return { kind: 'failed', title, detail, since: null, place: failedIn(machine) };
     }
     case 'dead_letters': {
       const title = `${several(finding.count, 'dead letter')} of ${name}`;

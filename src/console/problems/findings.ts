@@ -86,8 +86,10 @@ export function findingsOf(around: Around): readonly Problem[] {
 
 /** The problems of one machine, with more of its causes than the overview has, and its notes. */
 export function machineFindingsOf(total: MachineTotal, { now }: Around): readonly Problem[] {
-  // The view's heading has the old versions.
-  const found = ownFindingsOf(total, now).filter(({ type }) => type !== 'old_versions');
+  // The view's heading has the old versions, and `failedJobsOf` groups its failed jobs.
+  const found = ownFindingsOf(total, now).filter(
+    ({ type }) => type !== 'old_versions' && type !== 'failed_jobs',
+  );
   return brokenIn(found, MAX_OWN_CAUSES);
 }
 

@@ -27,6 +27,17 @@ export function mayBeActive(status = 'active'): boolean {
   return status !== 'done' && status !== 'halted';
 }
 
+/** The failed jobs of a kind. */
+export const failedIn = (machine: string | undefined): Place => ({
+  machine,
+  state: 'sequence.failed',
+});
+
+/** Whether the place selects only failed jobs. Its `cause` then matches their errors. */
+export function isFailed({ machine, state, status = 'done' }: Place): boolean {
+  return state === failedIn(machine).state && status === 'done' && kindOf(machine) !== undefined;
+}
+
 /** A node's lifecycle has no key, so `node` alone also names an instance. */
 export function isInstance({ view, key, node }: Place): boolean {
   return view === undefined && (key ?? node) !== undefined;
@@ -38,7 +49,9 @@ export function kindOf(machine = ''): string | undefined {
 }
 
 /** Whether a kind's table can be ordered by age. That list knows no further filters. */
-export function allowsAge({ field, prefix, outdated, status = 'halted' }: Place): boolean {
+export function allowsAge(place: Place): boolean {
+  const { field, prefix, outdated, cause, status = 'halted' } = place;
+  if (cause && isFailed(place)) return false;
   return !(field || prefix || outdated) && status === 'halted';
 }
 

@@ -1,8 +1,11 @@
 /** The view of one entity or actor. Reading it does not wake an entity. */
+
 import { ANSWERED } from '../../durable/executor/logic/ask-logic.ts';
+import { shortened } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { FollowedWork } from '../../inventory/awaited.ts';
 import type { Chart } from '../../inventory/chart.ts';
+import { FAILED_STATE, failureIn } from '../../inventory/failed-jobs.ts';
 import { isAtRest } from '../../inventory/finished-states.ts';
 import { holderText } from '../../inventory/holder.ts';
 import { logicName } from '../../inventory/labels.ts';
@@ -57,6 +60,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     expectedMs: exceededMs(call, total, chart, view),
     context: view.context,
     output: stored?.output,
+    ...(stored?.failure && { failure: shortened(stored.failure) }),
     parent: view.parent ? linkTo(user, view.parent) : null,
     work: [...followed.map((each) => workOf(user, each)), ...plainWorkOf(view)],
     callsToConfirm: callsToConfirm(view),
@@ -94,6 +98,7 @@ async function storedPartsOf(call: Call, view: FoundView, total: MachineTotal) {
   const { isSecret } = call.world;
   return {
     letters,
+    failure: FAILED_STATE in view.states ? failureIn(state, isSecret) : undefined,
     output: shown(fieldsOf(state).output, isSecret, secretsOfActor(state, isSecret)),
   };
 }

@@ -1,4 +1,5 @@
 /** The view of a kind or another machine. */
+
 import type { Chart } from '../../inventory/chart.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { failureOf } from '../access/failure.ts';
@@ -6,6 +7,7 @@ import { machineFindingsOf } from '../problems/findings.ts';
 import { kindOf, queryOf } from '../protocol/place.ts';
 import type { MachineView, Missing, RowPage } from '../protocol/views.ts';
 import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
+import { failedJobsOf } from './failed-jobs.ts';
 import { silentNodes } from './gaps.ts';
 import { matchesOf } from './matches.ts';
 import { obstaclesIn, withObstacles } from './obstacles.ts';
@@ -14,7 +16,7 @@ import { listRows, withBlockers, withLatestRunsFirst } from './rows.ts';
 import { isAbortable, summaryOf } from './states.ts';
 
 const LISTED = 25;
-/** The further pages that are searched for halted entities with a rare cause. */
+/** The further pages that are searched for halted or failed entities with a rare cause. */
 const MAX_SEARCHED = 5;
 
 export async function machine(call: Call): Promise<MachineView | Missing> {
@@ -24,6 +26,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
   world.stored.noteOpen(total.machine);
   const chart = await chartOf(call, total);
   const obstacles = obstaclesIn(call);
+  const failed = failedJobsOf(call, total);
   const mayFinish = chart.states.some(({ type }) => type === 'final');
   const lastHour = total.queue && mayFinish && world.lastHour(kindOf(total.machine) ?? '');
   const page = await pageOf(call, chart).then(
@@ -48,7 +51,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     edges: total.edges,
     fields: total.fields ?? [],
     sorts: (total.sorts ?? []).filter(({ name }) => !world.isSecret(name)),
-    problems: machineFindingsOf(total, scene),
+    problems: [...(await failed), ...machineFindingsOf(total, scene)],
     insight: (state && world.insights.of(total.machine, state.id, scene.counts)) ?? null,
     ...(total.schedules && {
       schedule: { patterns: Object.keys(total.schedules), status: total.trouble?.schedule ?? null },

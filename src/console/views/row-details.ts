@@ -1,9 +1,7 @@
 /** Adds what only an entity's record has to the rows of a table: attempts, progress and errors. */
 import { shortened } from '../../errors/short-text.ts';
-import { fieldsOf } from '../../fields.ts';
 import type { Chart } from '../../inventory/chart.ts';
-import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
-import { withoutQuoted } from '../../inventory/redaction.ts';
+import { failureIn } from '../../inventory/failed-jobs.ts';
 import { kindOf } from '../protocol/place.ts';
 import type { Row } from '../protocol/views.ts';
 import type { Call } from './call.ts';
@@ -14,7 +12,7 @@ export function withDetails(call: Call, chart: Chart, rows: readonly Row[]): Pro
   const kind = kindOf(call.place.machine) ?? '';
   const detailed = rows.map(async (row) => {
     if (chart.id === 'sequence' && row.state === 'failed')
-      return { ...row, failure: await failureOf(call, kind, row) };
+      return { ...row, failure: row.failure ?? (await failureOf(call, kind, row)) };
     return row.isFinished || row.halted !== null ? row : withStep(call, kind, row);
   });
   return Promise.all(detailed);
@@ -41,10 +39,7 @@ async function failureOf({ world }: Call, kind: string, { key, since }: Row): Pr
   if (known !== undefined) return known;
   try {
     const snapshot = await (await world.handleOf(kind)).get(key).snapshot(QUICKLY);
-    const { step, error } = fieldsOf(fieldsOf(snapshot).output);
-    if (typeof error !== 'string') return '';
-    const secrets = secretsOfActor(snapshot, world.isSecret);
-    const text = shortened(`${step}: ${world.hide(withoutQuoted(error, secrets))}`);
+    const text = shortened(failureIn(snapshot, world.isSecret) ?? '');
     world.runErrors.set(id, text);
     return text;
   } catch {

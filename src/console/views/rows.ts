@@ -1,7 +1,9 @@
 /** Lists the instances that the filters of a place select. */
 
 import type { InternalFilter } from '../../durable/query/filter.ts';
+import { shortened } from '../../errors/short-text.ts';
 import type { Chart } from '../../inventory/chart.ts';
+import { failureIn } from '../../inventory/failed-jobs.ts';
 import { hasFinished } from '../../inventory/finished-states.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { hasCause, listIndexed, meaningsOf } from '../../operations/selection.ts';
@@ -10,7 +12,7 @@ import { Forbidden } from '../access/user.ts';
 import { isOwn } from '../problems/findings.ts';
 import { titleOf } from '../problems/sentences.ts';
 import type { InstanceRow } from '../problems/source.ts';
-import { allowsAge, kindOf, type Place } from '../protocol/place.ts';
+import { allowsAge, isFailed, kindOf, type Place } from '../protocol/place.ts';
 import type { Row, RowPage } from '../protocol/views.ts';
 import { type Call, PATIENTLY, totalOf } from './call.ts';
 import { pathOf, pathsById, shortState } from './states.ts';
@@ -20,7 +22,7 @@ const BY_KEY = '@key';
 
 type Found = Pick<
   InstanceRow,
-  'machine' | 'key' | 'node' | 'state' | 'since' | 'halted' | 'isQueued' | 'activity'
+  'machine' | 'key' | 'node' | 'state' | 'since' | 'halted' | 'failure' | 'isQueued' | 'activity'
 >;
 
 /** Reads one page, whose size bounds the work. With `cause`, it may be short and not the last. */
@@ -31,7 +33,7 @@ export async function listRows(
   limit: number,
 ): Promise<RowPage> {
   const { machine = '', state, cause, after } = place;
-  const status = cause === undefined ? place.status : 'halted';
+  const status = cause === undefined || isFailed(place) ? place.status : 'halted';
   const olderThanMs = Number(place.older ?? 0);
   const notBefore = place.since === undefined ? undefined : Number(place.since);
   const isForEntities = place.prefix ?? place.since ?? place.outdated;
@@ -49,7 +51,9 @@ export async function listRows(
     sort === BY_AGE
       ? await call.world.source.list(query, PATIENTLY)
       : await listByIndex(call, chart, { ...place, status, sort }, limit);
-  const matching = rows.filter(({ halted }) => !cause || hasCause(halted ?? '', cause));
+  const matching = rows.filter(
+    ({ halted, failure }) => !cause || hasCause(failure ?? halted ?? '', cause),
+  );
   return {
     rows: matching.map((row) => rowOf(call, chart, row)),
     next,
@@ -109,7 +113,10 @@ async function listByIndex(call: Call, chart: Chart, place: Place, limit: number
     ...(descending && { descending: true }),
   };
   const handle = await world.handleOf(kindOf(machine) ?? '');
-  const page = await listIndexed(handle, { searches, filter, after, limit }, PATIENTLY);
+  const failureOf = isFailed(place)
+    ? (item: unknown) => failureIn(item, world.isSecret)
+    : undefined;
+  const page = await listIndexed(handle, { searches, filter, after, limit, failureOf }, PATIENTLY);
   const rows = page.entities.map(({ value: stored, halted, ...row }): Found => {
     const error = halted === null ? null : world.hide(halted);
     return { ...row, machine, node: null, state: positionText(stored), halted: error };
@@ -127,6 +134,7 @@ export function rowOf({ scene: { names } }: Call, chart: Chart, found: Found): R
     ...row,
     shortState: shortState(chart, state),
     blocker: null,
+    ...(found.failure && { failure: shortened(found.failure) }),
     ...(found.isQueued && { isQueued: true }),
     ...(found.activity && { activity: found.activity }),
   };

@@ -4,6 +4,7 @@
  */
 
 import type { Cause } from '../../inventory/causes.ts';
+import { FAILED_STATE } from '../../inventory/failed-jobs.ts';
 import type { FailingStep } from '../../inventory/failing-steps.ts';
 import { distinctWarnings, type KindWarning } from '../../inventory/kind-warnings.ts';
 import type { PendingShortening } from '../../inventory/shortening.ts';
@@ -30,6 +31,13 @@ export type MachineFinding = { readonly machine: string } & (
   | ({ readonly type: 'retention' } & PendingShortening)
   | { readonly type: 'dead_letters'; readonly count: number }
   | ({ readonly type: 'failed_attempts' } & FailingStep)
+  /** Jobs have failed lately. `count` has all stored ones, and `latest` the latest error. */
+  | {
+      readonly type: 'failed_jobs';
+      readonly count: number;
+      readonly isAtLeast: boolean;
+      readonly latest: FailingStep;
+    }
   | {
       readonly type: 'late';
       readonly count: number;
@@ -89,6 +97,7 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
     ),
     { type: 'halted', machine, count: halted, causes: causesOf(false) },
     { type: 'unreadable', machine, count: unreadable, causes: causesOf(true) },
+    ...failedJobsIn(total),
     { type: 'dead_letters', machine, count: deadLetters },
     ...failing.map((step) => ({ type: 'failed_attempts', machine, ...step }) as const),
     { type: 'late', machine, count: late, isAtLeast: late >= MAX_MESSAGES, since: lateSince },
@@ -105,15 +114,31 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
   return all.filter((finding) => !('count' in finding) || finding.count > 0);
 }
 
+/** The count comes from the store, so the finding ends when the jobs are retried or deleted. */
+function failedJobsIn({
+  machine,
+  states,
+  failedJobs = [],
+}: MachineTotal): readonly MachineFinding[] {
+  const [latest] = failedJobs.toSorted((a, b) => b.at - a.at);
+  const { count = 0, isCapped = false } = states[FAILED_STATE] ?? {};
+  return latest ? [{ type: 'failed_jobs', machine, count, isAtLeast: isCapped, latest }] : [];
+}
+
 /** Entities with an old version or a long state work as they should. */
 export function isFault(type: MachineFinding['type']): boolean {
   return type !== 'old_versions' && type !== 'long_states';
 }
 
-/** Whether the finding fails `doctor --strict`. A pause is deliberate, and a deploy passes. */
+/**
+ * Whether the finding fails `doctor --strict`. A pause is deliberate, a deploy passes, and a kind
+ * allows its jobs to fail.
+ */
 export function failsStrictly(type: MachineFinding['type']): boolean {
   return (
-    isFault(type) && !isAboutCode(type) && type !== 'schedule_paused' && type !== 'schedules_differ'
+    isFault(type) &&
+    !isAboutCode(type) &&
+    !['schedule_paused', 'schedules_differ', 'failed_jobs'].includes(type)
   );
 }
 

@@ -48,7 +48,13 @@ export function countsLater(counts: MachineCounts, offset: number): MachineCount
   });
   const [failing, failingFeeds] = [counts.failing?.map(later), counts.failingFeeds?.map(later)];
   const states = statesLater(counts.states, offset);
-  return { ...counts, states, ...(failing && { failing }), ...(failingFeeds && { failingFeeds }) };
+  return {
+    ...counts,
+    states,
+    ...(failing && { failing }),
+    ...(failingFeeds && { failingFeeds }),
+    ...(counts.failedJobs && { failedJobs: counts.failedJobs.map(later) }),
+  };
 }
 
 export function totalsLater(totals: StoredTotals, offset: number): StoredTotals {

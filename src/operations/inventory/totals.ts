@@ -157,10 +157,12 @@ function declaredStuck({ stuck, declaredMs }: Pick<StateCounts, 'stuck' | 'decla
 
 function sumOf(total: MachineCounts, counts: MachineCounts): MachineCounts {
   const failing = mergedFailing([...(total.failing ?? []), ...(counts.failing ?? [])]);
+  const failedJobs = mergedFailing([...(total.failedJobs ?? []), ...(counts.failedJobs ?? [])]);
   const ofFeeds = mergedFailing([...(total.failingFeeds ?? []), ...(counts.failingFeeds ?? [])]);
   return {
     ...total,
     ...(failing.length > 0 && { failing }),
+    ...(failedJobs.length > 0 && { failedJobs }),
     ...(ofFeeds.length > 0 && { failingFeeds: ofFeeds }),
     running: total.running + counts.running,
     ended: total.ended + counts.ended,

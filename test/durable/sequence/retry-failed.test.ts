@@ -1,12 +1,11 @@
 /** `retry(key, { failed: true })` continues the failed call, or refuses and changes nothing. */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
+import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
 import { runEntity, sequence, step } from '../../../src/machine.ts';
-import { explore } from '../../../src/testing/index.ts';
+import { createSimulation, explore } from '../../../src/testing/index.ts';
 import { KindSite } from '../entities/kind-site.ts';
-import { Site } from '../entities/site.ts';
 
 const ALWAYS = { mayFail: 'always', retries: 0 } as const;
 const kindOf = (machine: AnyKind['machine'], more: object = {}): AnyKind =>
@@ -183,10 +182,10 @@ test.for(['cancel', 'resolve'])('a retried job that %s has given up is refused',
 
 test('a failed child and its parent are refused', async () => {
   const child = kindOf(new Printer().job(), { name: 'children' });
-  const run = runEntity('children', { key: () => 'c' });
+  const run = runEntity('children', { cancel: null });
   const parent = kindOf(
     sequence()
-      .invoke('run', () => ({}), run)
+      .invoke('run', () => ({ key: 'c', input: {} }), run)
       .done(),
   );
   const { site, expectRefusal } = await ran(parent, child);
@@ -197,43 +196,55 @@ test('a failed child and its parent are refused', async () => {
 test('a request applies once if its node dies after the write', { tags: 'slow' }, async () => {
   const printer = new Printer();
   let owner = '';
-  const site = await Site.start(({ name }) => {
+  const kindOn = (name: string) => {
     const print: Printer['print'] = (args) => {
       owner ||= name;
       return printer.print(args);
     };
-    return [{ name: 'jobs', machine: sequence().step('print', print, ALWAYS).done() }];
-  }, 2);
-  await site.outcome(site.get('jobs', 'j').ask({ type: 'start' }));
-  await site.sim.advance(1_000);
-  const jobs = site.of('jobs', owner === 'n1' ? 'n2' : 'n1');
-  site.sim.store.loseReply(owner);
-  const retrying = jobs.retry('j', { failed: true, timeoutMs: 110_000 });
-  await site.sim.advance(50);
-  site.sim.kill(owner);
-  expect(await site.outcome(retrying)).toBe(true);
-  await site.sim.advance(30_000);
+    return defineKind({ name: 'jobs', machine: sequence().step('print', print, ALWAYS).done() });
+  };
+  const onLife = ({ name, cluster }: { name: string; cluster: Parameters<typeof entities>[0] }) =>
+    void entities(cluster, kindOn(name));
+  const sim = createSimulation({ seed: 1, nodes: 2, onLife });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.advance(5_000);
+  const jobsOn = (node: string) =>
+    entities<ReturnType<typeof kindOn>>(sim.node(node).cluster, { name: 'jobs' });
+  await sim.settle(jobsOn('n1').create('j'));
+  await sim.advance(1_000);
+  sim.store.loseReply(owner);
+  const retrying = jobsOn(owner === 'n1' ? 'n2' : 'n1').retry('j', {
+    failed: true,
+    timeoutMs: 60_000,
+  });
+  await sim.advance(50);
+  sim.kill(owner);
+  expect(await sim.settle(retrying)).toBe(true);
+  await sim.advance(30_000);
+  // The second attempt was stored, and never started.
   expect(printer.calls).toEqual(['#1 1', '#1 3']);
 });
 
 test('explore finds no second key', { tags: 'slow' }, async () => {
-  const kind = kindOf(new Printer().job());
+  const machine = sequence().step('print', new Printer().print, ALWAYS).done();
+  const kind = defineKind({ name: 'jobs', machine });
   let mostAttempts = 0;
   await explore(
     {
       kinds: [kind],
       world: () => ({ keys: [] as string[] }),
       steps: {
-        render: () => {},
-        ship: () => {},
-        print: ({ world, key, attempt }) => {
+        print: ({ key, attempt }, { world }) => {
           world.keys.push(key);
           mostAttempts = Math.max(mostAttempts, attempt);
           throw new Error('out of paper');
         },
       },
-      start: ({ of }) => of(kind).create('j'),
-      may: { retries: ({ of }) => of(kind).retry('j', { failed: true }) },
+      start: async ({ of, may }) => {
+        await of(kind).create('j');
+        may('an operator retries', () => of(kind).retry('j', { failed: true }));
+      },
       always: { 'one key': ({ world }) => new Set(world.keys).size <= 1 },
     },
     { faults: 1 },

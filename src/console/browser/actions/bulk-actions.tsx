@@ -1,6 +1,6 @@
 /** The dialogs of the actions on everything that matches a filter. */
 import { useState } from 'preact/hooks';
-import type { Place } from '../../protocol/place.ts';
+import { isFailed, type Place } from '../../protocol/place.ts';
 import type { Letter } from '../../protocol/views.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
 import { day, span, timeOfDay, titleOf } from '../parts/words.ts';
@@ -10,6 +10,7 @@ import {
   cancelIn,
   EventFields,
   eventIn,
+  FailedRetryNote,
   ForgetFields,
   forgetOptions,
   OutputFields,
@@ -34,7 +35,7 @@ function Selection({ place }: { place: Place }) {
   } = place;
   const conditions = [
     status && `with the status ${status}`,
-    state && `in ${state}`,
+    state && (isFailed(place) ? 'that have failed' : `in ${state}`),
     older && `in their state for ${span(Number(older))} or more`,
     prefix && `whose key begins with “${prefix}”`,
     since && `whose state has changed since ${day(Number(since))}, ${timeOfDay(Number(since))}`,
@@ -45,7 +46,24 @@ function Selection({ place }: { place: Place }) {
   return <p class="callout">{`All ${titleOf(machine)} ${conditions.join(', ')}`}</p>;
 }
 
+function RetryAllFailedDialog({ place }: { place: Place }) {
+  return (
+    <BulkDialog
+      verb="Retry"
+      nouns={['job', 'jobs']}
+      place={place}
+      routes={['keys', 'retry-many']}
+      options={() => ({ failed: true })}
+      afterwards="A retried job may fail again, and then returns to the failed jobs."
+    >
+      <Selection place={place} />
+      <FailedRetryNote />
+    </BulkDialog>
+  );
+}
+
 export function RetryAllDialog({ place }: { place: Place }) {
+  if (isFailed(place)) return <RetryAllFailedDialog place={place} />;
   const halted = { ...place, status: 'halted' };
   return (
     <BulkDialog

@@ -12,6 +12,7 @@ import {
   cancelIn,
   EventFields,
   eventIn,
+  FailedRetryNote,
   ForgetFields,
   forgetOptions,
   OutputFields,
@@ -67,6 +68,20 @@ export function RetryDialog({ entity, error, hasOutputs }: RetryProps) {
       </p>
       {hasOutputs !== false && <OutputFields areKept={hasOutputs === true} />}
       <RetryFields />
+    </Dialog>
+  );
+}
+
+export function RetryFailedDialog({ entity, error }: Omit<RetryProps, 'hasOutputs'>) {
+  return (
+    <Dialog
+      title={`Retry ${idOf(entity)}`}
+      action="Retry"
+      isSingleUse
+      submit={() => retry(entity, { failed: true })}
+    >
+      <p class="callout alarm">{error}</p>
+      <FailedRetryNote />
     </Dialog>
   );
 }

@@ -51,9 +51,9 @@ export const retryOptions = (fields: Fields) => ({
   }),
 });
 
-/** During a deploy, an older handler must refuse `outputs` instead of ignoring it. */
+/** During a deploy, an older handler must refuse these options instead of ignoring them. */
 export const routeFor = (route: string, body: object) =>
-  'outputs' in body ? `${route}-outputs` : route;
+  [route, ...['outputs', 'failed'].filter((option) => option in body)].join('-');
 
 const WAIT = [
   'wait',
@@ -105,3 +105,17 @@ export function ForgetFields() {
 }
 
 export const forgetOptions = (fields: Fields) => ({ purge: fields('purge') !== '' });
+
+export function FailedRetryNote() {
+  return (
+    <>
+      <p>
+        A job continues at the step that failed, with the same idempotency key and all its retries.
+      </p>
+      <p class="soft">
+        A job that cannot continue safely, such as a cancelled one, is refused and stays as it is.
+        If the provider repeats its refusal for the same key, use <code>chartmesh reopen</code>.
+      </p>
+    </>
+  );
+}

@@ -10,6 +10,7 @@ import {
   ForgetDialog,
   RepeatDialog,
   RetryDialog,
+  RetryFailedDialog,
   SendDialog,
 } from '../actions/entity-dialogs.tsx';
 import { RepairDialog } from '../actions/repair-dialog.tsx';
@@ -40,7 +41,9 @@ export function InstancePage({ view }: { view: InstanceView }) {
   const entity = kind === undefined ? null : { kind, key };
   const timeline = useTimeline(view);
   const [marked, setMarked] = useState<number>();
-  const [tone, label] = BADGES[view.blocker && status === 'active' ? 'blocked' : status];
+  const [tone, label] = view.failure
+    ? BADGES.error
+    : BADGES[view.blocker && status === 'active' ? 'blocked' : status];
   const command = useSession().showsCommands && commandFor(view);
   return (
     <>
@@ -65,6 +68,7 @@ export function InstancePage({ view }: { view: InstanceView }) {
         {view.node && <span>on {view.node}</span>}
       </Heading>
       <Verdict view={view} entity={entity} />
+      {entity && view.failure && <Failure entity={entity} error={view.failure} />}
       {view.hasWaitingCreation && (
         <Remark>
           A creation waits under this key. If you delete the entity and keep its messages, a new run
@@ -129,6 +133,24 @@ function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
         Delete
       </ActionButton>
     </>
+  );
+}
+
+function Failure({ entity, error }: { entity: Entity; error: string }) {
+  return (
+    <div class="verdict alarm">
+      <Icon name="alert" />
+      <p>
+        Failed in <bdi class="error">{error}</bdi>
+      </p>
+      <ActionButton
+        right="retry"
+        look="primary"
+        dialog={<RetryFailedDialog entity={entity} error={error} />}
+      >
+        Retry
+      </ActionButton>
+    </div>
   );
 }
 

@@ -101,7 +101,7 @@ function Tile({ machine, total, isCounting, halted, states, queue }: MachineSumm
       <p class="figure">
         <b>{number(total - finished)}</b> {machine.startsWith('entity:') ? 'unfinished' : 'running'}
       </p>
-      {queue && <QueueFigures queue={queue} machine={machine} />}
+      {queue && <QueueFigures queue={queue} machine={machine} states={states} />}
       <ul class="bars">
         {open
           .filter((state) => largest.includes(state))

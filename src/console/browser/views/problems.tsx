@@ -8,6 +8,7 @@ import { href } from '../parts/navigation.ts';
 /** Work has stopped and does not resume by itself, or data is about to be deleted. */
 const SEVERE: readonly Problem['kind'][] = [
   'halted',
+  'failed',
   'unreadable',
   'unserved',
   'retention',
@@ -48,7 +49,7 @@ export function Problems({ problems }: { problems: readonly Problem[] }) {
               {kind === 'refused' && ' ago'}
             </span>
           )}
-          {kind === 'halted' && place.cause && (
+          {(kind === 'halted' || kind === 'failed') && place.cause && (
             <ActionButton right="retry" dialog={<RetryAllDialog place={place} />}>
               Retry all
             </ActionButton>

@@ -1,0 +1,123 @@
+/** `--failed` in the commands, and the same jobs in the console. */
+import { expect, test } from 'vitest';
+import { createMachine } from 'xstate';
+import type { Batch } from '../../../src/console/protocol/actions.ts';
+import type { InstanceView, MachineView, Overview } from '../../../src/console/protocol/views.ts';
+import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
+import { sequence } from '../../../src/machine.ts';
+import { consoleOf } from '../../console/client.ts';
+import { callProgram } from '../../support/call-program.ts';
+import { LocalNode } from '../../support/local-node.ts';
+
+const SLOW = { tags: 'slow' };
+const FAILED = { machine: 'entity:faxes', state: 'sequence.failed' };
+
+/** `f1` and `f2` fail with 503, and `f3` with 401. `f4` fails in an `atMostOnce` step. */
+async function failedFaxes() {
+  const config = { store: memoryStore(), guestsMayManage: true, secretNames: ['line'] };
+  const node = await LocalNode.start(config);
+  const keys: string[] = [];
+  const machine = sequence<{ status: number; line: string }>()
+    .step(
+      'dial',
+      ({ input: { status, line }, key, attempt }) => {
+        keys.push(key);
+        if (status >= 400 && attempt === 1) throw new Error(`${status} on ${line}`);
+      },
+      { mayFail: 'always', retries: 0 },
+    )
+    .step(
+      'bill',
+      ({ input }) => {
+        if (input.status === 200) throw Object.assign(new Error('declined'), { retryable: false });
+      },
+      { mayFail: true, atMostOnce: true },
+    )
+    .done();
+  const faxes = entities(node.cluster, defineKind({ name: 'faxes', machine }));
+  for (const [key, status] of Object.entries({ f1: 503, f2: 503, f3: 401, f4: 200 }))
+    await (await faxes.create(key, { status, line: 'night-line' })).result();
+  const chart = createMachine({ initial: 'failed', states: { failed: { type: 'final' } } });
+  await entities(node.cluster, defineKind({ name: 'exams', machine: chart })).create('e');
+  const cli = (...args: string[]) => callProgram([...args, '--seed', node.id]);
+  const done = async () => (await faxes.list({ in: 'done' })).map(({ key }) => key);
+  return { cli, keys, done, ops: consoleOf(node.cluster) };
+}
+
+test('`ls` prints the errors without their secrets', SLOW, async () => {
+  const { cli } = await failedFaxes();
+  const ls = (...args: string[]) => cli('ls', 'entities', '--failed', ...args);
+  const lines = (await ls('--json')).stdout.trim().split('\n');
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+    { id: 'faxes/f1', halted: null, failure: 'dial: 503 on [hidden]' },
+    { id: 'faxes/f2' },
+    { id: 'faxes/f3' },
+    { id: 'faxes/f4', failure: 'bill: declined' },
+  ]);
+  expect((await ls('--cause', 'night')).stdout).not.toContain('faxes');
+  expect((await ls('--cause', '401')).stdout.match(/faxes\S+|dial.*/g)).toEqual([
+    'faxes/f3',
+    'dial: 401 on [hidden]',
+  ]);
+  expect((await ls('exams')).stderr).toContain('exams is not a sequence');
+});
+
+test('`retry` takes a cause or one job, and names what it refuses', SLOW, async () => {
+  const { cli, keys, done } = await failedFaxes();
+  await cli('retry', 'faxes', '--failed', '--cause', '503', '--yes');
+  await expect.poll(done).toEqual(['f1', 'f2']);
+  expect((await cli('retry', 'faxes/f3')).stderr).toContain('add --failed');
+  expect(await cli('retry', 'faxes/f3', '--failed')).toMatchObject({ code: 0, stderr: '' });
+  await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
+  expect((await cli('retry', 'faxes/f3', '--failed')).stderr).toContain('neither halted nor');
+  const stdout = expect.stringMatching(/0 of 1 entity done, 1 failed\n.*atMostOnce.*reopen/);
+  expect(await cli('retry', '--failed', '--yes')).toMatchObject({ code: 1, stdout });
+  expect([keys.length, new Set(keys).size]).toEqual([7, 4]);
+});
+
+test('the finding passes --strict, and ends with the jobs', SLOW, async () => {
+  const { cli } = await failedFaxes();
+  for (const command of ['doctor', 'ls']) {
+    const { code, stdout, stderr } = await cli(command, '--strict');
+    expect(stdout + stderr).toMatch(/faxes: 4 failed; the latest, .* in dial: .*401 on \[hidden\]/);
+    expect(code).toBe(0);
+  }
+  await cli('forget', 'faxes', '--failed', '--yes');
+  await expect.poll(async () => (await cli('doctor')).stdout).not.toContain('faxes');
+});
+
+test.for(['--halted', '--status=done', '--state=done', '--restart', '--event=cancel'])(
+  '--failed with %s is a usage error',
+  async (flag) => {
+    const stderr = expect.stringContaining('--failed cannot be combined');
+    const args = ['retry', 'faxes', '--failed', flag, '--seed', '127.0.0.1:1'];
+    expect(await callProgram(args)).toMatchObject({ code: 2, stderr });
+  },
+);
+
+test('the console groups the jobs by cause, and retries a group or one', SLOW, async () => {
+  const { ops, done } = await failedFaxes();
+  const problems = async () => (await ops.view<MachineView>('machine', FAILED)).problems;
+  await expect
+    .poll(async () => (await problems()).map(({ title }) => title))
+    .toEqual([
+      '2 faxes failed in dial: 503 on [hidden]',
+      '1 instance of faxes failed in dial: 401 on [hidden]',
+      '1 instance of faxes failed in bill: declined',
+    ]);
+  expect((await ops.view<Overview>('overview')).problems).toMatchObject([
+    { title: '4 faxes failed', detail: expect.stringContaining('401 on [hidden]'), place: FAILED },
+  ]);
+  const place = (await problems())[0]?.place ?? {};
+  const body = { ...(await ops.api<Batch>('keys', place)), failed: true };
+  expect(await ops.api('retry-many-failed', place, { body })).toMatchObject({ done: 2 });
+  const job = (key: string) => ({ machine: FAILED.machine, key });
+  expect((await ops.view<InstanceView>('instance', job('f3'))).failure).toBe(
+    'dial: 401 on [hidden]',
+  );
+  expect(await ops.api('retry-failed', job('f3'), { body })).toEqual({});
+  expect(JSON.stringify(await ops.api('retry-failed', job('f4'), { body }))).toContain(
+    'atMostOnce',
+  );
+  await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
+});

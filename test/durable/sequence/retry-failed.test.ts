@@ -229,26 +229,26 @@ test('a request applies once if its node dies after the write', { tags: 'slow' }
 test('explore finds no second key', { tags: 'slow' }, async () => {
   const machine = sequence().step('print', new Printer().print, ALWAYS).done();
   const kind = defineKind({ name: 'jobs', machine });
-  let mostAttempts = 0;
+  let hasRetried = false;
   await explore(
     {
       kinds: [kind],
       world: () => ({ keys: [] as string[] }),
       steps: {
-        print: ({ key, attempt }, { world }) => {
+        print: ({ key }, { world }) => {
           world.keys.push(key);
-          mostAttempts = Math.max(mostAttempts, attempt);
           throw new Error('out of paper');
         },
       },
       start: async ({ of, may }) => {
         await of(kind).create('j');
-        may('an operator retries', () => of(kind).retry('j', { failed: true }));
+        may('an operator retries', async () => {
+          if (await of(kind).retry('j', { failed: true })) hasRetried = true;
+        });
       },
       always: { 'one key': ({ world }) => new Set(world.keys).size <= 1 },
     },
-    { faults: 1 },
+    { faults: 2 },
   );
-  // One fault alone allows only a second attempt.
-  expect(mostAttempts).toBeGreaterThan(2);
+  expect(hasRetried).toBe(true);
 });

@@ -129,6 +129,7 @@ describeSqlite('the example', () => {
       await expect
         .poll(() => page.locator('.buttons button').allInnerTexts())
         .toEqual(['Retry all', 'Delete all']);
+      await button('Full window').waitFor();
       await picture('failed');
 
       type('outage');

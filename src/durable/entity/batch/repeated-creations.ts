@@ -16,8 +16,8 @@ const MAX_PAGES = 64;
 
 /**
  * Adds the repeated creations at the head of the inbox to the batch. Any other row ends the search,
- * since it may make way for the next creation. Rows that do not fit in the batch's write are deleted
- * first, while the entity is still halted.
+ * since it may make way for the next creation. Rows that do not fit in the batch's write are
+ * deleted first, while the entity is still halted.
  *
  * @throws the errors of `StoredEntity.rewrite`
  */

@@ -38,6 +38,12 @@ export function isFailed({ machine, state, status = 'done' }: Place): boolean {
   return state === failedIn(machine).state && status === 'done' && kindOf(machine) !== undefined;
 }
 
+/** The first page under changed filters. The cause of failed jobs does not apply to others. */
+export function withFilters(place: Place, changes: Place): Place {
+  const next = { ...place, after: undefined, ...changes };
+  return isFailed(place) && !isFailed(next) ? { ...next, cause: undefined } : next;
+}
+
 /** A node's lifecycle has no key, so `node` alone also names an instance. */
 export function isInstance({ view, key, node }: Place): boolean {
   return view === undefined && (key ?? node) !== undefined;

@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest';
-import { addressOf, type Place, placeAt } from '../../../src/console/protocol/place.ts';
+import {
+  addressOf,
+  failedIn,
+  type Place,
+  placeAt,
+  withFilters,
+} from '../../../src/console/protocol/place.ts';
 
 const machine = 'entity:orders';
 
@@ -21,4 +27,10 @@ test.each<[Place, string]>([
 
 test('a slash in a key may arrive unescaped, as some proxies send it', () => {
   expect(placeAt('/entities/orders/a/b/', new URLSearchParams())).toEqual({ machine, key: 'a/b' });
+});
+
+test('the cause of failed jobs ends with their state filter', () => {
+  const place = { ...failedIn('entity:mails'), cause: '504' };
+  expect(withFilters(place, { prefix: 'a' }).cause).toBe('504');
+  expect(withFilters(place, { state: undefined }).cause).toBeUndefined();
 });

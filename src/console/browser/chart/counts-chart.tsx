@@ -1,7 +1,7 @@
 /** The chart of a machine, with the number of instances in each state. */
 import { useMemo, useRef } from 'preact/hooks';
 import type { DrawnLine } from '../../drawing/graph.ts';
-import { isFailed, type Place } from '../../protocol/place.ts';
+import { type Place, withFilters } from '../../protocol/place.ts';
 import type { MachineView } from '../../protocol/views.ts';
 import { href } from '../parts/navigation.ts';
 import { now } from '../parts/platform.ts';
@@ -29,12 +29,7 @@ export function CountsChart({ view, place }: { view: MachineView; place: Place }
       return {
         look: `${look}${isFinal ? ' final' : ''}${isChosen ? ' chosen' : ''}`,
         says: ['', `${number(count)}${sign} here`, ...remarks.filter(Boolean)].join(', '),
-        href: href({
-          ...place,
-          state: isChosen ? undefined : id,
-          after: undefined,
-          cause: isFailed(place) ? undefined : place.cause,
-        }),
+        href: href(withFilters(place, { state: isChosen ? undefined : id })),
         count: count > 0 ? shortNumber(count) + sign : undefined,
         time: age,
       };

@@ -1,5 +1,7 @@
+import { Cluster } from 'chartmesh';
 import { assign, setup } from 'xstate';
-import { gateways } from './broadcast.ts';
+
+export const rounds = Cluster.topic<number>('rounds');
 
 export const scheduler = setup({
   types: { context: {} as { round: number } },
@@ -16,7 +18,7 @@ export const scheduler = setup({
           reenter: true,
           actions: [
             assign({ round: ({ context }) => context.round + 1 }),
-            ({ context }) => gateways.send({ message: { type: 'round', round: context.round } }),
+            ({ context }) => rounds.publish(context.round),
           ],
         },
       },

@@ -4,11 +4,16 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'chartmesh';
-import { from, switchMap } from 'rxjs';
+import { auditTime, from, switchMap } from 'rxjs';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { type Broadcast, gateways } from './broadcast.ts';
 import { chats } from './node.ts';
-import { joinPresence, type Visitor, visitors$ } from './presence.ts';
+import { createPresence } from './presence.ts';
+import { rounds } from './scheduler.ts';
+
+interface Visitor {
+  readonly room: string;
+  readonly user: string;
+}
 
 const NAME = /^[\w-]{1,40}$/;
 const MAX_BUFFERED_BYTES = 1_048_576;
@@ -38,20 +43,17 @@ function answer(socket: WebSocket, type: string, request: Promise<object>): void
   requests.add(answered);
 }
 
-function gateway({ room, message: data }: Broadcast): void {
-  for (const [socket, visitor] of sockets) if (!room || visitor.room === room) send(socket, data);
-}
-Cluster.actors.behaviors.register('gateway', gateway);
-await gateways.join(await Cluster.actors.spawn<typeof gateway>('gateway'));
+rounds.messages$.subscribe((round) => {
+  for (const socket of sockets.keys()) send(socket, { type: 'round', round });
+});
 
-const presence = await joinPresence();
-const publishVisitors = () =>
-  isStopping || presence.send({ type: 'changed', visitors: [...sockets.values()] });
-visitors$.subscribe((visitors) => {
-  for (const room of new Set([...sockets.values()].map((visitor) => visitor.room))) {
-    const users = visitors.filter((each) => each.room === room).map(({ user }) => user);
-    gateway({ room, message: { type: 'present', users: users.sort() } });
-  }
+const presence = createPresence<Visitor>(Cluster);
+presence.changes$.pipe(auditTime(100)).subscribe(() => {
+  const users = new Map([...sockets.values()].map(({ room }): [string, string[]] => [room, []]));
+  for (const { room, user } of presence.visitors()) users.get(room)?.push(user);
+  for (const names of users.values()) names.sort();
+  for (const [socket, { room }] of sockets)
+    send(socket, { type: 'present', users: users.get(room) });
 });
 
 async function lobby(): Promise<string> {
@@ -75,7 +77,7 @@ new WebSocketServer({ server, maxPayload: 2_000 }).on('connection', (socket, { u
   if (!NAME.test(room) || !NAME.test(user))
     return socket.close(1008, 'a name has 1 to 40 letters, digits or hyphens');
   sockets.set(socket, { room, user });
-  publishVisitors();
+  const leave = presence.join({ room, user });
   const subscription = from(chats.create(room, { name: room }))
     .pipe(switchMap((chat) => chat.snapshots$))
     .subscribe({
@@ -95,7 +97,7 @@ new WebSocketServer({ server, maxPayload: 2_000 }).on('connection', (socket, { u
   socket.on('close', () => {
     subscription.unsubscribe();
     sockets.delete(socket);
-    publishVisitors();
+    leave();
   });
 });
 

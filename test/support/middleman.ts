@@ -32,6 +32,8 @@ export class Middleman {
    */
   readonly recorded = new Map<string, Uint8Array[]>();
   meddle: Meddle = LET_PASS;
+  /** Once this is true for a connection, it carries nothing more, not even its end. */
+  isCut: (dialer: string) => boolean = () => false;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   #targetPort = 0;
@@ -63,6 +65,7 @@ export class Middleman {
   #relay(inner: Socket): void {
     const outer = connect({ host: '127.0.0.1', port: this.#targetPort, noDelay: true });
     let dialer = '';
+    let isCut = false;
     const sent: Uint8Array[] = [];
     const pass = (from: Socket, to: Socket, isForward: boolean) => {
       this.#sockets.add(from);
@@ -70,7 +73,7 @@ export class Middleman {
       from.on('error', () => {});
       from.on('close', () => {
         this.#sockets.delete(from);
-        to.destroy();
+        if (!isCut) to.destroy();
       });
       from.on('data', (chunk: Buffer) => {
         reader.push(chunk, (type, pieces) => {
@@ -79,6 +82,8 @@ export class Middleman {
             dialer = decodeHello(body)?.identity.id ?? '';
             if (!this.recorded.has(dialer)) this.recorded.set(dialer, sent);
           }
+          isCut ||= this.isCut(dialer);
+          if (isCut) return true;
           const bytes = frame(type, body);
           if (isForward) sent.push(bytes);
           const reflect = (back: Uint8Array) => void from.write(back);

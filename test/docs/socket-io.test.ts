@@ -1,0 +1,94 @@
+/** The adapter of docs/recipes/topics.md, with real Socket.IO servers in two processes. */
+import { io } from 'socket.io-client';
+import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../readme/blocks.ts';
+import { runFiles } from '../readme/run-program.ts';
+import { freePort } from '../support/free-port.ts';
+
+const SERVER = `
+  import { createServer } from 'node:http';
+  import { Cluster } from 'chartmesh';
+  import { Server } from 'socket.io';
+  import { TopicAdapter } from './adapter.ts';
+
+  const [port, ...seeds] = process.argv.slice(2);
+  await Cluster.start({ nodeName: 'web', host: '127.0.0.1', port: Number(port), seeds });
+  const http = createServer();
+  const io = new Server(http, { adapter: TopicAdapter });
+  class Price { #cents = 250; toJSON() { return { cents: this.#cents }; } }
+  class Order { prices = [new Price()]; at = new Date(0); cancel = () => {}; }
+  io.of('/admin');
+  io.on('connection', (socket) => {
+    socket.data = new Price();
+    socket.on('join', (room, done) => done(socket.join(room)));
+    socket.on('say', (room, value) => io.to(room).emit('said', value));
+    socket.on('order', () => io.emit('order', new Order(), Buffer.of(1), Int8Array.of(2).buffer));
+    socket.on('large', () => io.emit('large', 'x'.repeat(2_000_000)));
+    socket.on('admin', () => io.of('/admin').emit('admin'));
+    socket.on('list', async (done) => done((await io.fetchSockets()).map(({ data }) => data)));
+    socket.on('poll', async (done) => done(await io.timeout(60_000).emitWithAck('vote')));
+    socket.on('stop', () => io.close().then(() => Cluster.stop()).then(() => console.log('stopped')));
+  });
+  http.listen(0, '127.0.0.1', () => console.log(http.address().port));
+`;
+
+async function connect(url: string) {
+  const socket = io(url, { forceNew: true, reconnection: false, transports: ['websocket'] });
+  onTestFinished(() => void socket.close());
+  const events: unknown[][] = [];
+  socket.onAny((...event) => events.push(event));
+  await expect.poll(() => socket.connected).toBe(true);
+  return { socket, events };
+}
+
+async function startServer(...seeds: readonly string[]) {
+  const port = await freePort();
+  const files = {
+    'adapter.ts': blockOf('docs/recipes/topics.md', '// adapter.ts'),
+    'main.ts': SERVER,
+  };
+  const program = runFiles(files, 'main.ts', { args: [`${port}`, ...seeds] });
+  const url = `http://127.0.0.1:${await program.until(/\d+/)}`;
+  return { program, url, seed: `127.0.0.1:${port}`, ...(await connect(url)) };
+}
+
+async function startServers() {
+  const a = await startServer();
+  const b = await startServer(a.seed);
+  await expect.poll(() => a.socket.emitWithAck('list')).toEqual([{ cents: 250 }, { cents: 250 }]);
+  // On a slow machine, the clients may have connected before the nodes, and got a gap.
+  for (const { events } of [a, b]) events.length = 0;
+  return { a, b };
+}
+
+test('remote clients get what local ones get, by room and namespace', async () => {
+  const { a, b } = await startServers();
+  const admin = await connect(`${b.url}/admin`);
+  const order = { prices: [{ cents: 250 }], at: '1970-01-01T00:00:00.000Z' };
+  const ordered = ['order', order, Buffer.of(1), Buffer.of(2)];
+  await b.socket.emitWithAck('join', 'tea');
+  a.socket.emit('say', 'coffee', 1).emit('say', 'tea', 2).emit('admin').emit('order');
+  await expect
+    .poll(() => [a.events, b.events, admin.events])
+    .toEqual([[ordered], [['said', 2], ordered], [['admin']]]);
+});
+
+test('acknowledgements come from all nodes, but not from one that has stopped', async () => {
+  const { a, b } = await startServers();
+  a.socket.on('vote', (answer) => answer('a'));
+  b.socket.on('vote', (answer) => answer('b'));
+  expect((await a.socket.emitWithAck('poll')).sort()).toEqual(['a', 'b']);
+  b.socket.emit('stop');
+  await b.program.until(/stopped/);
+  expect(await a.socket.emitWithAck('poll')).toEqual(['a']);
+});
+
+test('an event that is too large is logged, and clients learn of a crash as a gap', async () => {
+  const { a, b } = await startServers();
+  a.socket.emit('large');
+  await expect
+    .poll(() => a.program.stderr)
+    .toMatch(/did not reach the other nodes: NotSerializableError/);
+  a.program.dispose();
+  await expect.poll(() => b.events).toEqual([['gap']]);
+});

@@ -1,0 +1,187 @@
+/** The cache and the presence of docs/recipes/topics.md, in simulated clusters. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { seededRandom } from '../../src/testing/clock/random.ts';
+import { createSimulation, type SimulationOptions } from '../../src/testing/index.ts';
+import { blockOf } from '../readme/blocks.ts';
+import { load, sourceOf } from './load-source.ts';
+
+const CACHE = blockOf('docs/recipes/topics.md', '// cache.ts');
+const PRESENCE = blockOf('docs/recipes/topics.md', '// presence.ts');
+
+function simulate(options: SimulationOptions) {
+  const sim = createSimulation({ seed: 1, ...options });
+  onTestFinished(() => sim.dispose());
+  return sim;
+}
+
+describe('the cache', () => {
+  async function startCaches() {
+    const { createCache } = await load({ 'cache.ts': CACHE });
+    const sim = simulate({ nodes: 2 });
+    sim.start();
+    await sim.waitForConvergence();
+    const read = vi.fn(async () => 'new');
+    const [reader, writer] = ['n1', 'n2'].map((name) =>
+      createCache(sim.node(name).cluster, 'prices', read),
+    );
+    return { sim, read, reader, writer };
+  }
+
+  test('discards a load that an invalidation has overtaken', async () => {
+    const { sim, read, reader, writer } = await startCaches();
+    read.mockReturnValueOnce(
+      new Promise((resolve) => sim.clock.setTimeout(() => resolve('old'), 1_000)),
+    );
+    const slow = reader.get('tea');
+    writer.invalidate('tea');
+    expect([await sim.settle(slow), await reader.get('tea')]).toEqual(['old', 'new']);
+  });
+
+  test('keeps no failure, and gives a writer its own write at once', async () => {
+    const { read, writer } = await startCaches();
+    read.mockRejectedValueOnce(new Error('no database')).mockResolvedValueOnce('old');
+    await expect(writer.get('tea')).rejects.toThrow('no database');
+    expect(await writer.get('tea')).toBe('old');
+    writer.invalidate('tea');
+    expect(await writer.get('tea')).toBe('new');
+  });
+
+  test('survives the deploy of a writer, and is cleared by its crash', async () => {
+    const { sim, read, reader, writer } = await startCaches();
+    read.mockResolvedValueOnce('old');
+    await reader.get('tea');
+    writer.invalidate('coffee');
+    await sim.settle(sim.node('n2').cluster.stop());
+    sim.start('n2');
+    await sim.advance(10_000);
+    expect(await reader.get('tea')).toBe('old');
+    sim.kill('n2');
+    await sim.advance(10_000);
+    expect(await reader.get('tea')).toBe('new');
+  });
+});
+
+describe('presence', () => {
+  const NODES = ['n1', 'n2', 'n3', 'n4'];
+
+  async function startPresence(names: readonly string[], seed = 1) {
+    const { createPresence } = await load({ 'presence.ts': PRESENCE });
+    // The timers of RxJS are intervals, which `advance` moves together with the simulation.
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const sim = simulate({ seed, nodes: NODES.map((name) => ({ name, seeds: NODES })) });
+    const presences = new Map();
+    async function advance(byMs: number) {
+      for (let ms = 0; ms < byMs; ms += 250) {
+        await sim.advance(250);
+        vi.advanceTimersByTime(250);
+      }
+    }
+    async function start(name: string) {
+      sim.start(name);
+      await sim.until(() => sim.node(name).status === 'running');
+      presences.set(name, createPresence(sim.node(name).cluster));
+    }
+    for (const name of names) await start(name);
+    await advance(1_000);
+    const join = (name: string, user: string): (() => void) =>
+      presences.get(name).join({ room: 'general', user });
+    const usersOn = (name: string): string[] =>
+      presences
+        .get(name)
+        .visitors()
+        .map(({ user }: { user: string }) => user)
+        .sort();
+    return { sim, advance, start, join, usersOn };
+  }
+
+  test('is the module of examples/rooms', () => {
+    expect(PRESENCE).toBe(`// presence.ts\n${sourceOf('examples/rooms/presence.ts')}`);
+  });
+
+  test('follows 20,000 visitors through a late join, pauses, a stop and a crash', async () => {
+    const { sim, advance, start, join, usersOn } = await startPresence(['n1', 'n2', 'n3']);
+    const counts = (...names: readonly string[]) => names.map((name) => usersOn(name).length);
+    for (let at = 0; at < 20_000; at += 1) join('n1', `user-${at}`);
+    const leaveAnn = join('n2', 'ann');
+    const leaveBob = join('n3', 'bob');
+    await advance(1_000);
+    expect(counts('n1', 'n2', 'n3')).toEqual([20_002, 20_002, 20_002]);
+
+    sim.freeze('n1');
+    await start('n4');
+    await advance(6_000);
+    expect(counts('n2', 'n4')).toEqual([20_002, 2]);
+    sim.thaw();
+    await advance(10_000);
+    expect(usersOn('n4')).toEqual(usersOn('n1'));
+
+    sim.freeze('n1');
+    await advance(30_000);
+    leaveAnn();
+    expect(usersOn('n2')).toEqual(['bob']);
+    sim.thaw();
+    await advance(30_000);
+    expect(counts(...NODES)).toEqual([20_001, 20_001, 20_001, 20_001]);
+
+    const published: unknown[] = [];
+    sim
+      .node('n2')
+      .cluster.topic<{ type: string }>('presence')
+      .messages$.subscribe(({ type }) => published.push(type));
+    join('n1', 'cy')();
+    await sim.settle(sim.node('n3').cluster.stop());
+    leaveBob();
+    await advance(1_000);
+    expect(counts('n1', 'n2', 'n4')).toEqual([20_000, 20_000, 20_000]);
+    sim.kill('n1');
+    await advance(3_000);
+    expect(counts('n2', 'n4')).toEqual([0, 0]);
+    expect(published).toEqual(['joined', 'left']);
+  });
+
+  test('is right after an outage that takes no node down', async () => {
+    const { sim, advance, join, usersOn } = await startPresence(['n1', 'n2']);
+    const leave = join('n1', 'ann');
+    await advance(250);
+    sim.cut('n1', 'n2');
+    leave();
+    join('n1', 'bob');
+    await advance(8_000);
+    expect(usersOn('n2')).toEqual(['ann']);
+    sim.heal();
+    await advance(30_000);
+    expect(usersOn('n2')).toEqual(['bob']);
+  });
+
+  test.each(Array.from({ length: 20 }, (_, seed) => seed))(
+    'converges after random faults, with seed %i',
+    async (seed) => {
+      const { sim, advance, start, join, usersOn } = await startPresence(NODES, seed);
+      const random = seededRandom(seed);
+      const pick = <T>(all: readonly T[]) => all[Math.floor(random.float() * all.length)] as T;
+      let present: { node: string; user: string; leave(): void }[] = [];
+      for (let step = 0; step < 40; step += 1) {
+        const node = pick(NODES);
+        const other = pick(NODES.filter((name) => name !== node));
+        present.push({ node, user: `u${step}`, leave: join(node, `u${step}`) });
+        await pick<() => unknown>([
+          () => present.shift()?.leave(),
+          () => sim.cut(node, other),
+          () => sim.heal(),
+          () => sim.resetLinks(node, other),
+          () => {
+            present = present.filter((visitor) => visitor.node !== node);
+            sim.kill(node, { power: pick([true, false]) });
+            return start(node);
+          },
+        ])();
+        await advance(pick([0, 250, 8_000]));
+      }
+      sim.heal();
+      await advance(90_000);
+      for (const node of NODES)
+        expect(usersOn(node)).toEqual(present.map(({ user }) => user).sort());
+    },
+  );
+});

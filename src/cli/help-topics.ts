@@ -55,6 +55,7 @@ and exits with 0, or with 1 under --strict. A command whose output pipe is close
     ],
     text: `
 Commands that manage entities or nodes work only on nodes with \`guestsMayManage: true\`.
+With --store, \`pause\` and \`resume\` change a limit that no node lists in the store itself.
 `,
   },
   {

@@ -11,7 +11,7 @@ const STEP_ADVICE = {
       'The attempt may have succeeded anyway: look up its idempotency key, or raise timeoutMs.',
     interrupted:
       'An attempt may have succeeded anyway. ' +
-      'Unless a deploy or a halt explains it, look for code that exits, blocks the event loop or runs out of memory.',
+      'Unless a deploy or a halt explains it, look for code that exits, blocks the event loop or runs out of memory, or for a database outage longer than `leaseMs`.',
     not_repeated:
       'Ask the provider, and record the outcome with `resolve`. To make the call again, run `chartmesh retry` for this one entity, and confirm it.',
     hand_over:
@@ -49,11 +49,11 @@ export class StepError extends ReasonError<StepErrorReason> {
   }
 }
 
-/** The `cause` of an interruption by a crash. `isBounded` is about the step's concurrency. */
-export function crashCause(isBounded: boolean): Error {
-  const remedy = isBounded
-    ? ''
-    : '. If too many ran at once, bound its concurrency with `limit(name, { perNode })`';
+/** The `cause` of an interruption by a crash. Only repeated crashes call for `advisesBound`. */
+export function crashCause(advisesBound: boolean): Error {
+  const remedy = advisesBound
+    ? '. If too many ran at once, bound its concurrency with `limit(name, { perNode })`'
+    : '';
   return new Error(`The process died, or lost its lease, while the step ran${remedy}`);
 }
 

@@ -19,6 +19,12 @@ export type TroubleCode =
   /** A stop has cut off an attempt. Raise `handOverMs`. */
   | 'STEP_FAILED_HAND_OVER'
   /**
+   * An attempt has ended without a stored result, and runs again under the same idempotency key.
+   * Look for a crash, or a database outage longer than `leaseMs`. If the step pauses or gives up
+   * instead, `step.failed` reports the attempt.
+   */
+  | 'STEP_FAILED_INTERRUPTED'
+  /**
    * A step has awaited other work, and then ended with the error of an undelivered or refused call.
    * `isDefiniteFailure` may pass although that work has had an effect. Use `askEntity`. A node
    * reports this once for each step.

@@ -267,7 +267,8 @@ test('an attempt that kills its process halts the entity; its neighbours keep ru
     isDying = false;
   }
   expect(calls.filter(({ input }) => input === 'bad').length).toBe(7);
-  expect(site.told.at(-1)).toMatch(/^entity.halted jobs\/bad: PoisonError/);
+  const halts = site.told.filter((line) => line.startsWith('entity.halted'));
+  expect(halts).toEqual([expect.stringMatching(/^entity.halted jobs\/bad: PoisonError/)]);
   expect((await state('good')).steps).toMatchObject([{ status: 'running' }]);
 });
 

@@ -159,6 +159,8 @@ export const FIXED = {
    * node is leaving. A frozen peer must not use up the platform's grace period.
    */
   leavingNoticeMs: 250,
+  /** How much longer they stay open, for requests that a peer had routed but not yet sent. */
+  routedRequestsMs: 100,
   /** How long a process may outlive its node after a signal, until `stopOnSignals` warns. */
   exitWarningMs: 3_000,
   maxSecrets: 4,

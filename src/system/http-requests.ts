@@ -39,6 +39,11 @@ export class HttpRequests {
     }
   }
 
+  /** Whether an open server has had a request. */
+  get hasServers(): boolean {
+    return this.#servers.size > 0;
+  }
+
   close(): void {
     unsubscribe(CHANNEL, this.#onRequest);
   }

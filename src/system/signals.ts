@@ -51,6 +51,7 @@ class Shutdown {
     const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
     // Peers route requests to this process until they know that it is leaving.
     if (endsProcess) await announced;
+    if (endsProcess && this.#requests.hasServers) await sleep(FIXED.routedRequestsMs);
     await this.#drainRequests(endsProcess);
     await Promise.allSettled([...this.#stops.keys()].map((stop) => stop()));
     if (endsProcess) process.exit();

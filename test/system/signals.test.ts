@@ -11,7 +11,7 @@ import { createTestCluster } from 'chartmesh/testing';
 const cluster = createTestCluster();
 cluster.status$.subscribe((status) => console.log(status));
 process.on('warning', ({ code }) => console.log(code));
-if (process.argv[1] !== 'none') process.once('SIGTERM', () => console.log('own listener'));
+if (!['none', 'routed'].includes(process.argv[1])) process.once('SIGTERM', () => console.log('own listener'));
 await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true });
 const server = createServer((request, response) => {
   if (request.url === '/events') return response.setHeader('content-type', 'text/event-stream').write(':');
@@ -21,6 +21,10 @@ const server = createServer((request, response) => {
 const { close } = server;
 server.close = () => { console.log('closed'); return close.call(server); };
 if (process.argv[1] === 'own') process.stdin.on('data', () => process.exit(7));
+if (process.argv[1] === 'routed') process.stdin.once('data', () => {
+  process.emit('SIGTERM', 'SIGTERM');
+  setTimeout(() => console.log('listening ' + server.listening), 20);
+});
 if (process.argv[1] === 'closing') process.once('SIGTERM', () => server.close());
 `;
 
@@ -52,6 +56,15 @@ test('a running request finishes, the node stops, and the process exits', {
   expect(await exit).toEqual([0, null]);
   await prints('stopping\nstopped');
   await expect(events.text()).rejects.toThrow('terminated');
+});
+
+test('a server stays open for requests that were routed before the signal', {
+  tags: 'slow',
+}, async () => {
+  const { child, prints, url } = await launch('routed');
+  await fetch(`${url}/events`);
+  child.stdin.write('\n');
+  await prints('listening true\nclosed');
 });
 
 test('a second signal ends the process at once', { tags: 'slow' }, async () => {

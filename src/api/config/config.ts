@@ -311,7 +311,7 @@ export interface ClusterConfig {
    * second signal ends the process at once.
    *
    * At the signal, peers remove the node from `availableNodes$`. It waits up to 250 ms for them to
-   * confirm that, before it closes a server.
+   * confirm that, and 100 ms for requests in transit, before it closes a server.
    *
    * The process exits with code 0, and its HTTP servers close first. Event streams are not awaited,
    * and the warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal

@@ -1,9 +1,8 @@
 // The part of `lists` that counts the statements of `chartmesh forget`, with and without a status.
-import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import pg from 'pg';
+import { run } from '../../campaigns/support/child-process.mjs';
 import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { defineKind, entities, limits, postgresStore } from '../../dist/durable/index.js';
 import { limit, sequence } from '../../dist/machine.js';
@@ -53,7 +52,8 @@ async function statementsOf(filter) {
     proxy.delayMs = 10;
     const env = { ...process.env, CHARTMESH_SECRET: clusterSecret };
     const args = ['forget', 'jobs', ...filter, '--yes', '--seed', cluster.getLocalNodeId()];
-    await promisify(execFile)(process.execPath, [PROGRAM, ...args], { env });
+    const { status, stderr } = await run(process.execPath, [PROGRAM, ...args], { env });
+    if (status !== 0) throw new Error(`forget has ended with ${status}: ${stderr}`);
     const { requests } = proxy.tally;
     const left = await jobs.count();
     if (left > 0) throw new Error(`${left} jobs are left`);

@@ -19,7 +19,9 @@ export function commandTables(source) {
   const { properties } = declared('commands', 'COMMANDS').initializer.arguments[0].arguments[0];
   const sections = properties.map((property) => {
     const name = property.name.text;
-    const command = source.declarationOf(property.initializer ?? property);
+    const value = property.initializer ?? property;
+    // A wrapper such as `withWorkerAdvice(forget)` keeps the flags of its argument.
+    const command = source.declarationOf(value.arguments?.[0] ?? value);
     const own = command.initializer?.properties?.find((each) => each.name?.text === 'own');
     const names = (own ? source.valueOf(own) : []).flatMap((group) => groups[group].names);
     const rows = usages.filter(([usage]) => usage.split(/[ `]/)[2] === name);

@@ -461,8 +461,8 @@ describeBrowser('the console in a browser', () => {
     for (const page of pages) {
       await expect
         .poll(() => textsOf(page, '.queue > div'))
-        .toEqual(['Queued 1', 'Running 1', 'Delayed 1', 'Halted 0']);
-      await page.getByText('<b>bad header</b>').waitFor();
+        .toEqual(['Queued 1', 'Running 1', 'Delayed 1', 'Halted 0', 'Failed 1']);
+      await expect.poll(() => page.getByText('<b>bad header</b>').count()).toBe(2);
       await page.getByText('forgetAfterMs has deleted them').waitFor();
       await isDrawn(page);
       expect(await accessibilityFindings(page)).toEqual([]);

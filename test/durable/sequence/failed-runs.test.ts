@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
+import { type AnyKind, defineKind, entities, migrateAll } from '../../../src/durable/index.ts';
 import { runEntity, sequence, step } from '../../../src/machine.ts';
 import { createSimulation, explore } from '../../../src/testing/index.ts';
 import { KindSite } from '../entities/kind-site.ts';
@@ -117,11 +117,13 @@ test('after `reopen`, the new key is retried', async () => {
   expect(printer.calls).toEqual(['#1 1', '#2 1', '#3 1', '#3 2']);
 });
 
-test('a renamed step keeps its key', async () => {
+test.for([false, true])('a renamed step keeps its key, rewritten: %s', async (isRewritten) => {
   const printer = new Printer();
-  const { deploy, retry } = await ran(kindOf(printer.job()));
+  const { site, deploy, retry } = await ran(kindOf(printer.job()));
   const names = { print: 'press' };
   await deploy(printer.job({ key: () => 'own' }, 'press'), { states: names, actors: names });
+  for (const kind of isRewritten ? site.kinds : [])
+    await site.sim.settle(migrateAll(kind, { store: site.sim.store }));
   await retry();
   expect(printer.calls).toEqual(['#1 1', '#2 1', '#2 2']);
 });

@@ -62,6 +62,27 @@ test.for(['resolve', 'forget'])('it runs if %s gives the job up', async (way) =>
   expect(calls).toEqual(['a', 'a']);
 });
 
+test.for([
+  ['cancelled', 2],
+  ['done', 1],
+] as const)('after a cancel, a job that ends as %s has %i runs', async ([ending, count]) => {
+  const keys = new Set<string>();
+  const refund = async ({ key }: { key: string }) => {
+    if (keys.add(key).size === 1) throw new Error('socket hang up');
+  };
+  const first = sequence().step('refund', refund, { retries: 4 });
+  const machine = ending === 'done' ? first.done() : first.step('mail', async () => {}).done();
+  const kind = defineKind({ name: 'refunds', machine });
+  const site = await KindSite.start([kind]);
+  await site.create(kind, 'r');
+  await site.ask(kind, 'r', 'cancel');
+  await site.sim.advance(60_000);
+  await site.create(kind, 'r', undefined, LATER);
+  await site.run(site.of(kind).resolve('r', 'refund', { output: 'found' }));
+  expect((await site.snapshot(kind, 'r')).value).toBe('done');
+  expect(keys.size).toBe(count);
+});
+
 const chart = (refund: Refund, atMostOnce: boolean, entry = () => {}) =>
   machineWith(
     { refund: step(refund, { atMostOnce, retries: 0 }) },

@@ -25,6 +25,8 @@ export async function settleRepeatedCreations(batch: Batch, record: StoredEntity
   const { parts, host } = batch;
   // An entity that has halted in its last actions is finished, and may have started its own key.
   if (!record.envelope || host.form.read(record.envelope.record).root.status !== 'active') return;
+  // A `cancel` that has waited for the step gives the run up, like one that an operator sends.
+  if (endsAsCancelled(batch)) return;
   const deleteNow = async (rows: readonly InboxRow[]) => {
     await record.rewrite({}, { ...NO_PARTS, consumed: rows, ran: rows.map(({ id }) => id) });
     if (parts.queue === undefined) parts.omitRows(rows);
@@ -47,6 +49,11 @@ export async function settleRepeatedCreations(batch: Batch, record: StoredEntity
     return;
   }
   throw new OutdatedError();
+}
+
+function endsAsCancelled({ execution }: Batch): boolean {
+  const snapshot = execution?.root.getSnapshot();
+  return snapshot?.value === 'cancelled' && snapshot.context?.isCancelling === true;
 }
 
 function isRepeatedCreation({ body }: InboxRow, { host, dispatcher }: Batch): boolean {

@@ -20,6 +20,9 @@ export interface Topic<T = unknown> {
    * It never waits. If `limits.maxDataQueueBytes` are queued for a node, that node gets a gap
    * instead, and this node warns with `CHARTMESH_TOPIC_OVERFLOW`. Asks use the same queue.
    *
+   * In a stop, `connectedNodes$` emits its empty list, and actors run their cleanup, too late to
+   * publish. Check there that `getStatus()` is `running`.
+   *
    * @throws NotSerializableError, after which no node gets the message
    * @throws ClusterNotStartedError before the port is bound, and from the status `stopping` on
    */

@@ -28,6 +28,7 @@ class Shutdown {
   readonly #requests = new HttpRequests();
   readonly #listener = (signal: Signal): void => void this.#run(signal);
   #hasBegun = false;
+  #isAwaitingPeers = false;
 
   constructor() {
     Reflect.set(globalThis, SHARED, this);
@@ -44,19 +45,27 @@ class Shutdown {
   }
 
   async #run(signal: Signal): Promise<void> {
-    // A second signal exits at once. Raising it again would not work for PID 1 of a container.
+    // npm repeats a Ctrl-C. The wait for peers delays the stop, so it must delay that exit too.
+    if (this.#isAwaitingPeers) await sleep(FIXED.leavingNoticeMs + FIXED.routedRequestsMs);
+    // A second signal exits. Raising it again would not work for PID 1 of a container.
     if (this.#hasBegun) process.exit(128 + constants.signals[signal]);
     this.#hasBegun = true;
     const endsProcess = process.listenerCount(signal) === 1;
     const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
-    // Peers route requests to this process until they know that it is leaving.
-    if (endsProcess) await announced;
-    if (endsProcess && this.#requests.hasServers) await sleep(FIXED.routedRequestsMs);
+    if (endsProcess) await this.#awaitPeers(announced);
     await this.#drainRequests(endsProcess);
     await Promise.allSettled([...this.#stops.keys()].map((stop) => stop()));
     if (endsProcess) process.exit();
     this.#close();
     await warnIfAlive(signal);
+  }
+
+  /** Peers route requests to this process until they know that it is leaving. */
+  async #awaitPeers(announced: Promise<unknown>): Promise<void> {
+    this.#isAwaitingPeers = true;
+    await announced;
+    if (this.#requests.hasServers) await sleep(FIXED.routedRequestsMs);
+    this.#isAwaitingPeers = false;
   }
 
   async #drainRequests(endsProcess: boolean): Promise<void> {

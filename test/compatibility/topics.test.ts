@@ -74,10 +74,26 @@ const server = createServer((_, response) => {
 }).listen(0, '127.0.0.1', () => fetch('http://127.0.0.1:' + server.address().port));
 `;
 
+const REPEATED_SIGNAL = `
+import { createTestCluster } from 'chartmesh/testing';
+
+const [a, b] = [createTestCluster(), createTestCluster()];
+const local = { host: '127.0.0.1', port: 0, logger: false };
+await a.start({ ...local, nodeName: 'a' });
+await b.start({ ...local, nodeName: 'b', stopOnSignals: true });
+await b.connect(a.getLocalNodeId());
+b.onStatusChange((status) => status === 'stopping' && console.log(status));
+// The exit code depends on whether the stop or the second signal ends the process.
+process.on('exit', () => (process.exitCode = 0));
+process.emit('SIGINT', 'SIGINT');
+setImmediate(() => process.emit('SIGINT', 'SIGINT'));
+`;
+
 const OLD = '7119e738';
 
 describeRelease(OLD, 'a program of release', () => {
   test.each([
+    ['gets a Ctrl-C from the terminal and from npm', REPEATED_SIGNAL, 'stopping\n'],
     ['retries a subscription to a paused node', RETRIED_SUBSCRIPTION, 'state 7\nnode_down\n'],
     [
       'lists a node that a signal stops',

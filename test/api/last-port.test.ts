@@ -26,7 +26,9 @@ test('a node fails to start if its range is taken, or its only port', async () =
 });
 
 test('a range may have 256 ports, and replaces that of a node with a store', () => {
-  expect(parseConfig({ nodeName: 'a', port: 4000, lastPort: 4255 }).lastPort).toBe(4255);
+  expect(
+    parseConfig({ nodeName: 'a', port: 4000, lastPort: 4255, seeds: '127.0.0.1:4000' }).lastPort,
+  ).toBe(4255);
   expect(parseConfig({ store: memoryStore(), lastPort: 4370 }).lastPort).toBe(4370);
 });
 
@@ -34,6 +36,7 @@ test.each([
   [{ lastPort: 3999 }, 'port to lastPort must be a range of 1 to 256 ports, got 4000 to 3999'],
   [{ lastPort: 4256 }, 'port to lastPort must be a range of 1 to 256 ports, got 4000 to 4256'],
   [{ port: 65_535, lastPort: 65_536 }, 'lastPort must be an integer from 1 to 65535, got 65536'],
+  [{ lastPort: 4001 }, 'lastPort needs seeds or a store'],
   [{ lastPort: 4001, advertisePort: 80 }, 'lastPort cannot be combined with advertisePort'],
 ])('%j is refused', (options, reason) => {
   const parse = () => parseConfig({ nodeName: 'a', port: 4000, ...options });

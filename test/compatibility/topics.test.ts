@@ -75,6 +75,8 @@ const server = createServer((_, response) => {
 `;
 
 const REPEATED_SIGNAL = `
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { createTestCluster } from 'chartmesh/testing';
 
 const [a, b] = [createTestCluster(), createTestCluster()];
@@ -82,6 +84,9 @@ const local = { host: '127.0.0.1', port: 0, logger: false };
 await a.start({ ...local, nodeName: 'a' });
 await b.start({ ...local, nodeName: 'b', stopOnSignals: true });
 await b.connect(a.getLocalNodeId());
+const server = createServer((_, response) => response.end());
+await once(server.listen(0, '127.0.0.1'), 'listening');
+await fetch('http://127.0.0.1:' + server.address().port);
 b.onStatusChange((status) => status === 'stopping' && console.log(status));
 // The exit code depends on whether the stop or the second signal ends the process.
 process.on('exit', () => (process.exitCode = 0));

@@ -47,7 +47,7 @@ export interface ClusterConfig {
    * `node:cluster` can share one configuration. List the first three ports as `seeds`.
    *
    * The range has at most 256 ports. If all are taken, `start` fails with `port_in_use`. The option
-   * cannot be combined with `advertisePort`.
+   * needs `seeds` or a `store`, and cannot be combined with `advertisePort`.
    */
   readonly lastPort?: number | undefined;
   /**
@@ -475,6 +475,12 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   const searchesPort =
     store !== null && !isFreePort && (values.port ?? advertisePort) === undefined;
   if (rest.lastPort !== undefined) checkLastPort(rest.lastPort, port, advertisePort);
+  if ((rest.lastPort ?? port) > port && store === null && config.seeds.length === 0) {
+    throw new InvalidClusterConfigError(
+      'lastPort needs seeds or a store, or each worker would be a cluster of its own: ' +
+        'list the first ports of the range as seeds',
+    );
+  }
   const lastPort = rest.lastPort ?? (searchesPort ? port + LISTING.ports - 1 : port);
   const resolved = {
     ...config,

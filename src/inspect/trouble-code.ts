@@ -20,8 +20,8 @@ export type TroubleCode =
   | 'STEP_FAILED_HAND_OVER'
   /**
    * An attempt has ended without a stored result, and runs again under the same idempotency key.
-   * Look for a crash, or a database outage longer than `leaseMs`. If the step pauses or gives up
-   * instead, `step.failed` reports the attempt.
+   * Unless a `retry` has restarted it, look for a crash, or a database outage longer than
+   * `leaseMs`. If the step pauses or gives up instead, `step.failed` reports the attempt.
    */
   | 'STEP_FAILED_INTERRUPTED'
   /**

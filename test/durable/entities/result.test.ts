@@ -286,6 +286,8 @@ test('the wait outlasts a hand-over, kills, and a time without any owner', {
   sim.kill('n2', { power: false });
   await sim.advance(70_000);
   sim.start('n2');
+  // The seed of n2 has stopped, and the caller's backoff may exceed the timeout of an ask.
+  await sim.waitForConvergence();
   await tell('add');
   sim.kill('n2', { power: true });
   sim.start('n2');

@@ -6,7 +6,10 @@ import type { AnyActorRef } from 'xstate';
 import { isCollection, Walk } from '../../codec/walk.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { FIXED } from '../../limits.ts';
+import { type ActorId, isActorId, parentOf, phaseOf } from '../../xstate/actors.ts';
+import { isStandIn, standIn } from '../../xstate/children.ts';
 import { actorMarker, isActorMarker } from '../../xstate/snapshots.ts';
+import { isTarget } from '../../xstate/systems.ts';
 
 /** The ids from the root machine down to an actor. */
 type Path = readonly string[];
@@ -46,8 +49,11 @@ export class ReferenceWriter {
   hasAddedMarkers = false;
   readonly #paths: ReadonlyMap<unknown, Path>;
   readonly #walk = new Walk(SEARCH);
+  readonly #keepsEnded: boolean;
 
-  constructor(paths: ReadonlyMap<unknown, Path>) {
+  /** With `keepsEnded`, a reference to a child that is no longer listed keeps its id and status. */
+  constructor(paths: ReadonlyMap<unknown, Path>, keepsEnded: boolean) {
+    this.#keepsEnded = keepsEnded;
     this.#paths = paths;
   }
 
@@ -55,13 +61,24 @@ export class ReferenceWriter {
   write(stored: unknown, live?: unknown): unknown {
     if (typeof stored !== 'object' || stored === null) return stored;
     const isMarker = isActorMarker(stored);
-    const path = this.#paths.get(isMarker ? live : stored);
+    const actor = isMarker ? live : stored;
+    const path = this.#paths.get(actor);
     if (path) {
       this.hasAddedMarkers ||= !isMarker;
       return { ...actorMarker(fieldsOf(stored).id), path };
     }
+    if (this.#keepsEnded && isTarget(actor) && this.#isEndedChild(actor)) {
+      return { ...actorMarker(actor.id), ended: actor.getSnapshot().status };
+    }
     if (!isContainer(stored)) return stored;
     return this.#walk.into(stored, (part, key) => this.write(part, this.#partOf(live, key)));
+  }
+
+  #isEndedChild(actor: AnyActorRef): boolean {
+    if (isStandIn(actor)) return true;
+    const parent = parentOf(actor);
+    if (!parent || phaseOf(actor) === 'running') return false;
+    return this.#paths.has(parent) || this.#isEndedChild(parent);
   }
 
   #partOf(live: unknown, key: unknown): unknown {
@@ -80,13 +97,19 @@ export function findReferences(state: object): (root: AnyActorRef) => void {
   const places: (readonly [container: object, key: unknown, marker: unknown])[] = [];
   const search = (container: object): unknown =>
     walk.into(container, (part, key) => {
-      if (pathIn(part)) places.push([container, key, part]);
+      if (pathIn(part) || isEndedMarker(part)) places.push([container, key, part]);
       else if (isContainer(part)) search(part);
       return part;
     });
   search(state);
   return (root) => {
+    const standIns = new Map<unknown, AnyActorRef>();
     const resolve = (part: unknown) => {
+      if (isEndedMarker(part)) {
+        const { id, ended } = part;
+        if (!standIns.has(id)) standIns.set(id, standIn(id, { status: ended }));
+        return standIns.get(id);
+      }
       const path = pathIn(part);
       return path ? actorAt(root, path) : part;
     };
@@ -109,6 +132,12 @@ export function findReferences(state: object): (root: AnyActorRef) => void {
 
 function isContainer(value: unknown): value is object {
   return typeof value === 'object' && value !== null && (isPlain(value) || isCollection(value));
+}
+
+function isEndedMarker(value: unknown): value is { id: ActorId; ended: string } {
+  if (!isActorMarker(value)) return false;
+  const { id, ended } = fieldsOf(value);
+  return isActorId(id) && typeof ended === 'string';
 }
 
 function pathIn(value: unknown): Path | undefined {

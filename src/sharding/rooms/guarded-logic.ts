@@ -12,8 +12,9 @@ import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { answerOf, targetOf } from '../../actors/refs/reply.ts';
 import { isThenable } from '../../codec/realm.ts';
-import { isSent } from '../../xstate/actions.ts';
+import { isSent, stoppedChild, unnamedChild } from '../../xstate/actions.ts';
 import { logicOf, replaceLogic } from '../../xstate/actors.ts';
+import { isStandIn } from '../../xstate/children.ts';
 import { ownInitialSnapshot } from '../../xstate/initial-context.ts';
 import { replaceInspector } from '../../xstate/inspection.ts';
 import {
@@ -25,7 +26,16 @@ import {
 } from '../../xstate/logic.ts';
 import { isMachine } from '../../xstate/machines.ts';
 import { type MachineTime, withClock } from '../../xstate/running-clock.ts';
+import { historyFor } from '../../xstate/snapshots.ts';
 import { isTarget, type System, sendTo } from '../../xstate/systems.ts';
+import {
+  dropFinished,
+  isRepeatedSnapshot,
+  restoreMarks,
+  sourceOf,
+  withMarks,
+  withUnnamed,
+} from './room-children.ts';
 
 export interface Guard {
   readonly clock: MachineTime;
@@ -42,14 +52,14 @@ export interface Guard {
 /** Returns the logic for one root actor. Its descendants are wrapped as XState creates them. */
 export function guardedMachine(machine: AnyStateMachine, guard: Guard): AnyStateMachine {
   const logic = guarded(machine, guard);
-  const { getInitialSnapshot } = logic;
+  const { getInitialSnapshot, restoreSnapshot } = logic;
   logic.getInitialSnapshot = (scope, input) => {
     guardChildren(scope.system, guard);
     return getInitialSnapshot(scope, input);
   };
   logic.restoreSnapshot = (snapshot, scope) => {
     guardChildren(scope.system, guard);
-    return machine.restoreSnapshot(snapshot, scope);
+    return restoreSnapshot(snapshot, scope);
   };
   return logic;
 }
@@ -59,9 +69,10 @@ function guardChildren(system: System, guard: Guard): void {
     forward?.(inspection);
     if (inspection.type !== '@xstate.actor') return;
     const logic = logicOf(inspection.actorRef);
-    if (logic && hasOwnTransitions(logic)) {
-      replaceLogic(inspection.actorRef as AnyActorRef, guarded(logic, guard));
-    }
+    if (!logic) return;
+    const child = inspection.actorRef as AnyActorRef;
+    const wrapped = hasOwnTransitions(logic) ? guarded(logic, guard) : logic;
+    replaceLogic(child, wrapped, sourceOf(child, logic));
   });
 }
 
@@ -79,15 +90,30 @@ function hasOwnTransitions(logic: AnyActorLogic): boolean {
 function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLogic {
   let held: HeldEffects | undefined;
   const wrapper: TLogic = Object.create(logic);
-  wrapper.getInitialSnapshot = (scope, input) =>
-    ownInitialSnapshot(logic, new HeldEffects(scope, guard).scope, input);
+  wrapper.getInitialSnapshot = (scope, input) => {
+    const first = new HeldEffects(scope, guard);
+    return first.listed(ownInitialSnapshot(logic, first.scope, input));
+  };
+  if (isMachine(logic)) {
+    wrapper.getPersistedSnapshot = (snapshot, options) =>
+      withMarks(logic.getPersistedSnapshot(snapshot, options), snapshot);
+    wrapper.restoreSnapshot = (stored, scope) => {
+      const whole = { ...stored, historyValue: historyFor(logic, stored) };
+      const snapshot = logic.restoreSnapshot(whole, scope);
+      restoreMarks(stored, snapshot);
+      return snapshot;
+    };
+  }
   wrapper.transition = (before, event, scope) => {
+    if (isRepeatedSnapshot(event)) return before;
     held ??= new HeldEffects(scope, guard);
     const inner = held.begin();
     guard.active();
     try {
-      const after = withClock(guard.clock, () => logic.transition(before, event, inner));
+      const next = withClock(guard.clock, () => logic.transition(before, event, inner));
+      const after = held.listed(next);
       if (after.children !== before.children) checkNewChildren(before, after);
+      dropFinished(after, event);
       held.release();
       return after;
     } catch (error) {
@@ -117,6 +143,8 @@ class HeldEffects {
   readonly #guard: Guard;
   /** Null outside a transition. XState itself holds the effects of the initial state. */
   #effects: (() => void)[] | null = null;
+  /** The unnamed children of this transition, and the children that it has stopped since. */
+  #unnamed: { spawned: AnyActorRef[]; stopped: unknown[] } | null = null;
 
   constructor(real: AnyActorScope, guard: Guard) {
     this.#real = real;
@@ -140,6 +168,15 @@ class HeldEffects {
 
   discard(): void {
     this.#effects = null;
+    this.#unnamed = null;
+  }
+
+  /** Returns the result of the transition, with its unnamed children under their ids. */
+  listed(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
+    if (this.#unnamed === null) return snapshot;
+    const { spawned, stopped } = this.#unnamed;
+    this.#unnamed = null;
+    return withUnnamed(snapshot, spawned, stopped);
   }
 
   #defer(run: () => void): void {
@@ -151,6 +188,12 @@ class HeldEffects {
   #execute(action: ExecutableActionObject): void {
     const { type, info, params, exec } = action;
     if (type === 'xstate.sendTo') this.#checkTarget(params);
+    if (type === 'xstate.spawnChild') this.#noteChild(params);
+    if (type === 'xstate.stopChild') {
+      // A stand-in has no parent, so XState would throw.
+      if (isStandIn(stoppedChild(params))) return;
+      this.#unnamed?.stopped.push(params);
+    }
     // XState's own actions pass their effects to `defer`.
     if (exec === undefined || type.startsWith('xstate.')) return this.#real.actionExecutor(action);
     const run = replyOf(exec, info) ?? (() => this.#run(action));
@@ -165,6 +208,13 @@ class HeldEffects {
     } catch (error) {
       failed(error);
     }
+  }
+
+  #noteChild(params: unknown): void {
+    const child = unnamedChild(params);
+    if (!child) return;
+    this.#unnamed ??= { spawned: [], stopped: [] };
+    this.#unnamed.spawned.push(child);
   }
 
   #checkTarget(params: unknown): void {

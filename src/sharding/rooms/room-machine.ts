@@ -19,6 +19,7 @@ import { resetSystemIds } from '../../xstate/systems.ts';
 import type { StateCarrier } from '../transport/shard-keys.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext } from '../transport/transport.ts';
+import { fitArrival } from './arrival.ts';
 import { type Guard, guardedMachine } from './guarded-logic.ts';
 import { type Failure, failure, type Outcome, type State } from './protocol.ts';
 import { objectsIn, RoomAsk } from './room-ask.ts';
@@ -64,6 +65,8 @@ export class RoomMachine implements Guard, ActorHost {
       warn: (code, problem) => carrier.warn(key, code, problem),
       // A room whose state is lost must not start afresh.
       lost: rethrow,
+      keepsEnded: true,
+      fit: fitArrival,
     });
     this.clock = this.movable.clock;
     const inspect = node.inspect && { inspect: shownAs(`${name}/${key}`, node.inspect) };

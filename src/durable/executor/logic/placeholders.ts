@@ -1,14 +1,14 @@
 import {
   type AnyActorRef,
   type AnyMachineSnapshot,
-  createEmptyActor,
   type EventObject,
   matchesState,
   type StateValue,
 } from 'xstate';
 import { Walk, type WalkOptions } from '../../../codec/walk.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
-import { type ActorId, isActorId, rename } from '../../../xstate/actors.ts';
+import { type ActorId, isActorId } from '../../../xstate/actors.ts';
+import { standIn } from '../../../xstate/children.ts';
 import { machineAt } from '../../../xstate/machines.ts';
 import type { ActorPath } from '../../record/entity-record.ts';
 import { unmarked, type Warn, watchLeftOut } from './trimmed.ts';
@@ -97,10 +97,6 @@ export function endedActor(
   warn: Warn,
 ): AnyActorRef {
   const { id, givenId, state } = placeholder;
-  const actor: AnyActorRef = createEmptyActor();
-  rename({ self: actor }, givenId);
-  actor.start();
-  actor.stop();
   const { sources = [], ...fields } = state;
   const { value, tags } = state;
   /**
@@ -130,7 +126,7 @@ export function endedActor(
     id,
     warn,
   );
-  actor.getSnapshot = () => snapshot;
+  const actor: AnyActorRef = standIn(givenId, snapshot);
   ended.set(actor, state);
   return actor;
 }

@@ -1,0 +1,70 @@
+/** Keeps the children of a room's machines in a form that can move. */
+import type { AnyActorLogic, AnyActorRef, AnyMachineSnapshot, EventObject, Snapshot } from 'xstate';
+import { fieldsOf } from '../../fields.ts';
+import { isActorId, logicOf, parentOf, rename } from '../../xstate/actors.ts';
+import { childrenWith } from '../../xstate/children.ts';
+import { isMachine, nameInSetup } from '../../xstate/machines.ts';
+
+/** The children of `spawnChild` without an id. Those of `spawn` stay listed after their end. */
+const unnamed = new WeakSet<AnyActorRef>();
+/** The snapshots of restored children, which their parents have seen on the previous node. */
+const seen = new WeakSet<object>();
+
+/** The name in `setup` of a new child that was spawned by its logic. */
+export function sourceOf(child: AnyActorRef, logic: AnyActorLogic): string | undefined {
+  const parent = typeof child.src === 'string' ? undefined : parentOf(child);
+  const owner = parent && logicOf(parent);
+  return owner && isMachine(owner) ? nameInSetup(owner, logic) : undefined;
+}
+
+/** Lists the unnamed children of one transition, except those that it has also stopped. */
+export function withUnnamed(
+  snapshot: AnyMachineSnapshot,
+  spawned: readonly AnyActorRef[],
+  stopped: readonly unknown[],
+): AnyMachineSnapshot {
+  const children = childrenWith(snapshot, spawned);
+  for (const child of spawned) {
+    if (stopped.includes(child)) delete children[child.id];
+    else unnamed.add(child);
+  }
+  return Object.assign({}, snapshot, { children });
+}
+
+/** Drops the unnamed child whose end the event reports, since such children would pile up. */
+export function dropFinished({ children }: AnyMachineSnapshot, event: EventObject): void {
+  const { actorId } = fieldsOf(event);
+  const child = typeof actorId === 'string' && children?.[actorId];
+  // A copy of the snapshot would count as a new state of the room.
+  if (unnamed.has(child) && child.getSnapshot().status !== 'active') delete children[child.id];
+}
+
+/** Adds what XState does not persist of children. Nodes of 0.6.0 ignore these fields. */
+export function withMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot): Snapshot<unknown> {
+  for (const [key, entry] of Object.entries(fieldsOf(fieldsOf(stored).children))) {
+    const child = live.children[key];
+    if (unnamed.has(child)) Object.assign(fieldsOf(entry), { isUnnamed: true });
+    if (child?.id !== key && isActorId(child?.id)) Object.assign(fieldsOf(entry), { id: child.id });
+  }
+  return stored;
+}
+
+export function restoreMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot): void {
+  for (const [key, child] of Object.entries<AnyActorRef>(live.children)) {
+    const { isUnnamed, id } = fieldsOf(fieldsOf(fieldsOf(stored).children)[key]);
+    if (isUnnamed === true) unnamed.add(child);
+    if (isActorId(id) && String(id) === key) rename({ self: child }, id);
+  }
+}
+
+/** A child sends its snapshot whenever it starts, so each move would repeat an `onSnapshot`. */
+export function markAsSeen(child: AnyActorRef): void {
+  seen.add(child.getSnapshot());
+}
+
+/** True once for each snapshot of `markAsSeen`. */
+export function isRepeatedSnapshot(event: EventObject): boolean {
+  const { snapshot } = fieldsOf(event);
+  if (snapshot === undefined || !event.type.startsWith('xstate.snapshot.')) return false;
+  return seen.delete(fieldsOf(snapshot));
+}

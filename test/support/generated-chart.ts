@@ -46,7 +46,7 @@ interface Outline {
   readonly children: readonly Outline[];
 }
 
-function fold(trace: number, text: string): number {
+export function fold(trace: number, text: string): number {
   let folded = trace;
   for (const char of text) folded = (folded * 31 + char.charCodeAt(0)) % 1_000_003;
   return folded;

@@ -226,6 +226,8 @@ export class StoreParts {
     });
     // The lag covers the feeds of all kinds, so their concurrent calls share a statement.
     const feedLag = new CachedResult(clock, () => store.feedLag(), { mostMs: 0 });
+    // Readers count a few kinds at a time, so the counts also share a recent result.
+    const recentLag = new CachedResult(clock, () => feedLag.get());
     this.forQueries = {
       store: { ...store, feedLag: () => feedLag.get() },
       form,
@@ -244,6 +246,7 @@ export class StoreParts {
     };
     this.forAdmin = {
       ...this.forQueries,
+      store: { ...store, feedLag: () => recentLag.get() },
       table: this.table,
       ownerOf: (kind, key) => this.ownership.ownerOf(kind, shardOf(key)).node,
       isServed: (kind, key) => this.#isServed(kind, key),

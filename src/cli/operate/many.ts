@@ -9,7 +9,7 @@ import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { hidingOfError } from '../call/entity-secrets.ts';
 import { hiding } from '../call/secrets.ts';
-import { noteInbox } from '../selection/inbox-note.ts';
+import { inboxNoteOf } from '../selection/inbox-note.ts';
 import { type Listing, MAX_SELECTED, type Page, pagesOf } from '../selection/selection.ts';
 import { TroubleError } from '../selection/troubles.ts';
 import { readerFor } from '../selection/where.ts';
@@ -63,10 +63,20 @@ export function isMany({ filter }: Call): boolean {
 }
 
 export async function actOnMany(call: Call, action: Action): Promise<void> {
-  const { guest, target: kind, printer, warn } = call;
+  const { target: kind } = call;
   if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
   const listing = { ...call, kind, reader: await readerFor(call, kind) };
-  await noteInbox(call, kind);
+  const inInbox = await inboxNoteOf(call, kind);
+  try {
+    await actOnListed(call, listing, action);
+  } finally {
+    // The note follows the summary, which would otherwise suggest that nothing is left.
+    if (inInbox) call.note(inInbox);
+  }
+}
+
+async function actOnListed(call: Call, listing: Listing, action: Action): Promise<void> {
+  const { guest, printer, warn } = call;
   const { ids: selected, hasQueued, states } = await idsOf(pagesFor(listing, action));
   const hide = await hiding(call);
   const bulk = new Bulk(selected, async (text, error) =>
@@ -74,7 +84,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   );
   if (selected.size === 0) {
     const spared = action.sparesHalted ? ' Halted entities are left out without --halted.' : '';
-    const hint = `Run \`chartmesh ls entities\` with the same filters.${spared}`;
+    const hint = `Run \`chartmesh ls entities\` with the same filters.${spared}${otherCategory(call)}`;
     return warn(new NoEffectError('no entity matches the filters', hint));
   }
   const kinds = new Set([...selected].map((id) => id.slice(0, id.indexOf('/'))));
@@ -111,6 +121,15 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
     const { idle, idleHint = 'Narrow the filters.' } = action;
     warn(new NoEffectError(`${entities(noEffect)} ${idle}`, idleHint));
   }
+}
+
+/** A step's error fails its job or halts it, and each filter selects only one of the two. */
+function otherCategory({ filter }: Call): string {
+  if (filter.isFailed)
+    return ' Without `mayFail`, a job halts: select those with --halted in place of --failed.';
+  return filter.isHalted
+    ? ' These filters select only halted entities: select failed jobs with --failed, which also takes --cause.'
+    : '';
 }
 
 function entities(count: number): string {

@@ -7,7 +7,7 @@ import { NotFoundError } from '../terminal/failures.ts';
 
 const PROBLEM = 'only a node that serves a kind can erase its entities';
 const REMEDY =
-  'To keep their steps from running, first run `chartmesh pause LIMIT` with --store. Then start a worker, and repeat this command.';
+  'To keep their steps from running, first run `chartmesh pause LIMIT` with --store. Then start a worker, and repeat this command. To clear a backlog, resume the limit only when no job is queued or in the inbox.';
 
 class NeedsWorkerError extends ClusterError {
   readonly code = 'NEEDS_WORKER';

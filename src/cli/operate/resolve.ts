@@ -2,7 +2,7 @@
 
 import { isStillHalted } from '../../durable/entity/commands/still-halted.ts';
 import { stepNamed } from '../../durable/executor/resolvable.ts';
-import type { Resolution } from '../../durable/resolve.ts';
+import { alreadyFinished, type Resolution } from '../../durable/resolve.ts';
 import { EntityError } from '../../errors/durable.ts';
 import { shortened } from '../../errors/short-text.ts';
 import { ClusterError } from '../../errors.ts';
@@ -18,6 +18,7 @@ import { readJson, textFor } from '../terminal/events.ts';
 import { NotFoundError, UsageError } from '../terminal/failures.ts';
 import { oneLine } from '../terminal/printer.ts';
 import { noteEarlierOperator } from './interventions.ts';
+import { noteWaitingCreation } from './waiting-creations.ts';
 
 /** The question must stay in view, however large the output is. */
 const MAX_OUTCOME_LENGTH = 500;
@@ -45,6 +46,7 @@ async function resolveStep(call: Call): Promise<void> {
   const resolution = call.event as Resolution;
   const { ref, handle } = await findEntity(guest, target);
   const { lines, idempotencyKey } = await planOf(call, ref, resolution);
+  if (resolution.error !== undefined) await noteWaitingCreation(call, 'resolve --error', ref);
   await confirm(call, lines);
   // The entity cannot compare a call that was absent or ambiguous, since no key was shown.
   if (idempotencyKey === undefined && (await planOf(call, ref, resolution)).idempotencyKey) {
@@ -122,7 +124,7 @@ function checkStep({ target, second: step }: Call, view: InstanceView): void {
   // A migration may rename the steps.
   if (isUnreadable || oldVersion !== undefined) return;
   const subject = `The call resolve() for ${target}`;
-  if (status === 'done') throw new EntityError(target, 'finished', 'no', { subject });
+  if (status === 'done') throw alreadyFinished(target);
   // The view lacks the plain promises of child machines, so only the entity knows all names.
   if (invocations.some(({ machine }) => machine !== null)) return;
   const cause = stepNamed(

@@ -5,18 +5,28 @@ import type { Call } from '../call/call.ts';
 
 class InInboxError extends ClusterError {
   readonly code = 'STILL_IN_INBOX';
-  readonly hint = 'Repeat the command once the workers have created them.';
+  readonly hint =
+    'Repeat the command once the workers have created them. If you are clearing a backlog, resume its limit only when no job is queued or in the inbox.';
 }
 
-export async function noteInbox({ guest, filter, options, note }: Call, kind: string) {
-  if (filter.status !== 'queued') return;
+export async function noteInbox(call: Call, kind: string): Promise<void> {
+  const inInbox = await inboxNoteOf(call, kind);
+  if (inInbox) call.note(inInbox);
+}
+
+/** Call it before the selection, which misses the jobs that leave the inbox meanwhile. */
+export async function inboxNoteOf(
+  { guest, filter, options }: Call,
+  kind: string,
+): Promise<ClusterError | undefined> {
+  if (filter.status !== 'queued') return undefined;
   const reader = new InventoryReader(guest);
   const { machines } = await reader.running(options);
   const total = machines.find(({ machine }) => machine === `entity:${kind}`);
   // The list itself reports a store that does not answer.
   const stored = total && (await reader.stored(total, options).catch(() => undefined));
   const { waiting = 0, isCapped = false } = stored?.queue?.creations ?? {};
-  if (waiting === 0) return;
+  if (waiting === 0) return undefined;
   const count = `${waiting.toLocaleString('en')}${isCapped ? '+' : ''}`;
-  note(new InInboxError(`the filter lacks the new jobs of ${kind} in the inbox: ${count}`));
+  return new InInboxError(`the filter lacks the new jobs of ${kind} in the inbox: ${count}`);
 }

@@ -91,6 +91,10 @@ describeSqlite('a queue', () => {
     ]) {
       const { stderr } = await cli(...command, 'few', '--status', 'queued');
       expect(stderr).toContain('the new jobs of few in the inbox: 1');
+      if (command[0] === 'forget')
+        expect(stderr).toMatch(
+          /no entity matches.*only when no job is queued or in the inbox.\n$/s,
+        );
     }
   });
 
@@ -151,6 +155,42 @@ describeSqlite('a queue', () => {
     await expect
       .poll(() => scans.count({ status: 'queued', keyPrefix: 'torn' }))
       .toBe(Number(willRun));
+  });
+
+  test.for<[string[], boolean]>([
+    [['resolve', 'scans/torn', 'scan', '--error', 'no'], true],
+    [['retry', 'scans', '--halted', '--event', 'cancel'], true],
+    [['retry', 'scans/torn', '--event', 'cancel'], true],
+    [['resolve', 'scans/torn', 'scan', '--output', 'null'], false],
+    [['retry', 'scans', '--halted'], false],
+  ])(
+    'giving a job up names its waiting creation before any question: %j',
+    async ([args, isNamed]) => {
+      const { scans, cli } = await queue();
+      await scans.create('torn', {}, { wait: false, ifExists: 'replaceFinished' });
+      const { stderr } = await cli(...args);
+      expect(/may start a new run.*forget ENTITY --purge/s.test(stderr)).toBe(isNamed);
+    },
+  );
+
+  test('a repeated resolve does not advise starting over', async () => {
+    const { scans, cli } = await queue();
+    const resolve = () => scans.resolve('torn', 'scan', { output: undefined });
+    await resolve();
+    const hint = expect.stringMatching(/already finished.*chartmesh show/);
+    await expect(resolve()).rejects.toMatchObject({ reason: 'finished', hint });
+    expect((await cli('resolve', 'scans/torn', 'scan', '--output', 'null')).stderr).toEqual(hint);
+  });
+
+  test.for([
+    ['--failed', 'with --halted in place of --failed'],
+    ['--cause=504', 'select failed jobs with --failed'],
+  ] as const)('an empty selection by %s names the other category', async ([flag, hint]) => {
+    const { cli } = await queue();
+    expect(await cli('retry', 'scans', flag)).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(hint),
+    });
   });
 
   test('ls shows its waiting work without a worker, and without any node', async () => {

@@ -129,14 +129,20 @@ test.for([false, true])('a renamed step keeps its key, rewritten: %s', async (is
 });
 
 test.for<[string, (printer: Printer) => AnyKind['machine'], object?]>([
-  ['no longer has the step', (printer) => printer.job({}, 'press')],
+  [
+    'no longer has the step "print"; if it was renamed, add a migration of `states` and `actors`',
+    (printer) => printer.job({}, 'press'),
+  ],
   ['no idempotency key', (printer) => printer.job(), { actors: { print: null } }],
   ['has atMostOnce', (printer) => printer.job({ mayFail: true, atMostOnce: true })],
   [
     '`render` a second time',
     ({ pass }) => sequence().step('print', pass).step('render', pass).done(),
   ],
-  ['a result of `proof`', ({ pass }) => sequence().step('proof', pass).step('print', pass).done()],
+  [
+    'a result of `proof`; if the part is new, give it `ifPassed`',
+    ({ pass }) => sequence().step('proof', pass).step('print', pass).done(),
+  ],
 ])('an edited sequence is refused: %s', async ([text, build, migration]) => {
   const printer = new Printer();
   const { deploy, expectRefusal } = await ran(kindOf(printer.job()));

@@ -20,6 +20,7 @@ import { recordIn } from '../storage/deletion-rows.ts';
 import { addReceipt } from './once-command.ts';
 
 const REMEDY = 'if the call may be made again under a new idempotency key, use `reopen`';
+const RENAME = 'if it was renamed, add a migration of `states` and `actors`';
 
 export class RetryFailedCommand implements Command {
   readonly isActive = false;
@@ -105,11 +106,16 @@ function retriableStepOf(
   if (context.isCancelling) return 'the job was cancelled before it failed';
   const name = failedStep?.name ?? (context.end?.outcome === 'failed' ? context.end.step : '');
   const logic = logicAt(machine, name);
-  if (!logic) return `the sequence no longer has the step ${preview(name)}`;
+  if (!logic) return withSafeRemedy(`the sequence no longer has the step ${preview(name)}`, RENAME);
   const rules = rulesOf(logic);
   if (!rules) return `the part ${preview(name)} calls another entity, and is not a step`;
   if (rules.atMostOnce) return `the step ${preview(name)} has atMostOnce`;
   if (!failedStep)
     return `no idempotency key is stored for ${preview(name)}, as after \`resolve\` with an error, or a write by release 0.6.0 or earlier`;
-  return sequenceMismatch(machine, { value: name, context }, undefined, true)?.ofOne ?? failedStep;
+  const mismatch = sequenceMismatch(machine, { value: name, context }, undefined, true);
+  return mismatch ? withSafeRemedy(mismatch.ofOne, mismatch.advice) : failedStep;
+}
+
+function withSafeRemedy(problem: string, remedy: string | undefined): string {
+  return remedy ? `${problem}; ${remedy}; a retry then keeps the key` : problem;
 }

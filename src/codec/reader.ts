@@ -48,7 +48,7 @@ export class Reader {
    * Begins a record. Decoded values are copies, with one exception: a piece that is exactly one
    * byte string, spans its whole `ArrayBuffer` and is no `Buffer` is returned as it is.
    */
-  begin(bytes: Bytes): void {
+  begin(bytes: Bytes, maxValues: number = FIXED.maxDecodeNodes): void {
     this.#restBytes = 0;
     this.#pieces = NO_PIECES;
     if (bytes instanceof Uint8Array) this.#read(bytes);
@@ -58,7 +58,7 @@ export class Reader {
       this.#restBytes = lengthOf(bytes);
       this.#read(this.#next());
     }
-    this.#left = FIXED.maxDecodeNodes;
+    this.#left = maxValues;
     this.#isStored = false;
     this.#collections.begin();
   }

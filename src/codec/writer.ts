@@ -65,6 +65,16 @@ export class Writer extends RecordMemory {
     this.#value(value, 0);
   }
 
+  /** As `payload`, with another limit on the number of values than that of a message. */
+  payloadUpTo(value: unknown, maxValues: number): void {
+    this.#maxValues = maxValues;
+    try {
+      this.payload(value);
+    } finally {
+      this.#maxValues = FIXED.maxPayloadValues;
+    }
+  }
+
   /**
    * As `payload`, for a value that goes into a store: it has limits of its own, and its errors keep
    * their fields. Returns the limit that the value exceeds, and then leaves partial bytes.

@@ -17,6 +17,10 @@ export const ROOMS = {
   ownerWaitMs: 10_000,
   /** The encoded rooms of one result of `list`. */
   maxListBytes: 67_108_864,
+  /** The space in a reply for all of a page but its rooms. */
+  pageOverheadBytes: 512,
+  /** A room's size is checked after this many events, and whenever their number has doubled. */
+  firstSizeCheck: 8,
   /** The rooms that subscriptions look up at once. The other pending requests are for calls. */
   maxLookups: 1_000,
   /** The backoff of a subscription that cannot reach its room. */

@@ -35,6 +35,11 @@ export function isSent(
   return fieldsOf(params).to !== undefined;
 }
 
+/** Of `raise`: the type of its event. */
+export function raisedType(params: unknown): string {
+  return String(fieldsOf(fieldsOf(params).event).type);
+}
+
 /** Of `cancel`: who plans delayed events has to take them back, too. */
 export function cancelledId(params: unknown): string | null {
   const id = fieldsOf(params).sendId;

@@ -18,7 +18,10 @@ const ALIASES: Record<string, string> = {};
 const CHANGED_INTERNALS: Record<string, string> = {};
 
 /** Tests that expect a wrong result, each with that result. The changelog has its correction. */
-const EXEMPTIONS: Record<string, string> = {};
+const EXEMPTIONS: Record<string, string> = {
+  'test/sharding/rooms/rooms.test.ts > a later state that cannot move fails its readers, and is reported in the move':
+    'one room that cannot be sent fails the whole list',
+};
 
 describeRelease(PREVIOUS, 'the tests of release', () => {
   function open(): ReleasedSuite {

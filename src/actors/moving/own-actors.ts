@@ -5,6 +5,7 @@
 import type { AnyActorRef } from 'xstate';
 import { isCollection, Walk } from '../../codec/walk.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
+import { MOVES } from '../../limits/moves.ts';
 import { FIXED } from '../../limits.ts';
 import { type ActorId, isActorId, parentOf, phaseOf } from '../../xstate/actors.ts';
 import { isStandIn, standIn } from '../../xstate/children.ts';
@@ -14,10 +15,10 @@ import { isTarget } from '../../xstate/systems.ts';
 /** The ids from the root machine down to an actor. */
 type Path = readonly string[];
 
-/** A value that is cyclic or too deep stays as it is, and the codec refuses it. */
+/** A value that is cyclic, too deep or too large stays as it is, and the codec refuses it. */
 const SEARCH = {
   maxDepth: FIXED.maxDecodeDepth,
-  maxValues: Number.POSITIVE_INFINITY,
+  maxValues: MOVES.maxStateValues,
   cut: (container: object) => container,
   keepsUnchanged: true,
   visitsMapKeys: true,

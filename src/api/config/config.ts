@@ -281,6 +281,9 @@ export interface ClusterConfig {
    * By default (false), guests can only read, send and ask. If true, they may also start, stop,
    * name and link actors of this node, and retry, repair or forget its entities.
    *
+   * A guest's `rooms` can create, replace and delete rooms without this option. The command
+   * `chartmesh forget` needs it for a room, too.
+   *
    * This only prevents mistakes, since a guest has the same secret as a node.
    */
   readonly guestsMayManage?: boolean | undefined;

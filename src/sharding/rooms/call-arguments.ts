@@ -14,8 +14,12 @@ export function checkedKey(key: string): string {
   return key;
 }
 
-export function checkAskOptions(options: unknown): void {
-  const { timeoutMs, signal } = checkedFields('the options', options, ['timeoutMs', 'signal']);
+export function checkAskOptions(options: unknown, ...others: readonly string[]): void {
+  const { timeoutMs, signal } = checkedFields('the options', options, [
+    'timeoutMs',
+    'signal',
+    ...others,
+  ]);
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw mustBe('timeoutMs', 'a positive number', timeoutMs);
   }

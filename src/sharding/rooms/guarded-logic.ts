@@ -12,7 +12,7 @@ import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { answerOf, targetOf } from '../../actors/refs/reply.ts';
 import { isThenable } from '../../codec/realm.ts';
-import { isSent, stoppedChild, unnamedChild } from '../../xstate/actions.ts';
+import { isDelayed, isSent, raisedType, stoppedChild, unnamedChild } from '../../xstate/actions.ts';
 import { logicOf, replaceLogic } from '../../xstate/actors.ts';
 import { isStandIn } from '../../xstate/children.ts';
 import { ownInitialSnapshot } from '../../xstate/initial-context.ts';
@@ -41,6 +41,8 @@ export interface Guard {
   readonly clock: MachineTime;
   /** Called before each transition of an actor. */
   active(): void;
+  /** Called for each event that an actor takes or raises. */
+  handles(type: string): void;
   /** Returns true to drop the event that has thrown, and false to let the actor fail. */
   refuses(actor: AnyActorRef, event: EventObject, error: unknown): boolean;
   /** An action has thrown or rejected after its transition. */
@@ -109,6 +111,7 @@ function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLo
     held ??= new HeldEffects(scope, guard);
     const inner = held.begin();
     guard.active();
+    guard.handles(event.type);
     try {
       const next = withClock(guard.clock, () => logic.transition(before, event, inner));
       const after = held.listed(next);
@@ -187,6 +190,8 @@ class HeldEffects {
 
   #execute(action: ExecutableActionObject): void {
     const { type, info, params, exec } = action;
+    if (type === 'xstate.raise' && this.#effects && !isDelayed(params))
+      this.#guard.handles(raisedType(params));
     if (type === 'xstate.sendTo') this.#checkTarget(params);
     if (type === 'xstate.spawnChild') this.#noteChild(params);
     if (type === 'xstate.stopChild') {

@@ -1,10 +1,9 @@
 /** One node's part of a list of rooms. */
 import * as v from 'valibot';
 import { matchesState, type StateValue } from 'xstate';
-import { thrownText } from '../../errors/short-text.ts';
-import { preview } from '../../errors.ts';
 import { MOVES } from '../../limits/moves.ts';
 import { statesOf } from '../../xstate/machines.ts';
+import { listedState } from './listed-state.ts';
 import { failure, type Outcome, QUERY, type Query, type Result } from './protocol.ts';
 import type { Room, RoomHost } from './room.ts';
 
@@ -16,16 +15,12 @@ export function localPage(host: RoomHost, carrier: Room['carrier'], query: unkno
   const unknownStates = query.states.filter((state) => !paths.has(`.${state}`));
   const page: Result<'list'> = { shards, items: [], isCut: false, unknownStates };
   let size = 0;
-  for (const { key, state } of firstRooms(host.rooms.values(), { ...query, shards })) {
-    try {
-      const bytes = host.codec.writeState(state);
-      size += Buffer.byteLength(key) + bytes.length;
-      page.isCut = size > MOVES.maxStateBytes && page.items.length > 0;
-      if (page.isCut) break;
-      page.items.push([key, bytes]);
-    } catch (error) {
-      return failure('not_storable', `in the room ${preview(key)}: ${thrownText(error)}`);
-    }
+  for (const room of firstRooms(host.rooms.values(), { ...query, shards })) {
+    const bytes = listedState(room);
+    size += Buffer.byteLength(room.key) + bytes.length;
+    page.isCut = size > MOVES.maxStateBytes && page.items.length > 0;
+    if (page.isCut) break;
+    page.items.push([room.key, bytes]);
   }
   return [page];
 }

@@ -34,6 +34,8 @@ export type Query = v.InferOutput<typeof QUERY>;
 export const RESULTS = {
   ask: v.unknown(),
   create: v.undefined(),
+  /** A `create` with `replaceFinished`. Nodes of 0.6.0 would ignore an option, but refuse a type. */
+  replace: v.undefined(),
   forget: v.undefined(),
   snapshot: v.optional(STATE),
   find: v.custom<Ref>((value) => value instanceof Ref),

@@ -7,7 +7,14 @@ import { isCollection } from '../../codec/walk.ts';
 import type { AskReason, Delivered } from '../../errors/actors.ts';
 import { isPlain } from '../../fields.ts';
 import type { NodeId } from '../../membership/node-id.ts';
+import type { Clock } from '../../ports.ts';
 import { type Failure, failure, type Outcome } from './protocol.ts';
+
+/**
+ * A caller cancels its request in the same way after a timeout and after an abort, and that can
+ * arrive just before the owner's deadline. Within this share of the timeout, it counts as a timeout.
+ */
+const DEADLINE_TOLERANCE = 0.1;
 
 export class RoomAsk implements Asker {
   readonly nodeId: NodeId;
@@ -23,10 +30,15 @@ export class RoomAsk implements Asker {
   }
 
   /** Resolves when the machine replies, or the caller stops waiting. */
-  later(signal: AbortSignal): Promise<Outcome> {
+  later(signal: AbortSignal, clock: Clock, timedOut: () => void): Promise<Outcome> {
+    const lateAt = clock.now() + this.replyTo.timeoutMs * (1 - DEADLINE_TOLERANCE);
     return new Promise((resolve) => {
       this.#resolve = resolve;
-      onAbort(signal, () => this.replyTo.fail('timeout', 'yes'));
+      onAbort(signal, () => {
+        const { isDone } = this.replyTo;
+        this.replyTo.fail('timeout', 'yes');
+        if (!isDone && clock.now() >= lateAt) timedOut();
+      });
     });
   }
 

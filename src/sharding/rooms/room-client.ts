@@ -26,6 +26,9 @@ import { failureOf, roomError } from './room-errors.ts';
 /** A key, or the number of a shard. */
 type Target = string | number;
 
+/** The public methods whose requests have another name. */
+const METHODS: Readonly<Record<string, string>> = { find: 'snapshots$', replace: 'create' };
+
 export class RoomClient {
   readonly name: string;
   readonly actors: Actors;
@@ -135,6 +138,6 @@ export class RoomClient {
 
   #error(to: Target, type: string, failed: Failure): Error {
     const room = typeof to === 'string' ? `${this.name}/${to}` : this.name;
-    return roomError(room, type === 'find' ? 'snapshots$' : type, failed);
+    return roomError(room, METHODS[type] ?? type, failed);
   }
 }

@@ -3,14 +3,15 @@ import { StateCodec } from '../../actors/moving/state-codec.ts';
 import { NotSerializableError } from '../../errors/actors.ts';
 import { thrownText } from '../../errors/short-text.ts';
 import { SHARDING } from '../../limits/sharding.ts';
+import { FIXED } from '../../limits.ts';
 import { failure, type Outcome } from './protocol.ts';
 
 /** Encodes the requests and replies of rooms, which may hold whatever an actor's message may. */
 export class RoomCodec extends StateCodec {
   readonly #node: ActorNode;
 
-  constructor(node: ActorNode) {
-    super(node.foreign, node.ports.clock, 'messages');
+  constructor(node: ActorNode, maxValues: number = FIXED.maxPayloadValues) {
+    super(node.foreign, node.ports.clock, 'messages', maxValues);
     this.#node = node;
   }
 
@@ -25,8 +26,8 @@ export class RoomCodec extends StateCodec {
   }
 
   /** Like `write`, but the room's actors become references. @throws NotSerializableError */
-  writeState(value: unknown): Uint8Array {
-    return this.#node.exposedActors.writeState(() => this.write(value));
+  writeState(value: unknown, maxBytes?: number): Uint8Array {
+    return this.#node.exposedActors.writeState(() => this.write(value, maxBytes));
   }
 
   /** Never throws: a result that cannot be sent becomes a failure, and such a cause a string. */

@@ -10,12 +10,24 @@ const WORDINGS: {
 } = {
   threw: ['the machine threw', 'See `cause` and `delivered`. Validate events with `schema`.'],
   not_found: ['no room has this key', 'Call create(key, input), or give the kind an `input`.'],
-  exists: ['the room was created with another input', 'Use another key, or the same input.'],
-  finished: ['the room has reached a final state', 'Use another key, or call forget(key).'],
+  exists: [
+    'the room was created with another input',
+    "Use another key, the same input, or ifExists: 'keep'.",
+  ],
+  finished: [
+    'the room has reached a final state',
+    "Use another key, or call create() with ifExists: 'replaceFinished'.",
+  ],
   no_transition: ['the room does not take it', 'Send it in a state that handles it.'],
   forgotten: ['the room can no longer reply', 'Read its state, or follow it with `snapshots$`.'],
-  not_storable: ['a value cannot be sent to other nodes', 'See `cause`. Keep only data in a room.'],
-  too_large: ['a value is too large', 'Keep events, replies and states below 4 MB.'],
+  not_storable: [
+    'a value cannot be sent to other nodes',
+    'See `cause`. Keep only data in a room, and at most 65,000 values in a snapshot.',
+  ],
+  too_large: [
+    'a value is too large',
+    'Keep events, replies and snapshots below 4 MB and 65,000 values, and for `snapshots$` below `limits.maxMessageBytes`.',
+  ],
   overloaded: ['a limit is reached', 'Raise the named limit, or make fewer calls at once.'],
   unreadable: ['a message is malformed', 'Run compatible releases of chartmesh on all nodes.'],
   not_served: ['no node serves it', 'Start a node that calls rooms() with the machine.'],

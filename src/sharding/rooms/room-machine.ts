@@ -12,6 +12,7 @@ import { LogicActor } from '../../actors/running/logic-actor.ts';
 import { shownAs } from '../../actors/running/shown-names.ts';
 import { preview } from '../../errors.ts';
 import { KEYED } from '../../inventory/machine-id.ts';
+import { ROOMS } from '../../limits/rooms.ts';
 import { hasTransition, isInternalEvent } from '../../xstate/logic.ts';
 import { isErrorHandled } from '../../xstate/machines.ts';
 import { type MachineTime, withClock } from '../../xstate/running-clock.ts';
@@ -23,13 +24,14 @@ import { fitArrival } from './arrival.ts';
 import { type Guard, guardedMachine } from './guarded-logic.ts';
 import { type Failure, failure, type Outcome, type State } from './protocol.ts';
 import { objectsIn, RoomAsk } from './room-ask.ts';
+import type { CheckedRoom, RoomChecks } from './room-checks.ts';
 
-export interface MachineOwner {
-  readonly key: string;
+export interface MachineOwner extends CheckedRoom {
   readonly host: {
     readonly node: ActorNode;
     readonly name: string;
     readonly machine: AnyStateMachine;
+    readonly checks: RoomChecks;
   };
   readonly carrier: StateCarrier<ShardSubscription>;
   /** One of the machine's actors takes an event. */
@@ -53,6 +55,9 @@ export class RoomMachine implements Guard, ActorHost {
   /** The asks whose `replyTo` the machine has kept. */
   #kept: Set<ReplyTo> | null = null;
   #isReviewPlanned = false;
+  #events = 0;
+  #nextSizeCheck: number = ROOMS.firstSizeCheck;
+  #plannedCheck: 'size' | 'move' | null = null;
 
   /** Computes the first state, without effects. Throws if `saved` does not fit the machine. */
   constructor(owner: MachineOwner, input: unknown, saved?: SavedState) {
@@ -139,7 +144,11 @@ export class RoomMachine implements Guard, ActorHost {
     this.#kept ??= new Set();
     const kept = this.#kept.add(replyTo);
     replyTo.hold(() => kept.delete(replyTo));
-    return ask.later(context.signal);
+    const owner = this.#owner;
+    const asked = { type: event.type, replyTo };
+    return ask.later(context.signal, owner.carrier.clock, () =>
+      owner.host.checks.timedOut(owner, this.#actor, this.movable, asked),
+    );
   }
 
   /** A method of its own, since the closures of the constructor would retain the saved bytes. */
@@ -160,6 +169,12 @@ export class RoomMachine implements Guard, ActorHost {
   }
 
   // ---- called by the actors -------------------------------------------------------------------
+
+  handles(type: string): void {
+    this.#events += 1;
+    const isEarly = this.#owner.host.checks.isEarly(type);
+    if (isEarly || this.#events >= this.#nextSizeCheck) this.#planCheck(isEarly);
+  }
 
   active(): void {
     this.#transitions += 1;
@@ -205,6 +220,19 @@ export class RoomMachine implements Guard, ActorHost {
   /** `LogicActor` calls neither of these, since events go directly to the actor. */
   deadLetter(): void {}
   threw(): void {}
+
+  #planCheck(isEarly: boolean): void {
+    if (this.#plannedCheck === null) this.#owner.carrier.clock.endOfTurn(() => this.#check());
+    if (this.#plannedCheck !== 'move') this.#plannedCheck = isEarly ? 'move' : 'size';
+  }
+
+  #check(): void {
+    const isEarly = this.#plannedCheck === 'move';
+    this.#plannedCheck = null;
+    this.#nextSizeCheck = Math.max(2 * this.#events, ROOMS.firstSizeCheck);
+    if (!this.#isStopped)
+      this.#owner.host.checks.check(this.#owner, this.#actor, this.movable, isEarly);
+  }
 
   #warn(problem: string, error: unknown): void {
     this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_ROOM_THREW', problem, error);

@@ -8,9 +8,9 @@ import { isEvent } from '../../actors/running/actor-facts.ts';
 import { check } from '../../actors/running/standard-schema.ts';
 import { NotSerializableError } from '../../errors/actors.ts';
 import { fieldsOf } from '../../fields.ts';
+import { MOVES } from '../../limits/moves.ts';
 import { ROOMS } from '../../limits/rooms.ts';
 import { isInternalEvent } from '../../xstate/logic.ts';
-import { LOSSES } from '../carriers/mesh/move-reports.ts';
 import type { MeshTransport } from '../carriers/mesh.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { keyOf } from '../keys/key-options.ts';
@@ -22,6 +22,7 @@ import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
 import { localPage } from './local-page.ts';
 import { failure, type Outcome } from './protocol.ts';
 import { Room, type RoomHost } from './room.ts';
+import { RoomChecks } from './room-checks.ts';
 import { RoomCodec } from './room-codec.ts';
 import type { RoomKind } from './room-types.ts';
 
@@ -34,6 +35,8 @@ export class RoomServer implements RoomHost, Adopter {
   readonly name: string;
   readonly machine: AnyStateMachine;
   readonly codec: RoomCodec;
+  readonly moveCodec: RoomCodec;
+  readonly checks: RoomChecks;
   readonly rooms = new Map<string, Room>();
   readonly outwaitsRequests = true;
   readonly #kind: RoomKind;
@@ -44,6 +47,8 @@ export class RoomServer implements RoomHost, Adopter {
     this.name = kind.name;
     this.machine = machine;
     this.codec = new RoomCodec(node);
+    this.moveCodec = new RoomCodec(node, MOVES.maxStateValues);
+    this.checks = new RoomChecks(node);
     this.#kind = kind;
     const forgetAfterMs = kind.forgetAfterMs ?? ROOMS.forgetAfterMs;
     const sweepMs = Math.min(Math.max(forgetAfterMs / 4, ROOMS.minSweepMs), ROOMS.maxSweepMs);
@@ -79,7 +84,6 @@ export class RoomServer implements RoomHost, Adopter {
 
   adopt(key: string, state: SavedState, subscription: ShardSubscription): void {
     const room = this.rooms.get(key) ?? this.#add(key, subscription);
-    if (room.exists) return room.carrier.lost(key, LOSSES.duplicate);
     try {
       room.adopt(state);
     } catch (error) {
@@ -102,6 +106,9 @@ export class RoomServer implements RoomHost, Adopter {
       case 'ask':
         return this.#ask(key, value, subscription, context);
       case 'create':
+      case 'replace':
+        if (envelope.type === 'replace' && room?.state?.status === 'done')
+          return this.#replace(room, value, subscription);
         return this.#withRoom(key, subscription, (each) => this.#create(each, value));
       case 'find':
         return this.#withRoom(key, subscription, (each) => {
@@ -125,6 +132,16 @@ export class RoomServer implements RoomHost, Adopter {
     }
     if (room.exists) return room.hasInput(given) ? [undefined] : failure('exists');
     return room.create(given) ?? [undefined];
+  }
+
+  /** The new room is another actor, so that the old one's subscribers still get its final state. */
+  #replace(finished: Room, input: unknown, subscription: ShardSubscription): Answer {
+    const { key } = finished;
+    this.#add(key, subscription);
+    const answer = this.#withRoom(key, subscription, (room) => this.#create(room, input));
+    if (this.rooms.has(key)) finished.replaced();
+    else this.rooms.set(key, finished);
+    return answer;
   }
 
   #ask(

@@ -21,9 +21,16 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * What each room runs. Without it, and on a guest, the process only calls the rooms of others.
    *
    * Each room and each child gets its own copy of a constant `context`. Never modify a context in
-   * place: a refused event cannot undo that. Only the first state is checked for values that cannot
-   * move. A later such value fails `snapshot` as `not_storable`, and loses the room in its next
-   * move. A state and its input may have 4 MB together.
+   * place: a refused event cannot undo that.
+   *
+   * A move takes 1,000,000 values, and 4 MB of state and input together. Each item of an array counts
+   * as a value, and each field of an object as two. `snapshot`, `list` and `snapshots$` take 65,000
+   * values, and `snapshots$` at most `limits.maxMessageBytes`. At half of that, the node warns once
+   * with `CHARTMESH_LARGE_STATE`. It checks a room whenever the number of its events has doubled.
+   *
+   * A first state that cannot move is refused as `not_storable`. A later one keeps running, and is
+   * lost in its next move. Each node tries the move after its first ten events of each type, and
+   * warns with `CHARTMESH_CANNOT_MOVE`.
    *
    * A machine with `meta.defer`, `startEntity`, `runEntity`, `askEntity` or a step with a `limit`
    * is refused, since those need a store. A `sendTo(entity(...))`, or a `startEntity` within
@@ -61,7 +68,9 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   readonly key: string;
   /**
    * Sends an event at most once, and resolves to the machine's reply, or to undefined. If the
-   * machine keeps `replyTo`, the ask waits for its reply, and fails as `forgotten` in a move.
+   * machine keeps `replyTo`, the ask waits for its reply, and fails as `forgotten` in a move. A
+   * copy of the whole event keeps it too. If that ask times out, the node warns with
+   * `CHARTMESH_UNANSWERED_ASK`, once for each event type.
    *
    * If a guard, an `assign` or a `reply` throws, the ask fails as `threw`, and the room is as it
    * was. If that happens in a child to which the room has passed an event, and no `onError` handles
@@ -93,6 +102,11 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   readonly snapshots$: Observable<RoomState<TMachine>>;
 }
 
+/** @inline */
+export type RoomCreateOptions = AskOptions & {
+  readonly ifExists?: 'keep' | 'replaceFinished' | undefined;
+};
+
 /** All rooms of one kind in the cluster. */
 export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
   /**
@@ -106,13 +120,17 @@ export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
    * `exists`. A room counts against `limits.maxActors` of its node, beyond which the call fails as
    * `overloaded`. A full node still accepts the rooms that move to it.
    *
-   * @throws EntityError, NotSerializableError, InvalidEntityOptionError
+   * With `ifExists: 'keep'`, an existing room stays, whatever its input was. `'replaceFinished'`
+   * keeps a running room too, and replaces a finished one. Of several concurrent calls, one replaces
+   * it. If the new room cannot start, the finished one stays.
+   *
+   * @throws EntityError, InvalidArgumentError, NotSerializableError, InvalidEntityOptionError
    */
   create(
     key: string,
     ...rest: undefined extends InputFrom<TMachine>
-      ? [input?: InputFrom<TMachine>, options?: AskOptions]
-      : [input: InputFrom<TMachine>, options?: AskOptions]
+      ? [input?: InputFrom<TMachine>, options?: RoomCreateOptions]
+      : [input: InputFrom<TMachine>, options?: RoomCreateOptions]
   ): Promise<RoomRef<TMachine>>;
   /**
    * Stops and deletes a room, if it exists.
@@ -123,6 +141,9 @@ export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
   /**
    * Reads a page of rooms, ordered by key. Each node searches all of its rooms. The call waits for
    * moving rooms, and fails if a node does not answer, or as `too_large` beyond 64 MiB.
+   *
+   * A room is listed without its `output`, or without fields of its context, if they cannot be sent
+   * or are too large. Its node then warns with `CHARTMESH_FIELDS_OMITTED`.
    *
    * @throws EntityError, InvalidEntityOptionError
    */

@@ -10,6 +10,7 @@ import { polled } from '../../actors/moving/polled.ts';
 import type { SavedState } from '../../actors/moving/state-codec.ts';
 import { MOVES } from '../../limits/moves.ts';
 import { ROOMS } from '../../limits/rooms.ts';
+import { LOSSES } from '../carriers/mesh/move-reports.ts';
 import type { HeldKey } from '../transport/shard-keys.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext } from '../transport/transport.ts';
@@ -19,6 +20,8 @@ import { type MachineOwner, RoomMachine } from './room-machine.ts';
 
 export type RoomHost = MachineOwner['host'] & {
   readonly codec: RoomCodec;
+  /** Has the limits of a move, where `codec` has those of a message. */
+  readonly moveCodec: RoomCodec;
   readonly rooms: Map<string, Room>;
 };
 
@@ -65,6 +68,10 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     return this.#machine?.state ?? this.#last;
   }
 
+  get maxStateBytes(): number {
+    return MOVES.maxStateBytes - (this.#creation?.input.length ?? 0);
+  }
+
   hasInput(input: unknown): boolean {
     const { codec } = this.host;
     const own = this.#creation && codec.read(REQUEST, this.#creation.input);
@@ -83,24 +90,32 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     return this.#end && failure('threw', this.#end.cause, 'yes');
   }
 
-  /** Undoes a creation of this tick, which no subscriber has seen yet. */
-  vacate(): void {
-    this.#machine?.stop(undefined);
+  /** Undoes the creation. A subscriber who has seen it gets `not_found` with the next update. */
+  vacate(cause?: string): void {
+    this.#machine?.stop(cause);
     this.#machine = null;
     this.#last = undefined;
     this.#creation = null;
   }
 
-  /** Continues a room of the former owner on a vacant key, or throws the reason why it cannot. */
+  /**
+   * Continues a room of the former owner, or throws the reason why it cannot. Of two rooms, the one
+   * with more history stays. By age, a hung node would erase played rooms when it wakes.
+   */
   adopt({ bytes, savedAt }: SavedState): void {
-    const moved = this.host.codec.read(MOVED, bytes);
+    const moved = this.host.moveCodec.read(MOVED, bytes);
     const input = moved && this.host.codec.read(REQUEST, moved.input);
     if (!moved || !input) throw new Error('its state has arrived in an unknown format');
+    if (this.exists && moved.revision <= this.#revision) throw new Error(LOSSES.duplicate);
     const { id, machine: state } = moved;
     const next =
       state instanceof Uint8Array
         ? new RoomMachine(this, input[0], { bytes: state, savedAt })
         : state;
+    if (this.exists) {
+      this.carrier.lost(this.key, LOSSES.duplicate);
+      this.vacate(LOSSES.duplicate);
+    }
     this.#creation = { id, input: moved.input };
     this.#revision = moved.revision;
     this.#usedAt = savedAt - moved.unusedMs;
@@ -133,6 +148,11 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     this.#remove('normal', 'it was deleted');
   }
 
+  /** Removes a finished room whose key has a new one. */
+  replaced(): void {
+    this.#remove('normal');
+  }
+
   /** Moves the room, because this node has released its shard. */
   retire(): void {
     this.subscription.keys.ending(this, this.#move());
@@ -157,15 +177,14 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
 
   #save(): SavedState {
     const savedAt = this.carrier.clock.now();
-    const maxBytes = MOVES.maxStateBytes - (this.#creation?.input.length ?? 0);
-    const machine = this.#machine?.movable.save(maxBytes)?.bytes ?? this.#last;
+    const machine = this.#machine?.movable.save(this.maxStateBytes)?.bytes ?? this.#last;
     const moved = {
       ...this.#creation,
       revision: this.#revision,
       unusedMs: this.#unusedMs,
       machine,
     };
-    return { bytes: this.host.codec.writeState(moved), savedAt };
+    return { bytes: this.host.moveCodec.writeState(moved), savedAt };
   }
 
   get #unusedMs(): number {
@@ -185,7 +204,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     const { node, rooms } = this.host;
     this.#machine?.stop(cause);
     this.#machine = null;
-    rooms.delete(this.key);
+    if (rooms.get(this.key) === this) rooms.delete(this.key);
     this.subscription.keys.held.delete(this);
     node.table.delete(this.number);
     node.ended(this.number, reason, cause);

@@ -6,17 +6,20 @@ import type { Actors, NodeRun } from '../../actors/actors.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
 import { withMatches } from '../../actors/refs/matches.ts';
 import { stream } from '../../actors/refs/observe.ts';
+import { EntityError } from '../../errors/durable.ts';
+import { checkIfExists } from '../../errors/if-exists.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { preview } from '../../errors.ts';
 import { ROOMS } from '../../limits/rooms.ts';
+import type { NodeId } from '../../membership/node-id.ts';
 import { type MeshCluster, MeshTransport } from '../carriers/mesh.ts';
-import { checkedKey } from './call-arguments.ts';
+import { checkAskOptions, checkedKey } from './call-arguments.ts';
 import { Followers } from './followers.ts';
 import { RoomClient } from './room-client.ts';
 import { checkedKind } from './room-kind.ts';
 import { listRooms } from './room-list.ts';
 import { RoomServer } from './room-server.ts';
-import type { RoomKind, Rooms } from './room-types.ts';
+import type { RoomCreateOptions, RoomKind, Rooms } from './room-types.ts';
 
 /** What the kinds of one cluster object share. */
 const byCluster = new WeakMap<
@@ -33,7 +36,8 @@ const byCluster = new WeakMap<
  * their order. A room is lost if its node crashes, if its state cannot move or does not fit the
  * next node's machine, or if one of its delays or invocations ends in an unhandled error. Except
  * after a crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can
- * create the same key, and afterwards the key's owner keeps its own room.
+ * create the same key. Afterwards the room whose state has changed more often stays, or on a tie
+ * that of the key's owner. The other is reported as lost.
  *
  * A broken link is a partition if it is not restored within 2 s. Until then, no room is lost, also
  * during a move, and calls wait even if they time out. The stop of a node must outlast that wait:
@@ -94,15 +98,36 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
   const get = (key: string) => new RoomHandle(client, followers, checkedKey(key));
   return {
     get,
-    create: async (key: string, input: unknown, options?: AskOptions) => {
+    create: async (key: string, input: unknown, options?: RoomCreateOptions) => {
       const room = get(key);
-      await client.request(key, 'create', input, options);
+      await create(client, key, input, options);
       return room;
     },
     forget: async (key: string, options?: AskOptions) =>
       client.request(checkedKey(key), 'forget', undefined, options),
     list: (query: unknown, options?: AskOptions) => listRooms(client, query, options),
   };
+}
+
+async function create(
+  client: RoomClient,
+  key: string,
+  input: unknown,
+  given: RoomCreateOptions = {},
+): Promise<void> {
+  checkAskOptions(given, 'ifExists');
+  const { ifExists, ...options } = given;
+  checkIfExists(ifExists);
+  try {
+    await client.request(
+      key,
+      ifExists === 'replaceFinished' ? 'replace' : 'create',
+      input,
+      options,
+    );
+  } catch (error) {
+    if (!(ifExists && EntityError.is(error) && error.reason === 'exists')) throw error;
+  }
 }
 
 function register(actors: Actors, name: string): Followers {
@@ -116,7 +141,7 @@ function register(actors: Actors, name: string): Followers {
   return shared.followers;
 }
 
-class RoomHandle {
+export class RoomHandle {
   readonly kind: string;
   readonly key: string;
   readonly #client: RoomClient;
@@ -127,6 +152,12 @@ class RoomHandle {
     this.key = key;
     this.#client = client;
     this.#followers = followers;
+  }
+
+  /** The node that serves the key of a handle, whether or not the room exists. */
+  static async ownerOf(room: object, options?: AskOptions): Promise<NodeId> {
+    if (!(#client in room)) throw new TypeError('the handle of a room is required');
+    return (await room.#client.request(room.key, 'find', undefined, options)).nodeId;
   }
 
   ask(event: unknown, options?: AskOptions): Promise<unknown> {

@@ -18,6 +18,7 @@ import type {
 } from 'xstate';
 import { UnreadableRecordError } from '../../../errors/durable.ts';
 import { ActionRejectedError, NotDurableError } from '../../../errors/machines.ts';
+import { firstRuns } from '../../../xstate/first-runs.ts';
 import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
 import {
   type Exec,
@@ -28,7 +29,7 @@ import {
   withCurrentReplyHash,
 } from '../../compat/inline-actions.ts';
 import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
-import { contextWatch, firstRuns } from './context-watch.ts';
+import { contextWatch } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
 import { ActorPlaceholder, withActors } from './placeholders.ts';
 

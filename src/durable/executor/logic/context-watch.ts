@@ -11,25 +11,7 @@ import { ANY_REFERENCE } from './outward.ts';
  */
 const WATCHED = { maxValues: 10_000, maxBytes: 262_144 };
 
-/**
- * How many runs of each action or event type a process checks. The first run alone could miss a
- * mutation, as when it sets a field to the value that it has already.
- */
-const WATCHED_RUNS = 10;
-/** Event types can contain ids, so their number needs a bound. */
-const WATCHED_NAMES = 1_000;
-
 const writer = new Writer(ANY_REFERENCE, true);
-
-/** Returns a function that counts a run under a name, and says whether to check that run. */
-export function firstRuns(): (name: string | undefined) => boolean {
-  const counts = new Map<string | undefined, number>();
-  return (name) => {
-    const runs = counts.get(name) ?? (counts.size < WATCHED_NAMES ? 0 : WATCHED_RUNS);
-    if (runs < WATCHED_RUNS) counts.set(name, runs + 1);
-    return runs < WATCHED_RUNS;
-  };
-}
 
 /**
  * Encodes the context now, and returns a function that says whether that same object has been

@@ -1,0 +1,212 @@
+/** What keeps a game through its deploy, or says early that it would be lost. */
+import { describe, expect, test } from 'vitest';
+import { assign, createMachine, raise, sendTo } from 'xstate';
+import { counter, fail, follow, site } from './site.ts';
+
+class Deck {}
+const REMATCH = { ifExists: 'replaceFinished' } as const;
+const zeros = (count: number) => new Array(count).fill(0);
+const keep = (value: () => unknown) => ({ actions: assign({ kept: value }) });
+
+async function created(...config: Parameters<typeof counter>) {
+  const made = await site({ machine: counter(...config) });
+  await made.create();
+  return { ...made, warned: () => made.sim.advance(1_100).then(() => made.warnings) };
+}
+
+describe('of two rooms with one key', { tags: 'slow' }, () => {
+  async function meet(events: readonly [number, number], other = counter()) {
+    const { sim, join, lots, warnings } = await site({ machine: counter() });
+    const sides = [lots, await join('b', { machine: other })];
+    sim.cut(['gate', 'a'], ['b']);
+    await sim.advance(30_000);
+    const seen: unknown[][][] = [[], []];
+    for (const [side, handle] of sides.entries()) {
+      for (const key of 'abcdefgh') {
+        const room = await sim.settle(handle.create(key, { side }));
+        seen[side]?.push(follow(room));
+        for (const _ of zeros(events[side] ?? 0)) await sim.settle(room.ask({ type: 'add' }));
+      }
+    }
+    sim.heal();
+    await sim.advance(60_000);
+    expect(warnings).toContainEqual(expect.stringMatching(/STATE_LOST.*two nodes had/));
+    return {
+      sides: (await sim.settle(lots.list())).map(({ context }) => context.side).join(''),
+      ends: seen.map((all) => [...new Set(all.map((each) => each.at(-1)))]),
+    };
+  }
+
+  test('the one with more history stays, and the subscribers of the other learn it', async () => {
+    expect(await meet([2, 1])).toEqual({ sides: '00000000', ends: [[2], ['not_found']] });
+    expect(await meet([1, 2])).toEqual({ sides: '11111111', ends: [['not_found'], [2]] });
+  });
+
+  test('the owner keeps its own on a tie, and if the other does not fit its machine', async () => {
+    const { sides } = await meet([1, 1]);
+    expect(sides).toMatch(/01|10/);
+    expect((await meet([2, 1], counter({ version: '2' }))).sides).toBe(sides);
+  });
+});
+
+describe('the trial of a move', () => {
+  const cycle = () => {
+    const seat = {};
+    return Object.assign(seat, { next: seat });
+  };
+  const deal = keep(() => new Deck());
+
+  test.for([
+    ['an instance', deal, 'context.kept is an instance of Deck'],
+    ['a function', keep(() => fail), 'context.kept is a function'],
+    ['a cycle', keep(cycle), 'context.kept.next is a circular reference'],
+    [
+      'inline logic',
+      { actions: assign({ kept: ({ spawn }) => spawn(createMachine({})) }) },
+      'setup',
+    ],
+    ['a final state', { ...deal, target: 'sold' }, 'context.kept is an instance of Deck'],
+  ] as const)('names %s, and refuses nothing', async ([, go, cause]) => {
+    const { ask, warned } = await created({ on: { go } });
+    expect(await ask('go')).toBeUndefined();
+    const warnings = await warned();
+    expect(warnings).toEqual([expect.stringMatching(/CANNOT_MOVE.*lots.vase.*its next move/)]);
+    expect(warnings[0]).toContain(cause);
+  });
+
+  test.for([
+    ['a raised event', raise({ type: 'deal' }), 1],
+    ['a delayed event', raise({ type: 'deal' }, { delay: 100 }), 1],
+    ['the event of a child', sendTo('child', { type: 'deal' }), 1],
+    ['no eleventh event of a type', deal.actions, 0],
+  ] as const)('follows %s', async ([, actions, count]) => {
+    const go = [
+      { guard: ({ event }: { event: { isLast?: true } }) => event.isLast, actions },
+      keep(() => 0),
+    ];
+    const child = createMachine({ context: {}, on: { deal } });
+    const { ask, warned } = await created(
+      { invoke: { id: 'child', src: 'child' }, on: { go, deal } },
+      { child },
+    );
+    for (const _ of zeros(10)) await ask('go');
+    await ask('go', { isLast: true });
+    expect(await warned()).toHaveLength(count);
+  });
+
+  test('does not keep open an ask that the room drops later', async () => {
+    const on = { wait: { actions: assign({ kept: ({ event }) => event }) } };
+    const { ask } = await created({ on, after: { 500: keep(() => null) } });
+    expect(await ask('wait')).toBeUndefined();
+  });
+});
+
+test.for([
+  ['an instance', () => new Deck()],
+  ['too many values', () => zeros(65_000)],
+  ['too many bytes', () => 'x'.repeat(4_200_000)],
+] as const)('a list omits only the field with %s, and warns once', async ([, value]) => {
+  const { ask, sim, lots, keys, warned } = await created({ on: { go: keep(value) } });
+  await ask('go');
+  expect((await sim.settle(lots.list())).map(({ context }) => context)).toEqual([{ n: 0 }]);
+  await warned();
+  await keys();
+  expect((await warned()).filter((text) => text.includes('FIELDS_OMITTED'))).toEqual([
+    expect.stringContaining('"lots/vase" is listed without "context.kept"'),
+  ]);
+});
+
+describe('a large room', { tags: 'slow' }, () => {
+  test.for(['open', 'sold'])('moves with nearly a million values when %s', async (target) => {
+    const { ask, deploy, keys, warned } = await created({
+      on: { go: { ...keep(() => zeros(999_900)), target } },
+    });
+    await ask('go');
+    await deploy();
+    expect(await warned()).toEqual([expect.stringContaining('LARGE_STATE')]);
+    expect(await keys({ in: target })).toEqual(['vase']);
+  });
+
+  test('beyond the bound is reported with that bound, before and in its move', async () => {
+    const { ask, deploy, warned } = await created({ on: { go: keep(() => zeros(1_000_001)) } });
+    await ask('go');
+    await warned();
+    await deploy();
+    expect((await warned()).slice(1)).toEqual([
+      expect.stringMatching(/CANNOT_MOVE.*more than 1000000 values/),
+      expect.stringMatching(/STATE_LOST.*more than 1000000 values/),
+    ]);
+  });
+
+  test('is reported once while it grows, before its snapshot fails', async () => {
+    const go = {
+      actions: assign({ lines: ({ context }) => zeros((context.lines?.length ?? 0) + 500) }),
+    };
+    const { ask, context, warned } = await created({ on: { go } });
+    for (const _ of zeros(129)) await ask('go');
+    expect((await context()).lines).toHaveLength(64_500);
+    await ask('add');
+    expect(await warned()).toEqual([
+      expect.stringMatching(/LARGE_STATE.*about 40,0.*context.lines.*65,000 values/),
+    ]);
+  });
+});
+
+describe('ifExists', () => {
+  test('replaceFinished starts one rematch for all players', async () => {
+    const { sim, lots } = await created();
+    const seen = follow(lots.get('vase'));
+    await sim.until(() => seen.length > 0);
+    const closed = lots.get('vase').ask({ type: 'close' });
+    const joins = [1, 2, 3].map(async (by) =>
+      (await lots.create('vase', { by }, REMATCH)).ask({ type: 'add' }),
+    );
+    expect(await sim.settle(Promise.all([closed, ...joins]))).toEqual([undefined, 1, 2, 3]);
+    expect(seen).toEqual([0, 0, 'complete']);
+  });
+
+  test('a finished room stays with keep, and if its successor cannot start', async () => {
+    const { lots, ask, outcome } = await created({
+      context: ({ input }: { input: unknown }) => input ?? fail('no input'),
+    });
+    await ask('close');
+    expect(await outcome(lots.create('vase', { n: 5 }, { ifExists: 'keep' }))).toMatchObject({
+      key: 'vase',
+    });
+    expect(await outcome(lots.create('vase', null, REMATCH))).toBe('threw, no');
+    expect(await ask('add')).toBe('finished, no');
+  });
+
+  test('takes no other value', async () => {
+    const { lots } = await created();
+    // @ts-expect-error
+    const call = lots.create('vase', {}, { ifExists: 'replace' });
+    await expect(call).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', path: 'ifExists' });
+  });
+});
+
+test('a kept replyTo is named once after a timeout, and not after an abort', async () => {
+  const on = { say: { actions: assign({ lines: ({ event }) => [{ ...event }] }) } };
+  const { sim, lots, ask, outcome, warned } = await created({ on });
+  const caller = new AbortController();
+  sim.clock.setTimeout(() => caller.abort(), 100);
+  await outcome(lots.get('vase').ask({ type: 'say' }, { signal: caller.signal }));
+  expect(await warned()).toEqual([]);
+  for (const _ of zeros(2)) {
+    expect(await ask('say')).toContain('timeout');
+    expect(await warned()).toEqual([
+      expect.stringMatching(/UNANSWERED_ASK.*"say".*context.lines\[0].replyTo/),
+    ]);
+  }
+});
+
+test('maxIterations refuses an event whose `always` never settles', async () => {
+  const states = {
+    open: { on: { go: 'ping' } },
+    ping: { always: 'pong' },
+    pong: { always: 'ping' },
+  };
+  const { ask, keys } = await created({ options: { maxIterations: 1_000 }, states });
+  expect(await ask('go')).toBe('threw, no');
+  expect(await keys({ in: 'open' })).toEqual(['vase']);
+});

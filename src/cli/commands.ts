@@ -1,6 +1,7 @@
 /** The commands of the program. */
 
 import type { Command, Examination, StoreCommand } from './call/call.ts';
+import { missingRoom, orRoom } from './call/room-target.ts';
 import { findTarget } from './call/targets.ts';
 import { doctor } from './inspect/doctor.ts';
 import { history } from './inspect/history.ts';
@@ -29,8 +30,9 @@ import { NotFoundError } from './terminal/failures.ts';
 const snapshot: Command = {
   takes: ['TARGET'],
   run: async ({ guest, target, options, printer }) => {
-    const { ref } = await findTarget(guest, target, options);
-    const state: unknown = await ref.snapshot(options);
+    const found = await findTarget(guest, target, options).catch(orRoom);
+    const state: unknown = await found.ref.snapshot(options);
+    if (state === undefined && 'rooms' in found) throw missingRoom(target);
     if (state === undefined)
       throw new NotFoundError(
         `${target} has no state`,

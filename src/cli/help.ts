@@ -17,7 +17,7 @@ Inspect:
   chartmesh ls limits [KIND]     the limits of steps: what runs, what waits, and what is paused
   chartmesh show KEY|NODE        all about one of them: what it waits for, its last transitions
   chartmesh history ENTITY       its stored transitions: each event, its sender, the next state
-  chartmesh snapshot TARGET      the state of an actor or an entity
+  chartmesh snapshot TARGET      the state of an actor, an entity or a room
   chartmesh watch TARGET         a line for its state, and for each transition
 
 Send events:
@@ -30,7 +30,7 @@ Manage entities:
   chartmesh resolve ENTITY STEP  ends a halted or waiting step with an --output or an --error
   chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and resumes it
   chartmesh reopen ENTITY|KIND   puts finished entities back, --from a final state --to another
-  chartmesh forget ENTITY        erases an entity; with --purge, also the messages that wait for it
+  chartmesh forget ENTITY        erases an entity or a room; with --purge, also waiting messages
 
 Manage dead letters, feeds and limits:
   chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them

@@ -10,6 +10,15 @@ class DeclinedError extends ClusterError {
   readonly hint = 'Answer y to continue.';
 }
 
+export class RecreatedError extends ClusterError {
+  readonly code = 'DECLINED';
+  readonly hint = 'Look at it with `chartmesh show`, and run the command again to erase it.';
+
+  constructor(target: string) {
+    super(`nothing was done, since ${target} has been created meanwhile`);
+  }
+}
+
 /** Shows what is about to happen, also with `--yes`. @throws UsageError, DeclinedError */
 export async function confirm(call: BaseCall, lines: readonly string[]): Promise<void> {
   const { flags, around } = call;

@@ -19,6 +19,7 @@ import { silentIn } from '../../operations/inventory/totals.ts';
 import { NotFoundError, quoted, UsageError } from '../terminal/failures.ts';
 import type { BaseCall } from './call.ts';
 import { findNode } from './nodes.ts';
+import { findRoom, IsRoomError } from './room-target.ts';
 
 export interface Target {
   readonly ref: Ref | EntityRef;
@@ -35,7 +36,8 @@ export async function findTarget(
 ): Promise<Target> {
   const ref = await findActor(guest, text, options);
   if (ref === undefined) {
-    const entity = await findEntity(guest, text).catch(async (error: unknown) => {
+    const entity = await findEntity(guest, text, options).catch(async (error: unknown) => {
+      if (error instanceof IsRoomError) throw error;
       if (!(error instanceof NotFoundError && (await isKeyed(guest, text, options)))) throw error;
       const hint = `It is a machine of \`actorHandler\`. For its state, run: chartmesh show ${quoted(text)}`;
       throw new NotFoundError(error.message, hint);
@@ -113,9 +115,12 @@ export function checkEntity(text: string, command: string): void {
   entityIn(text);
 }
 
-export async function findEntity(guest: LocalCluster, text: string) {
+export async function findEntity(guest: LocalCluster, text: string, lookup?: AskOptions) {
   const { kind, key } = entityIn(text);
-  const handle = await entitiesOf(guest, kind);
+  const handle = await entitiesOf(guest, kind).catch(async (error: unknown) => {
+    const room = error instanceof NotFoundError && (await findRoom(guest, kind, key, lookup));
+    throw room ? new IsRoomError(room) : error;
+  });
   return {
     ref: entities(guest, { name: kind }).get(key),
     deliver: (event: unknown, options: EntityAskOptions) => handle.deliver(key, event, options),

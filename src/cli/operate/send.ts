@@ -1,10 +1,12 @@
 /** `ask`, `send` and `post`. */
 
+import type { AnyEventObject } from 'xstate';
 import type { EntityAskOptions } from '../../actors/refs/entity-ref.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { isDropped, wasTaken } from '../../operations/handles.ts';
 import type { Call, Command } from '../call/call.ts';
+import { orRoom } from '../call/room-target.ts';
 import { checkEntity, findEntity, findTarget, operatorOf, type Target } from '../call/targets.ts';
 import {
   droppedBy,
@@ -22,7 +24,13 @@ export const ask: Command = {
   own: ['once'],
   run: async (call) => {
     const { target, event, options, printer, flags } = call;
-    const { ref, entity } = await targetOf(call);
+    const found = await targetOf(call).catch(orRoom);
+    if ('rooms' in found) {
+      if (flags.once !== undefined)
+        throw new UsageError(`--once is for entities, and ${target} is a room`);
+      return printer.value(await found.ref.ask(event as AnyEventObject, options));
+    }
+    const { ref, entity } = found;
     if (entity === undefined) return printer.value(await ref.ask(event, options));
     // A finished entity answers with its output, and a repeated `once` with its first answer.
     const isOver = flags.once === undefined && (await glance(entity.ref)) === 'finished';

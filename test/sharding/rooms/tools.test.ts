@@ -63,3 +63,37 @@ test('doctor counts lost states, and still exits with 0', async () => {
       stdout: expect.stringMatching(/lost since its start: 2\n.*lots\/bowl.*no price/),
     });
 });
+
+async function operated(guestsMayManage: boolean) {
+  const { cluster, id } = await LocalNode.start({ nodeName: 'a', guestsMayManage });
+  const vase = await rooms(cluster, { name: 'lots', machine: counter() }).create('vase', { n: 41 });
+  return { vase, run: (...args: string[]) => callProgram([...args, '--seed', id]) };
+}
+
+test('commands ask a room, and read and forget it when it has finished', async () => {
+  const { vase, run } = await operated(true);
+  expect((await run('ask', 'lots/vase', 'add')).stdout).toBe('42\n');
+  await run('ask', 'lots/vase', 'close');
+  expect((await run('forget', 'lots/vase')).stderr).toContain('Add --yes');
+  expect(JSON.parse((await run('snapshot', 'lots/vase', '--json')).stdout)).toMatchObject({
+    value: 'sold',
+    context: { n: 42 },
+  });
+  expect((await run('forget', 'lots/vase', '--yes')).code).toBe(0);
+  expect(await vase.snapshot()).toBeUndefined();
+  expect((await run('snapshot', 'lots/vase')).stderr).toContain('there is no room lots/vase');
+});
+
+test.for([
+  ['forget lots/vase --yes', 'guestsMayManage'],
+  ['forget lots/vase --yes --purge', 'lots/vase is a room'],
+  ['ask lots/vase add --once x', 'lots/vase is a room'],
+  ['send lots/vase add', 'lots/vase is a room'],
+  ['history lots/vase', 'lots/vase is a room'],
+  ['retry lots/vase', 'lots/vase is a room'],
+  ['snapshot lost/vase', 'no node serves'],
+] as const)('`%s` is refused, and leaves the room as it is', async ([command, reason]) => {
+  const { vase, run } = await operated(false);
+  expect((await run(...command.split(' '))).stderr).toContain(reason);
+  expect((await vase.snapshot())?.context).toEqual({ n: 41 });
+});

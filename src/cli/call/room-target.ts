@@ -1,0 +1,64 @@
+/** Finds the room that a command names. */
+import type { AskOptions } from '../../actors/association/association.ts';
+import type { LocalCluster } from '../../api/cluster.ts';
+import { EntityError } from '../../errors/durable.ts';
+import { InvalidShardingOptionError } from '../../errors/sharding.ts';
+import type { RoomRef, Rooms } from '../../sharding/rooms/room-types.ts';
+import { RoomHandle, rooms } from '../../sharding/rooms/rooms.ts';
+import { NotFoundError } from '../terminal/failures.ts';
+
+export interface RoomTarget {
+  readonly ref: RoomRef;
+  readonly rooms: Rooms;
+}
+
+/** Ends a command that takes no rooms. The others catch it with `orRoom`. */
+export class IsRoomError extends NotFoundError {
+  readonly #target: RoomTarget;
+
+  constructor(target: RoomTarget) {
+    const { kind, key } = target.ref;
+    super(
+      `${kind}/${key} is a room, which this command does not take`,
+      'For a room, use `show`, `snapshot`, `ask` or `forget`.',
+    );
+    this.#target = target;
+  }
+
+  get target(): RoomTarget {
+    return this.#target;
+  }
+}
+
+export function orRoom(error: unknown): RoomTarget {
+  if (error instanceof IsRoomError) return error.target;
+  throw error;
+}
+
+export function missingRoom(target: string): NotFoundError {
+  return new NotFoundError(
+    `there is no room ${target}`,
+    'Run `chartmesh ls actors` for the running rooms.',
+  );
+}
+
+/** Undefined if no node serves rooms of this kind. The room itself need not exist. */
+export async function findRoom(
+  guest: LocalCluster,
+  name: string,
+  key: string,
+  options?: AskOptions,
+): Promise<RoomTarget | undefined> {
+  let target: RoomTarget | undefined;
+  try {
+    const all = rooms(guest, { name });
+    target = { ref: all.get(key), rooms: all };
+    await RoomHandle.ownerOf(target.ref, options);
+    return target;
+  } catch (error) {
+    // Some names are valid only for entities.
+    if (error instanceof InvalidShardingOptionError) return undefined;
+    if (!EntityError.is(error)) throw error;
+    return error.delivered !== 'no' || error.reason === 'overloaded' ? target : undefined;
+  }
+}

@@ -1,0 +1,28 @@
+/** `forget` of a room. */
+import { RoomHandle } from '../../sharding/rooms/rooms.ts';
+import type { Call } from '../call/call.ts';
+import { confirm, RecreatedError } from '../call/confirm.ts';
+import { askNode } from '../call/nodes.ts';
+import { missingRoom, type RoomTarget } from '../call/room-target.ts';
+import { UsageError } from '../terminal/failures.ts';
+
+const NO_ACTOR = -1;
+
+export async function forgetRoom(call: Call, { ref, rooms }: RoomTarget): Promise<void> {
+  const { guest, target, options, flags } = call;
+  if (flags.purge) throw new UsageError(`--purge is for entities, and ${target} is a room`);
+  // Any guest may delete rooms, so the command checks `guestsMayManage` itself: on all releases,
+  // stopping an actor that does not exist needs that option, and has no effect.
+  await askNode(guest, await RoomHandle.ownerOf(ref, options), ['stop', NO_ACTOR], options);
+  // A room whose state cannot be sent must be deletable too.
+  const state = await ref.snapshot(options).catch(() => null);
+  if (state === undefined) return call.warn(missingRoom(target));
+  await confirm(call, [
+    `the room ${target} will be erased permanently`,
+    ...(state?.status === 'active' ? ['it is unfinished'] : []),
+    ...(state === null ? ['it is not known whether it has finished'] : []),
+  ]);
+  if (!flags.yes && state?.status === 'done' && (await ref.snapshot(options))?.status === 'active')
+    throw new RecreatedError(target);
+  await rooms.forget(ref.key, options);
+}

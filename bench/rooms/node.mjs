@@ -1,16 +1,14 @@
 // A node with rooms of 2 kB, each with a pending delay. Its parent sends the orders.
 import { EventEmitter, once } from 'node:events';
 import { assign, createMachine } from 'xstate';
-import { reply } from '../../dist/index.js';
-import {
-  actorHandler,
-  Client,
-  meshTransport,
-  message,
-  Node,
-  rooms,
-} from '../../dist/sharding/index.js';
-import { createTestCluster } from '../../dist/testing/index.js';
+
+// The argument is the URL of a file in the `dist` of a release.
+const dist = process.argv[2] ?? new URL('../../dist/', import.meta.url);
+const load = (path) => import(new URL(path, dist));
+const { reply } = await load('index.js');
+const { actorHandler, Client, meshTransport, message, Node, rooms } =
+  await load('sharding/index.js');
+const { createTestCluster } = await load('testing/index.js');
 
 const CALLERS = 64;
 const PATIENT = { timeoutMs: 60_000 };
@@ -24,6 +22,16 @@ const machine = createMachine({
   }),
   after: { 3600000: {} },
   on: {
+    // A line counts as seven values.
+    fill: {
+      actions: [
+        assign({
+          lines: ({ event }) =>
+            Array.from({ length: event.values / 7 }, (_, at) => ({ by: 'ann', text: 'hi', at })),
+        }),
+        reply(() => cluster.getLocalNodeId()),
+      ],
+    },
     say: {
       actions: [
         assign({ count: ({ context }) => context.count + 1 }),
@@ -101,6 +109,8 @@ const orders = {
     ]);
     return wrong;
   },
+
+  fill: ({ values }) => roomAt(0).ask({ type: 'fill', values }, PATIENT),
 
   async touchShards() {
     await Promise.all(kinds.map((kind) => kind.list({ limit: 1 }, PATIENT)));

@@ -1,6 +1,7 @@
 // Measures rooms: the CPU time of an ask beside a request to `actorHandler`, the heap of a room, and
 // a stop that hands observed rooms to another process. Also compares keyed requests with 0.4.0.
-//   node bench/rooms/run.mjs [--rounds 5] [--ms 1000] [--unpinned]
+//   node bench/rooms/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--brief]
+// `--brief` measures only an ask beside 0.6.0, and the move of a room with a million values.
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { fork } from '../../campaigns/support/child-process.mjs';
@@ -9,10 +10,11 @@ import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { duels, median, rowsOf, short } from '../support/rounds.mjs';
 
-const { rounds, ms, unpinned } = readOptions({
+const { rounds, ms, unpinned, brief } = readOptions({
   rounds: whole(5, { max: 100 }),
   ms: whole(1_000, { min: 50, max: 60_000 }),
   unpinned: flag,
+  brief: flag,
 });
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 
@@ -23,7 +25,9 @@ function judge(isMet, text, { fails = false } = {}) {
 }
 
 async function startNode(nodeName, seeds, options) {
-  const child = fork(file('node.mjs'), { execArgv: ['--expose-gc'] });
+  const child = fork(file('node.mjs'), options.parts ? [options.parts] : [], {
+    execArgv: ['--expose-gc'],
+  });
   const answer = async () =>
     (await once(child, 'message', { signal: AbortSignal.timeout(120_000) }))[0].value;
   const order = (message) => {
@@ -44,9 +48,9 @@ async function cpuUsOf(nodes, work) {
 }
 
 /** A server with 1,000 warm rooms, and a caller in another process. */
-async function startPair(way) {
-  const server = await startNode('server', [], { way });
-  const caller = await startNode('caller', [server.id], { way, serves: false });
+async function startPair(way, parts) {
+  const server = await startNode('server', [], { way, parts });
+  const caller = await startNode('caller', [server.id], { way, parts, serves: false });
   const asks = 30 * ms;
   const say = () => caller.order({ type: 'say', count: 1_000, asks });
   await say();
@@ -84,7 +88,50 @@ async function handOver(count, kindCount) {
   return run;
 }
 
+async function compareAsks(parts) {
+  const ratios = [];
+  // Each round has new processes, since the same code differs by some percent between processes.
+  for (let round = 0; round < rounds; round += 1) {
+    const pairs = [await startPair('rooms'), await startPair('rooms', parts)];
+    const us = [0, 0];
+    for (const at of [0, 1, 1, 0]) us[at] += await pairs[at].askUs();
+    ratios.push(us[0] / us[1]);
+    for (const { child } of pairs.flatMap(({ nodes }) => nodes)) child.disconnect();
+  }
+  const all = ratios.map((ratio) => ratio.toFixed(2)).join(', ');
+  judge(
+    median(ratios) <= 1.05,
+    `an ask: ${median(ratios).toFixed(2)} of the CPU time of 0.6.0 (${all}), goal 1.05`,
+  );
+}
+
+/** The time from the stop of a large room's node until the next node has answered an ask. */
+async function moveLargeRoom() {
+  const nodes = [await startNode('a', [], {})];
+  nodes.push(await startNode('b', [nodes[0].id], {}));
+  await nodes[0].order({ type: 'say', count: 1 });
+  const owner = await nodes[0].order({ type: 'fill', values: 999_900 });
+  const [former, next] = nodes[0].id === owner ? nodes : nodes.toReversed();
+  await next.order({ type: 'say', count: 1 });
+  const began = performance.now();
+  await former.order({ type: 'stop' });
+  const lost = await next.order({ type: 'say', count: 1, expected: 3 });
+  const servedMs = performance.now() - began;
+  for (const { child } of nodes) child.disconnect();
+  return { lost, servedMs };
+}
+
 console.log(machine());
+for (const { parts } of ofRelease([{}], '7119e738')) await compareAsks(parts);
+const moves = [];
+for (let round = 0; round < rounds; round += 1) moves.push(await moveLargeRoom());
+judge(
+  moves.every(({ lost }) => lost === 0),
+  `a room with a million values: served ${Math.round(median(moves.map(({ servedMs }) => servedMs)))} ms after its node began to stop`,
+  { fails: true },
+);
+if (brief) process.exit();
+
 const keyed = { file: file('../sharding/keyed.mjs'), carrier: 'mesh', isAssigned: true };
 const released = ofRelease([{ name: '0.4.0', ...keyed }], 'fb84526c');
 if (released.length > 0) {

@@ -34,7 +34,7 @@ export type Query = v.InferOutput<typeof QUERY>;
 export const RESULTS = {
   ask: v.unknown(),
   create: v.undefined(),
-  /** A `create` with `replaceFinished`. Nodes of 0.6.0 would ignore an option, but refuse a type. */
+  /** A `create` with `replaceFinished`. Nodes of 0.6.0 refuse it, but would ignore an option. */
   replace: v.undefined(),
   forget: v.undefined(),
   snapshot: v.optional(STATE),

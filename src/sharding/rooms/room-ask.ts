@@ -12,7 +12,7 @@ import { type Failure, failure, type Outcome } from './protocol.ts';
 
 /**
  * A caller cancels its request in the same way after a timeout and after an abort, and that can
- * arrive just before the owner's deadline. Within this share of the timeout, it counts as a timeout.
+ * arrive just before the owner's deadline. A cancel in this last share counts as a timeout.
  */
 const DEADLINE_TOLERANCE = 0.1;
 

@@ -23,7 +23,7 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * Each room and each child gets its own copy of a constant `context`. Never modify a context in
    * place: a refused event cannot undo that.
    *
-   * A move takes 1,000,000 values, and 4 MB of state and input together. Each item of an array counts
+   * A move takes 1,000,000 values, and 4 MB of state and input together. An array's item counts
    * as a value, and each field of an object as two. `snapshot`, `list` and `snapshots$` take 65,000
    * values, and `snapshots$` at most `limits.maxMessageBytes`. At half of that, the node warns once
    * with `CHARTMESH_LARGE_STATE`. It checks a room whenever the number of its events has doubled.
@@ -121,7 +121,7 @@ export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
    * `overloaded`. A full node still accepts the rooms that move to it.
    *
    * With `ifExists: 'keep'`, an existing room stays, whatever its input was. `'replaceFinished'`
-   * keeps a running room too, and replaces a finished one. Of several concurrent calls, one replaces
+   * keeps a running room too, and replaces a finished one. Of concurrent calls, one replaces
    * it. If the new room cannot start, the finished one stays.
    *
    * @throws EntityError, InvalidArgumentError, NotSerializableError, InvalidEntityOptionError

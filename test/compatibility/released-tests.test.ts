@@ -19,6 +19,12 @@ const CHANGED_INTERNALS: Record<string, string> = {};
 
 /** Tests that expect a wrong result, each with that result. The changelog has its correction. */
 const EXEMPTIONS: Record<string, string> = {
+  'test/actors/observers.test.ts > an observation fails when nothing arrives in time':
+    'a subscription times out although its node is up',
+  'test/api/observables.test.ts > has observables as fields, which can be spread, wrapped and replaced':
+    'the list of all observables lacks `availableNodes$`',
+  'test/api/config/config.test.ts > refuses, naming option, value and rule lists the options when none is near':
+    'the list of all options lacks `lastPort`',
   'test/sharding/rooms/rooms.test.ts > a later state that cannot move fails its readers, and is reported in the move':
     'one room that cannot be sent fails the whole list',
 };

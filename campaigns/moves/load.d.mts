@@ -1,0 +1,1 @@
+export declare function loadComparison(): Promise<typeof import('./compare.ts')>;

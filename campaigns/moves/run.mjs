@@ -1,0 +1,53 @@
+// Compares machines as rooms, as entities and in plain XState, with a move after each event.
+// `--charts` takes a folder of JSON configs (see outlines.ts) in place of the generated machines.
+// Each of them runs once, with the first seed.
+//
+//   npm run campaign -- moves [--seeds 1..1000] [--charts FOLDER] [--record]
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { flag, range, readOptions, text } from '../support/options.mjs';
+import { report } from '../support/report.mjs';
+import { loadComparison } from './load.mjs';
+
+const BATCH = 50;
+const { seeds, charts } = readOptions({
+  seeds: range('1..1000'),
+  charts: text(undefined, 'a folder', existsSync),
+  record: flag,
+});
+const [first, last] = seeds;
+const { compare, generated, outlined } = await loadComparison();
+const read = (file) =>
+  outlined(basename(file, '.json'), first, JSON.parse(readFileSync(join(charts, file), 'utf8')));
+const subjects = charts
+  ? readdirSync(charts)
+      .filter((file) => file.endsWith('.json'))
+      .map(read)
+  : Array.from({ length: last - first + 1 }, (_, at) => generated(first + at));
+
+let [differences, comparisons, cutShort] = [0, 0, 0];
+for (let at = 0; at < subjects.length; at += BATCH) {
+  const result = await compare(subjects.slice(at, at + BATCH));
+  for (const difference of result.differences) console.error(difference);
+  differences += result.differences.length;
+  comparisons += result.comparisons;
+  cutShort += result.cutShort;
+  console.log(`${Math.min(at + BATCH, subjects.length)} of ${subjects.length} machines`);
+}
+report({
+  name: 'moves',
+  title: 'Rooms and entities behave like plain XState, with a move after each event',
+  seeds: charts ? `${first}` : `${first} to ${last}`,
+  rows: [
+    {
+      what: 'differences',
+      goal: 'none',
+      measured: `${differences}`,
+      ok: differences === 0 && comparisons > 0,
+    },
+  ],
+  notes: [
+    `${comparisons} states of ${subjects.length} machines were compared.`,
+    `${cutShort} runs ended early, since plain XState failed or lost a parallel region.`,
+  ],
+});

@@ -1,0 +1,182 @@
+/** The children, delays and invocations of a room through a deploy. */
+// @module-tag slow
+import { describe, expect, test } from 'vitest';
+import {
+  type AnyActorRef,
+  assign,
+  createMachine,
+  fromCallback,
+  raise,
+  sendTo,
+  spawnChild,
+  stopChild,
+} from 'xstate';
+import { loadComparison } from '../../../campaigns/moves/load.mjs';
+import { reply } from '../../../src/machine.ts';
+import { counter, fail, site } from './site.ts';
+
+const round = createMachine({
+  initial: 'on',
+  states: { on: { after: { 10000: 'over' } }, over: { type: 'final' } },
+});
+const actors = { round, referee: fromCallback(() => {}) };
+const plus = (by: number) => ({ actions: assign({ n: ({ context }) => context.n + by }) });
+const kindOf = (open: object) => ({ machine: counter({ states: { open, paused: {} } }, actors) });
+
+async function created(open: object) {
+  const all = await site(kindOf(open));
+  expect(await all.create()).toBe('created');
+  const countAfter = async (ms: number) => {
+    await all.sim.advance(ms);
+    return (await all.context())?.n;
+  };
+  return { ...all, countAfter };
+}
+
+test('generated machines behave alike as rooms, as entities and in XState', {
+  timeout: 120_000,
+}, async () => {
+  const { compare, generated } = await loadComparison();
+  expect(await compare([1, 2, 3, 5, 7, 8, 9, 11].map(generated))).toEqual({
+    differences: [],
+    comparisons: 144,
+    cutShort: 0,
+  });
+});
+
+describe('children', () => {
+  test('without an id move, and are dropped at their end', async () => {
+    let room: AnyActorRef | undefined;
+    const keep = ({ self }: { self: AnyActorRef }) => {
+      room = self;
+    };
+    const { ask, deploy, countAfter } = await created({
+      entry: [spawnChild(round), spawnChild('round')],
+      on: {
+        refused: { actions: [spawnChild('round'), assign(() => fail('no seat'))] },
+        stopped: {
+          actions: [
+            spawnChild('round', { systemId: 'brief' }),
+            stopChild(({ system }) => system.get('brief')),
+          ],
+        },
+        'xstate.done.actor.*': { actions: [plus(1).actions, keep] },
+      },
+    });
+    expect([await ask('refused'), await ask('stopped')]).toEqual(['threw, no', undefined]);
+    await deploy();
+    expect(await countAfter(12_000)).toBe(2);
+    expect(room?.getSnapshot().children).toEqual({});
+  });
+
+  test('that were stopped keep their id and status, and get no events', async () => {
+    const seat = ({ context }: { context: { seats: Map<string, AnyActorRef> } }) =>
+      context.seats.get('red') as AnyActorRef;
+    const { ask, deploy, countAfter } = await created({
+      entry: assign({ seats: ({ spawn }) => new Map([['red', spawn(round, { id: 'ann' })]]) }),
+      on: {
+        leave: { actions: stopChild(seat) },
+        call: {
+          actions: [
+            sendTo(seat, { type: 'add' }),
+            reply((facts: Parameters<typeof seat>[0]) => [
+              seat(facts).id,
+              seat(facts).getSnapshot().status,
+            ]),
+          ],
+        },
+        add: plus(1),
+      },
+    });
+    await ask('leave');
+    await deploy();
+    expect([await ask('leave'), await ask('call'), await countAfter(0)]).toEqual([
+      undefined,
+      ['ann', 'stopped'],
+      0,
+    ]);
+  });
+
+  test('do not repeat `onSnapshot` in a move', async () => {
+    const { deploy, countAfter } = await created({ invoke: { src: 'round', onSnapshot: plus(1) } });
+    await deploy();
+    expect(await countAfter(0)).toBe(1);
+  });
+});
+
+describe('a delay', () => {
+  test.each([15_000, 30_000.5])('that changes to %d ms counts from its old start', async (ms) => {
+    const { deploy, countAfter, warnings } = await created({
+      after: { 20000: plus(1), 60000: {} },
+    });
+    await countAfter(10_000);
+    await deploy(kindOf({ after: { [ms]: plus(1), 60000: {} } }));
+    expect([
+      await countAfter(ms - 12_000),
+      await countAfter(2_000),
+      await countAfter(10_000),
+    ]).toEqual([0, 1, 1]);
+    expect(warnings).toEqual([]);
+  });
+
+  test('that has changed is cancelled with its state', async () => {
+    const on = { again: { target: 'open', reenter: true } };
+    const { ask, deploy, countAfter } = await created({ after: { 5000: plus(1) }, on });
+    await deploy(kindOf({ after: { 8000: plus(1) }, on }));
+    await ask('again');
+    expect(await countAfter(10_000)).toBe(1);
+  });
+
+  test.each([
+    [{ 5000: {} }, { 6000: {}, 7000: {} }],
+    [{ 5000: {}, 6000: {} }, { 7000: {} }],
+    [{ 5000: {} }, { turn: {} }],
+  ])('without a clear successor loses the room: %j to %j', async (before, after) => {
+    const { deploy, keys, warnings } = await created({ after: before });
+    await deploy(kindOf({ after }));
+    expect([await keys(), warnings]).toEqual([
+      [],
+      [expect.stringContaining('no longer has the delay')],
+    ]);
+  });
+
+  test('with a numeric id moves', async () => {
+    const options: object = { id: 7, delay: 5_000 };
+    const { deploy, countAfter } = await created({
+      entry: raise({ type: 'add' }, options),
+      on: { add: plus(1) },
+    });
+    await deploy();
+    expect(await countAfter(5_000)).toBe(1);
+  });
+});
+
+describe('an invocation', () => {
+  const [played, judged] = [
+    { src: 'round', onDone: plus(1) },
+    { src: 'referee', onDone: plus(100) },
+  ];
+
+  test.each([
+    ['another is put before it', [played], [judged, played], 1],
+    ['the one before it is removed', [judged, played], [played], 0],
+    ['two change places', [judged, played], [played, judged], 0],
+    ['it gets an id', [played], [{ ...played, id: 'round' }], 0],
+  ])('keeps its transitions when %s', async (_, before, invoke, unstarted) => {
+    const { deploy, countAfter, warnings } = await created({ invoke: before });
+    await deploy(kindOf({ invoke }));
+    expect(await countAfter(10_000)).toBe(1);
+    expect(warnings).toEqual(
+      Array(unstarted).fill(expect.stringContaining('without the invocation 0.lot.open')),
+    );
+  });
+
+  test('that could be either of two loses the room', async () => {
+    const { deploy, keys, warnings } = await created({ invoke: played });
+    await deploy(kindOf({ invoke: [judged, played, played] }));
+    expect([await keys(), warnings]).toEqual([
+      [],
+      [expect.stringMatching(/STATE_LOST.*invokes "round" under other ids/)],
+    ]);
+  });
+});

@@ -46,7 +46,13 @@ interface Run {
 function runsOf({ name, seed, machineOn }: Subject, clock: Clock): Run[] {
   const machine = machineOn(clock);
   const kind: unknown = Reflect.apply(defineKind, null, [{ name: `stored-${name}`, machine }]);
-  const run = (form: Run['form'], serve: Run['serve']) => ({ name, form, machine, serve, random: seededRandom(seed) });
+  const run = (form: Run['form'], serve: Run['serve']) => ({
+    name,
+    form,
+    machine,
+    serve,
+    random: seededRandom(seed),
+  });
   return [
     run('room', (cluster) => rooms(cluster, { name, machine })),
     run('entity', (cluster) => Reflect.apply(entities, null, [cluster, kind])),
@@ -76,7 +82,8 @@ export async function compare(subjects: readonly Subject[]) {
     await sim.until(() => sim.node(node).status === 'running');
     const { cluster } = sim.node(node);
     cluster.events$.subscribe((event) => {
-      if (event.type === 'warning' && event.code === 'CHARTMESH_CANNOT_MOVE') result.differences.push(event.message);
+      if (event.type === 'warning' && event.code === 'CHARTMESH_CANNOT_MOVE')
+        result.differences.push(event.message);
     });
     for (const run of runs) run.handle = run.serve(cluster);
     await sim.advance(500);
@@ -88,7 +95,8 @@ export async function compare(subjects: readonly Subject[]) {
       try {
         await call(run.handle as Rooms, run);
       } catch (error) {
-        if (runs.delete(run)) result.differences.push(`${run.name} as ${run.form}, round ${round}: ${error}`);
+        if (runs.delete(run))
+          result.differences.push(`${run.name} as ${run.form}, round ${round}: ${error}`);
       }
     });
     return sim.settle(Promise.all(calls));

@@ -29,6 +29,10 @@ interface Facts {
   readonly event: AnyEventObject;
 }
 
+interface Spawning {
+  spawn(src: unknown, options?: object): AnyActorRef;
+}
+
 const note = (textOf: (facts: Facts) => string) =>
   assign((facts: Facts) => {
     const [{ trace }, text] = [facts.context, textOf(facts)];
@@ -63,7 +67,7 @@ function logicsOf(roundMs: number, isPortable: boolean): Record<string, AnyActor
     on: {
       ping: { actions: sendTo('captain', { type: 'ping' }) },
       heard: {
-        actions: sendParent(({ event }) => ({ type: 'heard', what: `team ${event.what}` })),
+        actions: sendParent(({ event }: Facts) => ({ type: 'heard', what: `team ${event.what}` })),
       },
       'xstate.done.actor.*': { actions: sendParent({ type: 'heard', what: 'out' }) },
     },
@@ -111,7 +115,8 @@ export function generatedFamily(
         ...(hasSystemId && { systemId: `seat${made}` }),
       };
       enqueue.assign({ made: made + 1 });
-      if (keepsRef) enqueue.assign({ refs: ({ spawn }) => [...refs, spawn(src, options)] });
+      if (keepsRef)
+        enqueue.assign({ refs: ({ spawn }: Spawning) => [...refs, spawn(src, options)] });
       else enqueue.spawnChild(src, options);
     });
   }
@@ -147,7 +152,10 @@ export function generatedFamily(
     context.refs.map((ref) => `${typeof ref.id} ${ref.getSnapshot().status === 'done'}`).join(),
   );
   const alarm = (newly(0.5) ? 7 : 'alarm') as string;
-  const alarmed = raise({ type: 'heard', what: 'alarm' }, { id: alarm, delay: 2 * roundMs + 300 });
+  const alarmed = raise({ type: 'heard', what: 'alarm' } as AnyEventObject, {
+    id: alarm,
+    delay: 2 * roundMs + 300,
+  });
   const turn = (name: string, next: string) => ({
     invoke: [invoking(`${name}1`), invoking(`${name}2`)].slice(pick([0, 1, 2])),
     after: { [pick(['turn', 2 * roundMs + 1_300])]: next },
@@ -179,7 +187,7 @@ export function generatedFamily(
   const config = {
     id: 'family',
     type: 'parallel',
-    context: ({ spawn }: { spawn(src: unknown): AnyActorRef }) => ({
+    context: ({ spawn }: Spawning) => ({
       trace: {},
       made: 1,
       refs: [spawn(first)],

@@ -1,5 +1,11 @@
 /** The plain XState actor with which a room is compared. */
-import { type AnyActor, type AnyMachineSnapshot, type AnyStateMachine, createActor, type StateValue } from 'xstate';
+import {
+  type AnyActor,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createActor,
+  type StateValue,
+} from 'xstate';
 import { activeStatesOf, type StateNode } from '../../src/xstate/machines.ts';
 import { persisted } from '../../src/xstate/snapshots.ts';
 import { generatedChart, type RolledEvent } from '../../test/support/generated-chart.ts';

@@ -32,6 +32,7 @@ export const COMMANDS = {
     'hostile-replay': 'campaigns/hostile/replay.mjs',
     model: 'campaigns/model/run.mjs',
     'model-mutants': 'scripts/model-mutants.mjs',
+    moves: 'campaigns/moves/run.mjs',
     networks: 'campaigns/networks/run.mjs',
     'networks-loss': 'campaigns/networks/run.mjs --loss',
     races: 'campaigns/races/run.mjs',

@@ -4,7 +4,7 @@ import { type ActorId, rename } from './actors.ts';
 
 /**
  * Copies the snapshot's children, with each of `unnamed` under its generated id. XState lists a
- * child of `spawnChild` without an id under the key `undefined`, where it replaces the previous one.
+ * child of `spawnChild` without an id under the key `undefined`, in place of the previous one.
  */
 export function childrenWith(
   snapshot: AnyMachineSnapshot,

@@ -42,8 +42,8 @@ async function serveGenerated(
   for (const seed of seeds) {
     const machine = loaded.exports.machineOf(seed, roundMs, true);
     const kind = sharding.rooms(cluster, { name: `seed-${seed}`, machine });
-Reflect.set(globalThis, `seed-${seed}`, kind);
-await kind.list();
+    Reflect.set(globalThis, `seed-${seed}`, kind);
+    await kind.list();
   }
 }
 
@@ -86,18 +86,16 @@ async function serveTable(
       },
     },
   };
-  const kind = sharding.rooms(cluster, { name: 'tables', machine: createMachine(config, { actors }) });
-Reflect.set(globalThis, 'tables', kind);
-await kind.list();
+  const kind = sharding.rooms(cluster, {
+    name: 'tables',
+    machine: createMachine(config, { actors }),
+  });
+  Reflect.set(globalThis, 'tables', kind);
+  await kind.list();
 }
 
 /** Creates the room if asked to, and resolves to the last reply and the state after the events. */
-async function play(
-  _: Scene,
-  name: string,
-  isNew: boolean,
-  events: { type: string }[],
-) {
+async function play(_: Scene, name: string, isNew: boolean, events: { type: string }[]) {
   const kind: Rooms = Reflect.get(globalThis, name);
   if (isNew) await kind.create('key', undefined);
   let reply: unknown;

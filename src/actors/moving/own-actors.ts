@@ -48,6 +48,8 @@ export function actorAt(root: AnyActorRef, path: Path): AnyActorRef | undefined 
 export class ReferenceWriter {
   /** Whether a marker lies where XState writes none, so that a node of 0.5.0 would leave it. */
   hasAddedMarkers = false;
+  /** The id of a referenced actor that does not move with the machine, if there is one. */
+  strayId: unknown;
   readonly #paths: ReadonlyMap<unknown, Path>;
   readonly #walk = new Walk(SEARCH);
   readonly #keepsEnded: boolean;
@@ -71,6 +73,7 @@ export class ReferenceWriter {
     if (this.#keepsEnded && isTarget(actor) && this.#isEndedChild(actor)) {
       return { ...actorMarker(actor.id), ended: actor.getSnapshot().status };
     }
+    if (isMarker) this.strayId ??= fieldsOf(stored).id;
     if (!isContainer(stored)) return stored;
     return this.#walk.into(stored, (part, key) => this.write(part, this.#partOf(live, key)));
   }

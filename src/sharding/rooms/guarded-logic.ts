@@ -43,6 +43,8 @@ export interface Guard {
   active(): void;
   /** Called for each event that an actor takes or raises. */
   handles(type: string): void;
+  /** Called for each new actor below the room. */
+  created(child: AnyActorRef): void;
   /** Returns true to drop the event that has thrown, and false to let the actor fail. */
   refuses(actor: AnyActorRef, event: EventObject, error: unknown): boolean;
   /** An action has thrown or rejected after its transition. */
@@ -74,6 +76,7 @@ function guardChildren(system: System, guard: Guard): void {
     if (!logic) return;
     const child = inspection.actorRef as AnyActorRef;
     const wrapped = hasOwnTransitions(logic) ? guarded(logic, guard) : logic;
+    guard.created(child);
     replaceLogic(child, wrapped, sourceOf(child, logic));
   });
 }

@@ -1,7 +1,8 @@
 /** Keeps the children of a room's machines in a form that can move. */
 import type { AnyActorLogic, AnyActorRef, AnyMachineSnapshot, EventObject, Snapshot } from 'xstate';
+import { pathsBelow } from '../../actors/moving/own-actors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { isActorId, logicOf, parentOf, rename } from '../../xstate/actors.ts';
+import { isActorId, logicOf, parentOf, phaseOf, rename } from '../../xstate/actors.ts';
 import { childrenWith } from '../../xstate/children.ts';
 import { isMachine, nameInSetup } from '../../xstate/machines.ts';
 
@@ -37,6 +38,16 @@ export function dropFinished({ children }: AnyMachineSnapshot, event: EventObjec
   const child = typeof actorId === 'string' && children?.[actorId];
   // A copy of the snapshot would count as a new state of the room.
   if (unnamed.has(child) && child.getSnapshot().status !== 'active') delete children[child.id];
+}
+
+/** One of `known` that still runs, but that a move would not find below the room. */
+export function unlistedOf(
+  room: AnyActorRef,
+  known: readonly AnyActorRef[],
+): AnyActorRef | undefined {
+  if (known.length === 0 || room.getSnapshot().status !== 'active') return undefined;
+  const listed = new Map(pathsBelow(room));
+  return known.find((child) => phaseOf(child) === 'running' && !listed.has(child));
 }
 
 /** Adds what XState does not persist of children. Nodes of 0.6.0 ignore these fields. */

@@ -25,6 +25,7 @@ import { type Guard, guardedMachine } from './guarded-logic.ts';
 import { type Failure, failure, type Outcome, type State } from './protocol.ts';
 import { objectsIn, RoomAsk } from './room-ask.ts';
 import type { CheckedRoom, RoomChecks } from './room-checks.ts';
+import { unlistedOf } from './room-children.ts';
 
 export interface MachineOwner extends CheckedRoom {
   readonly host: {
@@ -55,7 +56,10 @@ export class RoomMachine implements Guard, ActorHost {
   /** The asks whose `replyTo` the machine has kept. */
   #kept: Set<ReplyTo> | null = null;
   #isReviewPlanned = false;
+  #hasStrayReference = false;
   #events = 0;
+  /** The actors that the start or an early event may have replaced. Null at other times. */
+  #known: AnyActorRef[] | null = [];
   #nextSizeCheck: number = ROOMS.firstSizeCheck;
   #plannedCheck: 'size' | 'move' | null = null;
 
@@ -71,6 +75,7 @@ export class RoomMachine implements Guard, ActorHost {
       // A room whose state is lost must not start afresh.
       lost: rethrow,
       keepsEnded: true,
+      strayReference: (id) => this.#warnOfReference(id),
       fit: fitArrival,
     });
     this.clock = this.movable.clock;
@@ -112,6 +117,7 @@ export class RoomMachine implements Guard, ActorHost {
       if (!this.#isStopped) this.#owner.changed();
     });
     withClock(this.clock, () => this.#local.start());
+    this.#checkChildren();
   }
 
   /** Fails the pending asks with this cause. */
@@ -173,7 +179,12 @@ export class RoomMachine implements Guard, ActorHost {
   handles(type: string): void {
     this.#events += 1;
     const isEarly = this.#owner.host.checks.isEarly(type);
+    if (isEarly) this.#known ??= [...pathsBelow(this.#actor)].map(([each]) => each);
     if (isEarly || this.#events >= this.#nextSizeCheck) this.#planCheck(isEarly);
+  }
+
+  created(child: AnyActorRef): void {
+    this.#known?.push(child);
   }
 
   active(): void {
@@ -226,7 +237,23 @@ export class RoomMachine implements Guard, ActorHost {
     if (this.#plannedCheck !== 'move') this.#plannedCheck = isEarly ? 'move' : 'size';
   }
 
+  #warnOfReference(id: unknown): void {
+    if (this.#hasStrayReference) return;
+    this.#hasStrayReference = true;
+    const problem = `will lose its reference to the actor ${preview(id)} in its next move. Keep only references to its own children, or to actors of the cluster`;
+    this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_CANNOT_MOVE', problem);
+  }
+
+  #checkChildren(): void {
+    const child = unlistedOf(this.#actor, this.#known ?? []);
+    this.#known = null;
+    if (!child) return;
+    const problem = `will lose its child ${preview(child.id)} in its next move, since another has taken its id. Give each child its own id, or stop the old one first`;
+    this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_CANNOT_MOVE', problem);
+  }
+
   #check(): void {
+    this.#checkChildren();
     const isEarly = this.#plannedCheck === 'move';
     this.#plannedCheck = null;
     this.#nextSizeCheck = Math.max(2 * this.#events, ROOMS.firstSizeCheck);

@@ -4,8 +4,10 @@ import { describe, expect, test } from 'vitest';
 import {
   type AnyActorRef,
   assign,
+  createActor,
   createMachine,
   fromCallback,
+  fromPromise,
   raise,
   sendTo,
   spawnChild,
@@ -19,7 +21,11 @@ const round = createMachine({
   initial: 'on',
   states: { on: { after: { 10000: 'over' } }, over: { type: 'final' } },
 });
-const actors = { round, referee: fromCallback(() => {}) };
+const actors = {
+  round,
+  open: fromPromise(async () => ({ close() {} })),
+  referee: fromCallback(() => {}),
+};
 const plus = (by: number) => ({ actions: assign({ n: ({ context }) => context.n + by }) });
 const kindOf = (open: object) => ({ machine: counter({ states: { open, paused: {} } }, actors) });
 
@@ -102,6 +108,42 @@ describe('children', () => {
     await deploy();
     expect(await countAfter(0)).toBe(1);
   });
+});
+
+test.each([
+  ['inline logic', spawnChild(fromCallback(() => {})), 'name that in `setup`'],
+  ['an output that is no data', spawnChild('open', { id: 'file' }), 'output.close'],
+  ['a replaced child', spawnChild('round', { id: 'first' }), 'will lose its child "first"'],
+  [
+    'an actor of the process',
+    assign({ other: () => createActor(round, { id: 'other' }) }),
+    'reference to the actor "other"',
+  ],
+])('one node warns of %s', async (_, actions, text) => {
+  const entry = spawnChild('round', { id: 'first' });
+  const { ask, countAfter, warnings } = await created({ entry, on: { join: { actions } } });
+  await ask('join');
+  expect(await countAfter(100)).toBe(0);
+  expect(warnings).toEqual([expect.stringMatching(`^CHARTMESH_CANNOT_MOVE.*${text}`)]);
+});
+
+test.each([2, 'turn.blue'])('history keeps a state with the id %s', async (id) => {
+  const states = {
+    red: { on: { next: 'blue' } },
+    blue: { id, on: { add: plus(1) } },
+    last: { type: 'history' },
+  };
+  const { ask, deploy, countAfter } = await created({
+    initial: 'on',
+    states: {
+      on: { initial: 'red', states, on: { pause: 'off' } },
+      off: { on: { resume: 'on.last' } },
+    },
+  });
+  for (const type of ['next', 'pause']) await ask(type);
+  await deploy();
+  for (const type of ['resume', 'add']) await ask(type);
+  expect(await countAfter(0)).toBe(1);
 });
 
 describe('a delay', () => {

@@ -62,14 +62,33 @@ export interface LimitHost extends LedgerHost {
  *   network latency.
  * - `running`: it has started, and its start has been counted if there is a rate limit.
  */
-type Phase = 'granted' | 'revoked' | 'starting' | 'running';
+type PermitPhase = 'granted' | 'revoked' | 'starting' | 'running';
 
 interface Permit {
-  phase: Phase;
+  phase: PermitPhase;
   timer: Timer;
   /** The end of the permit's turn (`turns.ts`), on the monotonic clock. */
   readonly turnEndsAt: number;
 }
+
+/**
+ * What this node knows about its own entry in the ledger.
+ * - `absent`: it has none.
+ * - `unknown`: a swap is under way, or has failed and may yet reach the store.
+ * - `outdated`: the last swap has lost to another node, and has to be repeated.
+ * - `stored`: the last swap has stored `report`.
+ */
+type Entry =
+  | { readonly phase: 'absent' | 'unknown' | 'outdated' }
+  | { readonly phase: 'stored'; readonly report: Report };
+
+/**
+ * What the next synchronisation with the ledger has to do.
+ * - `nothing`: there is no change since the last one began.
+ * - `compare`: the attempts have changed, so the entry may need a write.
+ * - `read`: this node's copy of the ledger may be out of date, too.
+ */
+type Pending = 'nothing' | 'compare' | 'read';
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
@@ -96,12 +115,7 @@ export class SharedPermits extends Permits {
   #ledgerAllowsTurns = false;
   readonly #alarm: Alarm;
   #starts = 0;
-  /**
-   * What this node last wrote to the ledger (the limit's shared row), as a string from `summaryOf`.
-   * A different summary means that a new write is needed. It is null if the node has no entry in
-   * the ledger, and '' while the outcome of a write is unknown.
-   */
-  #stored: string | null = null;
+  #entry: Entry = { phase: 'absent' };
   #heartbeatAt = 0;
   /**
    * Granted permits may be used until this time. Later, other nodes might consider this node dead
@@ -116,8 +130,7 @@ export class SharedPermits extends Permits {
   #writesPausedUntil = 0;
   /** The end of a pause that this node has yet to write to the ledger, on the monotonic clock. */
   #newPause: number | null = null;
-  #hasChanged = false;
-  #mustRead = false;
+  #pending: Pending = 'nothing';
   #syncing: Promise<void> | null = null;
   #isStopped = false;
 
@@ -136,7 +149,15 @@ export class SharedPermits extends Permits {
 
   /** Whether nothing waits, runs or has to be written, so that this object can be dropped. */
   get isIdle(): boolean {
-    return this.queue.size + this.#held.size === 0 && this.#stored === null && !this.#syncing;
+    return this.#isUnused && !this.#syncing;
+  }
+
+  get #isUnused(): boolean {
+    return this.queue.size + this.#held.size === 0 && this.#entry.phase === 'absent';
+  }
+
+  get #mustRead(): boolean {
+    return this.#pending === 'read';
   }
 
   /** How many more attempts could start under `perNode`. It is 0 without that option. */
@@ -160,7 +181,7 @@ export class SharedPermits extends Permits {
    * apply.
    */
   use(limit: AnyLimit, takesTurns: boolean): void {
-    const isUnused = this.queue.size + this.#held.size === 0 && this.#stored === null;
+    const isUnused = this.#isUnused;
     this.#takesTurns = takesTurns && (isUnused || this.#takesTurns);
     if (isUnused) this.#rules.clear();
     else if (limit === this.#lastUsed) return;
@@ -246,7 +267,7 @@ export class SharedPermits extends Permits {
 
   /** Reads the ledger again, because permits may have become free, or turns may have ended. */
   refresh(): void {
-    this.#mustRead = true;
+    this.#pending = 'read';
     this.#ledgerAllowsTurns = false;
     this.#changed();
   }
@@ -280,14 +301,14 @@ export class SharedPermits extends Permits {
       if (this.hasBacklog) this.#host.full();
       else if (this.room > 0) this.#host.freed();
     }
-    this.#hasChanged = true;
+    if (!this.#mustRead) this.#pending = 'compare';
     if (!this.#isStopped) this.#syncing ??= this.#syncWhileChanged();
   }
 
   async #syncWhileChanged(): Promise<void> {
     const { clock, troubled } = this.#host;
     let isReported = false;
-    for (let failures = 0; this.#hasChanged; ) {
+    for (let failures = 0; this.#pending !== 'nothing'; ) {
       // Pause if another node has asked for it, because its writes to the ledger keep losing the
       // compare-and-swap. Ignore the request while this node's writes are losing too, or both nodes
       // would pause for each other.
@@ -304,7 +325,7 @@ export class SharedPermits extends Permits {
         const isOutage = error instanceof StoreError && error.retryable;
         if (!isOutage && !isReported) troubled(`limit ${this.#name}`, error);
         isReported ||= !isOutage;
-        this.#hasChanged = true;
+        if (!this.#mustRead) this.#pending = 'compare';
         await pause(clock, backoffMs(failures));
         failures += 1;
       }
@@ -319,9 +340,8 @@ export class SharedPermits extends Permits {
   async #sync(): Promise<void> {
     const { clock, notify } = this.#host;
     const mustRead = this.#mustRead;
-    this.#mustRead = false;
-    this.#hasChanged = false;
-    const isIdle = this.#stored === null && this.queue.size === 0 && !this.#holdsAny;
+    this.#pending = 'nothing';
+    const isIdle = this.#entry.phase === 'absent' && this.queue.size === 0 && !this.#holdsAny;
     if (isIdle && this.#newPause === null) return;
     const { ledger: old, time } = await this.#ledger.get(mustRead);
     const [now, wallNow] = [clock.now(), clock.wallNow()];
@@ -333,15 +353,15 @@ export class SharedPermits extends Permits {
     const newPause = this.#newPause;
     const pauseMs = newPause === null ? 0 : newPause - now;
     const { ledger, granted, entitled, rateWaitMs } = updateLedger(old, report, time, pauseMs);
-    const isSame = isMember && summaryOf(report) === this.#stored && newPause === null;
+    const isSame = isMember && this.#isStored(report) && newPause === null;
     if (!isSame || granted.length > 0 || now >= this.#heartbeatAt) {
-      this.#stored = '';
+      this.#entry = { phase: 'unknown' };
       if (!(await this.#ledger.swap(ledger))) return this.#lost(old, clock.now() - now);
       this.#conflicts = 0;
       const hasTurns = allowsTurns(ledger);
       this.#ledgerAllowsTurns = hasTurns && !this.#mustRead;
       const entry = ledger.members.find(({ id }) => id === this.#id);
-      this.#stored = entry ? summaryOf(entry) : null;
+      this.#entry = entry ? { phase: 'stored', report: entry } : { phase: 'absent' };
       this.#heartbeatAt = now + PERMITS.heartbeatMs;
       const validMs = graceMsOf(report) * PERMITS.validShare - (time.latest - time.earliest);
       this.#validUntil = { now: now + validMs, wallNow: wallNow + validMs };
@@ -360,7 +380,7 @@ export class SharedPermits extends Permits {
       // counts from before the write, so that it ends within `turnMs` of any later write.
       this.#grant(this.#newPause === null ? granted : [], now + PERMITS.turnMs);
     }
-    if (this.#stored === null || this.#isStopped) return this.#alarm.stop();
+    if (this.#entry.phase === 'absent' || this.#isStopped) return this.#alarm.stop();
     const rateAt = report.wants.length > 0 ? now + rateWaitMs : Number.POSITIVE_INFINITY;
     this.#alarm.set(Math.max(0, Math.min(this.#heartbeatAt, rateAt) - clock.now()));
   }
@@ -371,6 +391,7 @@ export class SharedPermits extends Permits {
    * time. After a few conflicts, this node therefore asks the others to pause.
    */
   #lost({ members }: Ledger, roundTripMs: number): void {
+    this.#entry = { phase: 'outdated' };
     this.#conflicts += 1;
     this.#changed();
     if (this.#conflicts < PERMITS.conflictsBeforePause) return;
@@ -378,6 +399,10 @@ export class SharedPermits extends Permits {
     for (const { id, node } of members) {
       if (id !== this.#id) this.#host.requestPause(node, this.#name, pauseMs);
     }
+  }
+
+  #isStored(report: Report): boolean {
+    return this.#entry.phase === 'stored' && summaryOf(report) === summaryOf(this.#entry.report);
   }
 
   get #holdsAny(): boolean {

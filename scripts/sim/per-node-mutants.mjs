@@ -70,9 +70,15 @@ const MUTANTS = [
     edits: [edit('src/durable/service/store-parts.ts', 'this.table.isCongested(kind)', 'false')],
   },
   {
-    name: 'a turn stays within its group',
+    name: 'a turn ignores the order of the queue',
     test: bounds('turns keep priorities and groups'),
-    edits: [edit(PERMITS, 'next?.[0] ?? ticket.group', 'ticket.group')],
+    edits: [
+      edit(
+        PERMITS,
+        'const [next] = this.queue.lanes();',
+        'const next = [...this.queue.lanes()].at(-1);',
+      ),
+    ],
   },
   {
     name: 'one group takes all free slots',

@@ -91,7 +91,7 @@ export const PERMITS = {
   maxPauseConflicts: 20,
   /** The most permits of a node whose attempts have yet to start. Each loads an entity. */
   maxUnstarted: 256,
-  /** How long a node may reuse a permit without a write. Other nodes and `pause` wait for that. */
+  /** How long a node may reuse permits without a read. Other nodes and `pause` wait for that. */
   turnMs: 250,
   /** At least this many entities at the head of a queue are loaded ahead, in shared reads. */
   loadedAhead: 64,

@@ -108,9 +108,15 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * All nodes write one row for each limit. A node that is further from the store gets a smaller
  * share of scarce permits, and the others pause briefly for its writes.
  *
- * For 250 ms after it gets a permit, a node reuses it for its own queue without writing that row.
- * This makes short jobs faster. It requires a limit without `rate` and `pauseOnRetryAfter`, whose
- * steps have no `group` or `priority` on any node. A limit with only `perNode` may have both.
+ * While its steps wait, a node keeps its share of the permits: `concurrency` divided by the number
+ * of nodes that hold or want any, rounded down, or all under `perNode` alone. It reuses them for
+ * 250 ms after each read of the row, and writes the row once a second. So busy nodes get equal
+ * numbers of permits, however long their attempts take. While a node waits below its share, the
+ * others keep at most one permit more than it has, and none if it has none.
+ *
+ * Shares require a limit without `rate` and `pauseOnRetryAfter`, whose steps have no `group` or
+ * `priority` on any node. A limit with only `perNode` may have both. Other limits write the row for
+ * each attempt, and so does a node on which no step waits.
  *
  * An entity with queued steps sleeps, and only its position in the queue stays in memory. It stays
  * awake if it has more than eight of them, or if its kind sets `maxAwake`. After a takeover, the

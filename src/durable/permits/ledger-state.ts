@@ -113,6 +113,10 @@ export function limitsRate(rules: readonly Rules[]): boolean {
   return rules.some(({ rate, groupRate }) => rate ?? groupRate);
 }
 
+export function heldBy({ held }: Report): number {
+  return sum(held.map(([, count]) => count));
+}
+
 /** The number of permits that each group holds, summed over all nodes. */
 export function heldByGroup(members: readonly Report[]): Map<string, number> {
   return merged(members.flatMap(({ held }) => held));

@@ -15,6 +15,7 @@ import { GroupRates } from './group-rates.ts';
 import { updateLedger } from './ledger.ts';
 import {
   graceMsOf,
+  heldBy,
   heldByGroup,
   isActive,
   type Ledger,
@@ -26,8 +27,8 @@ import {
   type Rules,
 } from './ledger-state.ts';
 import { withinSlots } from './node-share.ts';
-import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
-import { allowsTurns, hasOnlyPerNode } from './turns.ts';
+import { type LedgerHost, type Sight, StoredLedger } from './stored-ledger.ts';
+import { allowsTurns, hasOnlyPerNode, type Turn, turnOf } from './turns.ts';
 
 export interface LimitHost extends LedgerHost {
   readonly node: string;
@@ -67,8 +68,6 @@ type PermitPhase = 'granted' | 'revoked' | 'starting' | 'running';
 interface Permit {
   phase: PermitPhase;
   timer: Timer;
-  /** The end of the permit's turn (`turns.ts`), on the monotonic clock. */
-  readonly turnEndsAt: number;
 }
 
 /**
@@ -111,8 +110,8 @@ export class SharedPermits extends Permits {
   #hasOnlyPerNode = false;
   /** False if a step that has added to `#rules` forbids turns. */
   #takesTurns = true;
-  /** Whether the ledger allowed turns when this node last saw it, and no change is known since. */
-  #ledgerAllowsTurns = false;
+  /** The latest turn, which may be over. Null if the ledger forbids turns, or may have changed. */
+  #turn: Turn | null = null;
   readonly #alarm: Alarm;
   #starts = 0;
   #entry: Entry = { phase: 'absent' };
@@ -204,10 +203,7 @@ export class SharedPermits extends Permits {
   start(ticket: Ticket): boolean {
     const { clock } = this.#host;
     const permit = this.#held.get(ticket);
-    // Refuse a permit that has expired, since other nodes may have reused it. Check the expiry by
-    // the wall clock too, because the monotonic clock stops while the computer is suspended.
-    const { now, wallNow } = this.#validUntil;
-    if (permit?.phase !== 'granted' || clock.now() > now || clock.wallNow() > wallNow) return false;
+    if (permit?.phase !== 'granted' || this.#hasExpired) return false;
     const rates = this.#allRules.flatMap(({ rate, groupRate }) => [rate, groupRate]);
     const windowMs = Math.min(...rates.map((rate) => rate?.perMs ?? Number.MAX_VALUE));
     permit.phase = windowMs === Number.MAX_VALUE ? 'running' : 'starting';
@@ -227,21 +223,52 @@ export class SharedPermits extends Permits {
     if (permit?.phase === 'starting') this.#starts += 1;
     this.#host.clock.clearTimeout(permit?.timer ?? null);
     this.#held.delete(ticket);
-    if (permit && this.#mayPass(permit)) {
-      const [next] = this.#hasOnlyPerNode ? this.queue.lanes() : [];
-      this.#give(next?.[0] ?? ticket.group, permit.turnEndsAt);
+    // An unused permit waits for `#sync`, since a queue of attempts that each decline it at once
+    // would overflow the stack.
+    if (permit?.phase === 'running' && this.#reuse()) {
       // With fewer permits, `maxUnstarted` cannot have kept the node from asking for more.
       if (this.queue.size > 0 && this.#held.size < PERMITS.maxUnstarted) return;
     }
     this.#changed();
   }
 
-  /** Whether a released permit may go to this node's next attempt without a write. */
-  #mayPass({ phase, turnEndsAt }: Permit): boolean {
-    if (!this.#offersTurns || !this.#ledgerAllowsTurns || this.#isStopped) return false;
-    if (phase !== 'running' || this.#host.clock.now() >= turnEndsAt) return false;
-    if (!this.#host.allowsTurns(this.#name, this.#hasOnlyPerNode)) return false;
-    return this.#held.size < PERMITS.maxUnstarted || this.#unstarted < PERMITS.maxUnstarted;
+  /**
+   * Whether other nodes may have taken over this node's permits. The wall clock counts too, because
+   * the monotonic clock stops while the computer is suspended.
+   */
+  get #hasExpired(): boolean {
+    const { clock } = this.#host;
+    return clock.now() > this.#validUntil.now || clock.wallNow() > this.#validUntil.wallNow;
+  }
+
+  get #isInTurn(): boolean {
+    return this.#turn !== null && this.#host.clock.now() < this.#turn.endsAt;
+  }
+
+  get #mayTakeTurns(): boolean {
+    if (this.#turn === null || !this.#offersTurns || this.#isStopped) return false;
+    return !this.#hasExpired && this.#host.allowsTurns(this.#name, this.#hasOnlyPerNode);
+  }
+
+  /** How many released permits of the latest turn the waiting attempts could use. */
+  get #spare(): number {
+    const spare = Math.min(this.queue.size, (this.#turn?.permits ?? 0) - this.#held.size);
+    if (spare <= 0 || !this.#mayTakeTurns) return 0;
+    if (this.#held.size + spare <= PERMITS.maxUnstarted) return spare;
+    return Math.min(spare, PERMITS.maxUnstarted - this.#unstarted);
+  }
+
+  /** Gives a released permit to the next attempt without a write, if the turn allows that. */
+  #reuse(): boolean {
+    if (!this.#isInTurn || this.#spare <= 0) return false;
+    const [next] = this.queue.lanes();
+    if (next) this.#give(next[0]);
+    return true;
+  }
+
+  #startTurn(sight: Sight, granted: number): void {
+    const isInDoubt = this.#mustRead || this.#entry.phase === 'unknown';
+    this.#turn = isInDoubt ? null : turnOf(this.#id, sight, granted);
   }
 
   /** A second set of options may be stricter, and must apply before it is in the ledger. */
@@ -268,7 +295,7 @@ export class SharedPermits extends Permits {
   /** Reads the ledger again, because permits may have become free, or turns may have ended. */
   refresh(): void {
     this.#pending = 'read';
-    this.#ledgerAllowsTurns = false;
+    this.#turn = null;
     this.#changed();
   }
 
@@ -295,12 +322,15 @@ export class SharedPermits extends Permits {
     return [...this.#rules.values()];
   }
 
-  #changed(): void {
+  #reportLoad(): void {
     this.watchHolders();
-    if (this.#perNode !== NO_LIMIT) {
-      if (this.hasBacklog) this.#host.full();
-      else if (this.room > 0) this.#host.freed();
-    }
+    if (this.#perNode === NO_LIMIT) return;
+    if (this.hasBacklog) this.#host.full();
+    else if (this.room > 0) this.#host.freed();
+  }
+
+  #changed(): void {
+    this.#reportLoad();
     if (!this.#mustRead) this.#pending = 'compare';
     if (!this.#isStopped) this.#syncing ??= this.#syncWhileChanged();
   }
@@ -339,16 +369,18 @@ export class SharedPermits extends Permits {
    */
   async #sync(): Promise<void> {
     const { clock, notify } = this.#host;
-    const mustRead = this.#mustRead;
+    const mustRead = this.#mustRead || (!this.#isInTurn && this.#spare > 0);
     this.#pending = 'nothing';
     const isIdle = this.#entry.phase === 'absent' && this.queue.size === 0 && !this.#holdsAny;
     if (isIdle && this.#newPause === null) return;
-    const { ledger: old, time } = await this.#ledger.get(mustRead);
+    const sight = await this.#ledger.get(mustRead);
+    const { ledger: old, time } = sight;
     const [now, wallNow] = [clock.now(), clock.wallNow()];
     const isMember = old.members.some(({ id }) => id === this.#id);
-    const hadTurns = allowsTurns(old);
-    this.#ledgerAllowsTurns = hadTurns && isMember && !this.#mustRead;
     if (!isMember || (old.pausedUntil ?? 0) > time.earliest) this.#revokeUnstarted();
+    if (!this.#isInTurn) this.#startTurn(sight, 0);
+    for (let left = this.#spare; left > 0 && this.#reuse(); ) left -= 1;
+    this.#reportLoad();
     const report = this.#report(old, time.earliest);
     const newPause = this.#newPause;
     const pauseMs = newPause === null ? 0 : newPause - now;
@@ -356,10 +388,9 @@ export class SharedPermits extends Permits {
     const isSame = isMember && this.#isStored(report) && newPause === null;
     if (!isSame || granted.length > 0 || now >= this.#heartbeatAt) {
       this.#entry = { phase: 'unknown' };
+      this.#turn = null;
       if (!(await this.#ledger.swap(ledger))) return this.#lost(old, clock.now() - now);
       this.#conflicts = 0;
-      const hasTurns = allowsTurns(ledger);
-      this.#ledgerAllowsTurns = hasTurns && !this.#mustRead;
       const entry = ledger.members.find(({ id }) => id === this.#id);
       this.#entry = entry ? { phase: 'stored', report: entry } : { phase: 'absent' };
       this.#heartbeatAt = now + PERMITS.heartbeatMs;
@@ -373,12 +404,12 @@ export class SharedPermits extends Permits {
       }
       // A new pause concerns all nodes, which may hold permits that they have not used yet. So
       // does the end of turns, since a node does not read the ledger during one.
-      const concernsAll = newPause !== null || (hadTurns && !hasTurns);
+      const concernsAll = newPause !== null || (allowsTurns(old) && !allowsTurns(ledger));
       const others = ledger.members.filter(({ id }) => id !== this.#id).map(({ node }) => node);
       for (const node of concernsAll ? others : entitled) notify(node, this.#name);
-      // Leave the permits unused if an attempt has paused the limit during this write. The turn
-      // counts from before the write, so that it ends within `turnMs` of any later write.
-      this.#grant(this.#newPause === null ? granted : [], now + PERMITS.turnMs);
+      // Leave the permits unused if an attempt has paused the limit during this write.
+      this.#grant(this.#newPause === null ? granted : []);
+      this.#startTurn({ ledger, time, sentAt: now }, granted.length);
     }
     if (this.#entry.phase === 'absent' || this.#isStopped) return this.#alarm.stop();
     const rateAt = report.wants.length > 0 ? now + rateWaitMs : Number.POSITIVE_INFINITY;
@@ -402,7 +433,10 @@ export class SharedPermits extends Permits {
   }
 
   #isStored(report: Report): boolean {
-    return this.#entry.phase === 'stored' && summaryOf(report) === summaryOf(this.#entry.report);
+    if (this.#entry.phase !== 'stored') return false;
+    // While nodes take turns, no rule depends on which group holds a permit.
+    const byGroup = !this.#mayTakeTurns;
+    return summaryOf(report, byGroup) === summaryOf(this.#entry.report, byGroup);
   }
 
   get #holdsAny(): boolean {
@@ -415,16 +449,16 @@ export class SharedPermits extends Permits {
     }
   }
 
-  #grant(groups: readonly string[], turnEndsAt: number): void {
-    for (const group of groups) this.#give(group, turnEndsAt);
+  #grant(groups: readonly string[]): void {
+    for (const group of groups) this.#give(group);
     if (groups.length > 0) this.#changed();
   }
 
   /** If the node is full, or the group no longer waits, the next write gives the permit back. */
-  #give(group: string, turnEndsAt: number): void {
+  #give(group: string): void {
     const ticket = this.#held.size < this.#perNode ? this.queue.take(group) : undefined;
     if (ticket === undefined) return;
-    this.#held.set(ticket, { phase: 'granted', timer: null, turnEndsAt });
+    this.#held.set(ticket, { phase: 'granted', timer: null });
     ticket.holder.granted();
     this.announceHead(this.#held.size, this.#host.clock.now());
   }
@@ -503,11 +537,11 @@ export class SharedPermits extends Permits {
  * needed. The summary says which groups, such as tenants, want permits, but not how many they want.
  * So a growing queue causes no writes.
  */
-function summaryOf(report: Report): string {
+function summaryOf(report: Report, byGroup: boolean): string {
   const { rules, held, reserved, starts, wants, urgent = [], takesTurns } = report;
   const groups = wants.map(([group]) => group);
   const lanes = urgent.map(([group, priority]) => `${priority}${group}`);
-  const permits = held.map(([group, count]) => `${count} ${group}`);
+  const permits = byGroup ? held.map(([group, count]) => `${count} ${group}`) : [heldBy(report)];
   const lists = [permits.sort(), groups.sort(), lanes.sort()];
   return JSON.stringify([rules, reserved, starts, takesTurns, lists]);
 }

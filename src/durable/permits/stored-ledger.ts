@@ -26,6 +26,14 @@ export interface LedgerHost {
   readonly random: Random;
 }
 
+/** The ledger as a read or a swap has shown it. */
+export interface Sight {
+  readonly ledger: Ledger;
+  readonly time: StoreTime;
+  /** When the statement was sent, on this node's monotonic clock. */
+  readonly sentAt: number;
+}
+
 interface Copy {
   readonly ledger: Ledger;
   readonly tag: number | null;
@@ -52,7 +60,7 @@ export class StoredLedger {
    * Returns the ledger, and a lower and an upper bound for the current time on the store's clock.
    * It reads from the store if `mustRead` is set or this node's copy is old.
    */
-  async get(mustRead: boolean): Promise<{ readonly ledger: Ledger; readonly time: StoreTime }> {
+  async get(mustRead: boolean): Promise<Sight> {
     const { store, clock } = this.#host;
     const known = this.#copy;
     const isRecent = known !== null && clock.now() - known.sentAt < PERMITS.maxGapMs;
@@ -61,7 +69,7 @@ export class StoredLedger {
     const now = clock.now();
     const earliest = Math.floor(storeTime + now - receivedAt);
     // Add 1 ms to the upper bound, because the store rounds its time down to whole milliseconds.
-    return { ledger, time: { earliest, latest: Math.ceil(storeTime + 1 + now - sentAt) } };
+    return { ledger, sentAt, time: { earliest, latest: Math.ceil(storeTime + 1 + now - sentAt) } };
   }
 
   /** Replaces the ledger that `get` returned. False if another node has replaced it first. */

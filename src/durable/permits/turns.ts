@@ -1,13 +1,21 @@
 /**
- * The conditions for turns. A grant of the ledger starts a turn, during which the permit passes
- * from one attempt to the next on its node. The node holds as many permits as before, so it need
- * not write the ledger. It does not read the ledger either, so turns suit only limits that count
- * nothing but running attempts.
+ * The rules for turns. Each sight of the ledger starts a turn, during which a node passes the
+ * permits of its stored entry from one attempt to the next. It holds no more permits than that
+ * entry says, so it need not write the ledger. It does not read the ledger either, so turns suit
+ * only limits that count nothing but running attempts.
  */
 import { PERMITS } from '../../limits/steps.ts';
 import type { StepRules } from '../machine/attempts.ts';
 import type { AnyLimit } from '../machine/limit.ts';
-import { heldByGroup, type Ledger, lowest, sum } from './ledger-state.ts';
+import { heldBy, type Ledger, lowest, type Member, sum } from './ledger-state.ts';
+import type { Sight } from './stored-ledger.ts';
+
+export interface Turn {
+  /** On the monotonic clock. */
+  readonly endsAt: number;
+  /** The node reuses a released permit while it holds fewer than this. */
+  readonly permits: number;
+}
 
 /** Nodes do not compete for the permits of such a limit, so each orders its own queue. */
 export function hasOnlyPerNode(limit: AnyLimit): boolean {
@@ -21,14 +29,51 @@ export function hasOnlyPerNode(limit: AnyLimit): boolean {
 export function forbidsTurns({ limit, group, priority = 0 }: StepRules): boolean {
   if (group !== undefined || priority !== 0)
     return typeof limit !== 'object' || !hasOnlyPerNode(limit);
-  return typeof limit === 'object' && Boolean(limit.rate ?? limit.pauseOnRetryAfter);
+  return (
+    typeof limit === 'object' && Boolean(limit.rate ?? limit.groupRate ?? limit.pauseOnRetryAfter)
+  );
 }
 
 /** Too many permits are held after a node lowers `concurrency`, or returns from an outage. */
 export function allowsTurns({ members, pausedUntil }: Ledger): boolean {
   if (pausedUntil !== undefined || !members.every(({ takesTurns }) => takesTurns)) return false;
+  return sum(members.map(heldBy)) <= capacityOf(members);
+}
+
+/** Steps that take turns under `perGroup` have no `group`, and so are all in one. */
+function capacityOf(members: readonly Member[]): number {
   const rules = members.flatMap((member) => member.rules);
-  return sum([...heldByGroup(members).values()]) <= lowest(rules, 'concurrency');
+  return Math.min(lowest(rules, 'concurrency'), lowest(rules, 'perGroup'));
+}
+
+/**
+ * The turn of the member `id`, to which the sight's statement has `granted` new permits. The turn
+ * counts from before that statement, so that it ends within `turnMs` of any later write.
+ */
+export function turnOf(id: number, { ledger, time, sentAt }: Sight, granted: number): Turn | null {
+  const own = ledger.members.find((member) => member.id === id);
+  // On so slow a store, a turn would be over before the read that renews it has returned.
+  const isSlow = time.latest - time.earliest >= PERMITS.turnMs;
+  if (own === undefined || isSlow || !allowsTurns(ledger)) return null;
+  const permits = Math.min(heldBy(own), mostKeptBy(own, ledger, granted));
+  return { endsAt: sentAt + PERMITS.turnMs, permits };
+}
+
+/**
+ * A member keeps an equal share of the limit. The surplus goes round by swaps, and stays only for
+ * the turn that a grant starts.
+ *
+ * Long attempts may hold the surplus, so a member below its share cannot wait for that. The others
+ * then keep at most one permit more than it has, and none if it has none. If they always kept none,
+ * they would fall below their own shares, and a large cluster would never stop swapping.
+ */
+function mostKeptBy(own: Member, { members }: Ledger, granted: number): number {
+  const share = Math.floor(capacityOf(members) / members.length);
+  if (!Number.isFinite(share)) return share;
+  const waiting = members.filter((member) => member !== own && member.wants.length > 0);
+  const fewest = Math.min(...waiting.map(heldBy));
+  if (fewest < share) return Math.max(granted, fewest === 0 ? 0 : fewest + 1);
+  return granted > 0 ? heldBy(own) : share;
 }
 
 /**

@@ -31,7 +31,8 @@ export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
    * When a step has waited 250 ms on a full node, a node with room takes over its shard, and
    * returns an idle one. So any entity of the kind may change nodes between two steps or attempts.
    * A shard stays while one of its entities runs a step, a promise, a callback or an observable.
-   * The parallel steps of an entity therefore run on one node.
+   * The parallel steps of an entity therefore run on one node. A step that `perGroup` or
+   * `groupRate` holds back causes no move, and takes up no room.
    *
    * While all nodes are full, priorities and groups order only the queue of each node.
    */

@@ -52,10 +52,10 @@ export class TicketQueue<T extends Queued> {
     }
   }
 
-  /** Yields all items by priority. Within a group, older items tend to come first. */
-  *items(): Iterable<T> {
+  /** Yields the items of some groups by priority. Within a group, older ones tend to come first. */
+  *items(includes: (group: string) => boolean): Iterable<T> {
     for (const groups of this.#byPriority.toReversed()) {
-      for (const heap of groups?.values() ?? []) yield* heap;
+      for (const [group, heap] of groups ?? []) if (includes(group)) yield* heap;
     }
   }
 

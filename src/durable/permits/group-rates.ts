@@ -23,7 +23,7 @@ export class GroupRates {
   /** `members` are the entries of the ledger, which may be newer than its logs. */
   constructor(
     { groupStarts = [] }: Pick<Ledger, 'groupStarts'>,
-    members: readonly Report[],
+    members: readonly Pick<Report, 'rules' | 'reservedBy'>[],
     now: number,
   ) {
     this.#rates = ratesOf(members);
@@ -107,6 +107,6 @@ export class GroupRates {
   }
 }
 
-function ratesOf(members: readonly Report[]): readonly Rate[] {
+function ratesOf(members: readonly Pick<Report, 'rules'>[]): readonly Rate[] {
   return members.flatMap(({ rules }) => rules.flatMap(({ groupRate }) => groupRate ?? []));
 }

@@ -1,5 +1,43 @@
-/** Decides for which waiting attempts a node requests permits, if `perNode` leaves it only some. */
+/** Decides which waiting attempts can use the slots that `perNode` leaves to a node. */
 import type { Lane } from '../machine/ticket-queue.ts';
+import { GroupRates } from './group-rates.ts';
+import { heldByGroup, lowest, type Rules } from './ledger-state.ts';
+import type { Sight } from './stored-ledger.ts';
+
+/** A number of permits for each group. It is 0 or negative if the group can get none. */
+export type GroupRoom = (group: string) => number;
+
+/**
+ * How many permits `perGroup` and `groupRate` leave to the member `id`, including those that it
+ * holds. Null if no node has either option.
+ */
+export function groupCapsOf(
+  id: number,
+  own: readonly Rules[],
+  { ledger, time }: Sight,
+): GroupRoom | null {
+  const all = [...ledger.members, { rules: own }];
+  const rules = all.flatMap((member) => member.rules);
+  if (!rules.some(({ perGroup, groupRate }) => perGroup ?? groupRate)) return null;
+  const perGroup = lowest(rules, 'perGroup');
+  const others = heldByGroup(ledger.members.filter((member) => member.id !== id));
+  const rates = new GroupRates(ledger, all, time.earliest);
+  return (group) => (rates.isFull(group) ? 0 : perGroup - (others.get(group) ?? 0));
+}
+
+/** How many of `slots` the lanes could fill. The lanes of one group share its room. */
+export function startableIn(lanes: Iterable<Lane>, slots: number, roomOf: GroupRoom): number {
+  const taken = new Map<string, number>();
+  let total = 0;
+  for (const [group, , waiters] of lanes) {
+    const before = taken.get(group) ?? 0;
+    const count = Math.max(0, Math.min(waiters, roomOf(group) - before));
+    taken.set(group, before + count);
+    total += count;
+    if (total >= slots) return slots;
+  }
+  return total;
+}
 
 /**
  * Divides `slots` among lanes that are in the order of the queue: by priority, and evenly within
@@ -9,7 +47,7 @@ import type { Lane } from '../machine/ticket-queue.ts';
 export function withinSlots(
   lanes: readonly Lane[],
   slots: number,
-  roomOf: (group: string) => number,
+  roomOf: GroupRoom,
 ): readonly Lane[] {
   const shares = lanes.map(([group, priority, count]) => {
     const most = Math.min(count, roomOf(group));

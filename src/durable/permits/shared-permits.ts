@@ -26,7 +26,7 @@ import {
   type Report,
   type Rules,
 } from './ledger-state.ts';
-import { withinSlots } from './node-share.ts';
+import { type GroupRoom, groupCapsOf, startableIn, withinSlots } from './node-share.ts';
 import { type LedgerHost, type Sight, StoredLedger } from './stored-ledger.ts';
 import { allowsTurns, hasOnlyPerNode, type Turn, turnOf } from './turns.ts';
 
@@ -112,6 +112,8 @@ export class SharedPermits extends Permits {
   #takesTurns = true;
   /** The latest turn, which may be over. Null if the ledger forbids turns, or may have changed. */
   #turn: Turn | null = null;
+  /** The result of `groupCapsOf` for the last ledger. It is null without `perNode`. */
+  #groupCaps: GroupRoom | null = null;
   readonly #alarm: Alarm;
   #starts = 0;
   #entry: Entry = { phase: 'absent' };
@@ -162,16 +164,36 @@ export class SharedPermits extends Permits {
   /** How many more attempts could start under `perNode`. It is 0 without that option. */
   get room(): number {
     if (this.#perNode === NO_LIMIT) return 0;
-    return Math.max(0, this.#perNode - this.#held.size - this.queue.size);
+    const free = this.#perNode - this.#held.size;
+    return free > 0 ? free - this.#countStartable(free) : 0;
   }
 
   /** Whether attempts wait because this node has reached its `perNode`. */
   get hasBacklog(): boolean {
-    return this.queue.size > 0 && this.#held.size >= this.#perNode;
+    return this.#held.size >= this.#perNode && this.#countStartable(1) > 0;
   }
 
   get backlog(): Iterable<Ticket> {
-    return this.hasBacklog ? this.queue.items() : [];
+    if (!this.hasBacklog) return [];
+    const roomOf = this.#groupRoom();
+    return this.queue.items((group) => roomOf(group) > 0);
+  }
+
+  /** How many waiting attempts `slots` free slots would start. Their groups hold back the rest. */
+  #countStartable(slots: number): number {
+    if (this.#groupCaps === null) return Math.min(slots, this.queue.size);
+    return startableIn(this.queue.lanes(), slots, this.#groupRoom());
+  }
+
+  #groupRoom(): GroupRoom {
+    const capOf = this.#groupCaps;
+    if (capOf === null) return () => NO_LIMIT;
+    const held = merged(this.#unrevoked.map(([{ group }]) => [group, 1]));
+    return (group) => capOf(group) - (held.get(group) ?? 0);
+  }
+
+  get #unrevoked(): readonly (readonly [Ticket, Permit])[] {
+    return [...this.#held].filter(([, { phase }]) => phase !== 'revoked');
   }
 
   /**
@@ -378,6 +400,8 @@ export class SharedPermits extends Permits {
     const [now, wallNow] = [clock.now(), clock.wallNow()];
     const isMember = old.members.some(({ id }) => id === this.#id);
     if (!isMember || (old.pausedUntil ?? 0) > time.earliest) this.#revokeUnstarted();
+    this.#groupCaps =
+      this.#perNode === NO_LIMIT ? null : groupCapsOf(this.#id, this.#allRules, sight);
     if (!this.#isInTurn) this.#startTurn(sight, 0);
     for (let left = this.#spare; left > 0 && this.#reuse(); ) left -= 1;
     this.#reportLoad();
@@ -465,7 +489,7 @@ export class SharedPermits extends Permits {
 
   #report(ledger: Ledger | null, now = 0): Report {
     const rules = this.#allRules;
-    const permits = [...this.#held].filter(([, { phase }]) => phase !== 'revoked');
+    const permits = this.#unrevoked;
     const held = limitsConcurrency(rules) ? merged(permits.map(([{ group }]) => [group, 1])) : [];
     // Limit the number of permits that are granted but not used yet. Each permit may load a waiting
     // entity into memory, and this node must not load entities faster than it can start their
@@ -525,10 +549,7 @@ export class SharedPermits extends Permits {
       if (left === 0) break;
     }
     if (this.#perNode === NO_LIMIT) return lanes;
-    const current = heldByGroup([own, ...members.filter(({ id }) => id !== own.id)]);
-    return withinSlots(lanes, Math.min(most, this.#perNode - this.#held.size), (group) =>
-      rates.isFull(group) ? 0 : perGroup - (current.get(group) ?? 0),
-    );
+    return withinSlots(lanes, Math.min(most, this.#perNode - this.#held.size), this.#groupRoom());
   }
 }
 

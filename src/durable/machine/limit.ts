@@ -113,7 +113,8 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * of nodes that hold or want any, rounded down, or all under `perNode` alone. It reuses them for
  * 250 ms after each read of the row, and writes the row once a second. So busy nodes get equal
  * numbers of permits, however long their attempts take. While a node waits below its share, the
- * others keep at most one permit more than it has, and none if it has none.
+ * others request no more than theirs. If no permit is free, they also keep at most one more than it
+ * has, and none if it has none.
  *
  * Shares require a limit without `rate` and `pauseOnRetryAfter`, whose steps have no `group` or
  * `priority` on any node. A limit with only `perNode` may have both. Other limits write the row for

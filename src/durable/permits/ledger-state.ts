@@ -122,7 +122,10 @@ export function heldByGroup(members: readonly Report[]): Map<string, number> {
   return merged(members.flatMap(({ held }) => held));
 }
 
-export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'): number {
+export function lowest(
+  rules: readonly Rules[],
+  name: 'concurrency' | 'perGroup' | 'perNode',
+): number {
   return Math.min(...rules.map((each) => each[name] ?? Number.POSITIVE_INFINITY));
 }
 

@@ -28,7 +28,14 @@ import {
 } from './ledger-state.ts';
 import { type GroupRoom, groupCapsOf, startableIn, withinSlots } from './node-share.ts';
 import { type LedgerHost, type Sight, StoredLedger } from './stored-ledger.ts';
-import { allowsTurns, hasOnlyPerNode, type Turn, turnOf } from './turns.ts';
+import {
+  allowsTurns,
+  hasOnlyPerNode,
+  mostWantedBy,
+  nodesHoldingBack,
+  type Turn,
+  turnOf,
+} from './turns.ts';
 
 export interface LimitHost extends LedgerHost {
   readonly node: string;
@@ -430,7 +437,8 @@ export class SharedPermits extends Permits {
       // does the end of turns, since a node does not read the ledger during one.
       const concernsAll = newPause !== null || (allowsTurns(old) && !allowsTurns(ledger));
       const others = ledger.members.filter(({ id }) => id !== this.#id).map(({ node }) => node);
-      for (const node of concernsAll ? others : entitled) notify(node, this.#name);
+      const takers = entitled.length > 0 ? entitled : nodesHoldingBack(this.#id, ledger);
+      for (const node of concernsAll ? others : takers) notify(node, this.#name);
       // Leave the permits unused if an attempt has paused the limit during this write.
       this.#grant(this.#newPause === null ? granted : []);
       this.#startTurn({ ledger, time, sentAt: now }, granted.length);
@@ -513,7 +521,8 @@ export class SharedPermits extends Permits {
       ...(this.#offersTurns && { takesTurns: true }),
     };
     if (ledger === null || room <= 0 || this.#held.size >= this.#perNode) return report;
-    const lanes = this.#wantedLanes(ledger, report, room, now);
+    const most = this.#mayTakeTurns ? Math.min(room, mostWantedBy(report, ledger)) : room;
+    const lanes = this.#wantedLanes(ledger, report, most, now);
     const urgent = lanes.filter(([, priority]) => priority > 0);
     const wants = [...merged(lanes.map(([group, , count]) => [group, count]))];
     return { ...report, wants, ...(urgent.length > 0 && { urgent }) };

@@ -7,7 +7,7 @@
 import { PERMITS } from '../../limits/steps.ts';
 import type { StepRules } from '../machine/attempts.ts';
 import type { AnyLimit } from '../machine/limit.ts';
-import { heldBy, type Ledger, lowest, type Member, sum } from './ledger-state.ts';
+import { heldBy, type Ledger, lowest, type Member, type Report, sum } from './ledger-state.ts';
 import type { Sight } from './stored-ledger.ts';
 
 export interface Turn {
@@ -37,7 +37,27 @@ export function forbidsTurns({ limit, group, priority = 0 }: StepRules): boolean
 /** Too many permits are held after a node lowers `concurrency`, or returns from an outage. */
 export function allowsTurns({ members, pausedUntil }: Ledger): boolean {
   if (pausedUntil !== undefined || !members.every(({ takesTurns }) => takesTurns)) return false;
-  return sum(members.map(heldBy)) <= capacityOf(members);
+  return freeOf(members) >= 0;
+}
+
+function freeOf(members: readonly Member[]): number {
+  return capacityOf(members) - sum(members.map(heldBy));
+}
+
+function shareOf(members: readonly Member[]): number {
+  return Math.floor(capacityOf(members) / members.length);
+}
+
+/** The other members that wait below their share, except those that `allocate` skips. */
+function shortBeside(own: Report, members: readonly Member[]): readonly Member[] {
+  const share = shareOf(members);
+  return members.filter(
+    (each) =>
+      each.id !== own.id &&
+      each.wants.length > 0 &&
+      each.silentMs < PERMITS.unresponsiveMs &&
+      heldBy(each) < share,
+  );
 }
 
 /** Steps that take turns under `perGroup` have no `group`, and so are all in one. */
@@ -63,17 +83,35 @@ export function turnOf(id: number, { ledger, time, sentAt }: Sight, granted: num
  * A member keeps an equal share of the limit. The surplus goes round by swaps, and stays only for
  * the turn that a grant starts.
  *
- * Long attempts may hold the surplus, so a member below its share cannot wait for that. The others
- * then keep at most one permit more than it has, and none if it has none. If they always kept none,
- * they would fall below their own shares, and a large cluster would never stop swapping.
+ * Long attempts may hold the surplus, so a member below its share cannot wait for that. While no
+ * permit is free, the others keep at most one more than it has, and none if it has none. If they
+ * always kept none, they would fall below their own shares, and make each other swap again.
  */
 function mostKeptBy(own: Member, { members }: Ledger, granted: number): number {
-  const share = Math.floor(capacityOf(members) / members.length);
-  if (!Number.isFinite(share)) return share;
-  const waiting = members.filter((member) => member !== own && member.wants.length > 0);
-  const fewest = Math.min(...waiting.map(heldBy));
-  if (fewest < share) return Math.max(granted, fewest === 0 ? 0 : fewest + 1);
-  return granted > 0 ? heldBy(own) : share;
+  const short = freeOf(members) > 0 ? [] : shortBeside(own, members);
+  if (short.length === 0) return granted > 0 ? heldBy(own) : shareOf(members);
+  const fewest = Math.min(...short.map(heldBy));
+  return Math.max(granted, fewest === 0 ? 0 : fewest + 1);
+}
+
+/**
+ * How many more permits a member that takes turns may request. It wants no surplus while another
+ * is below its share, since its swaps would compete with those of that member.
+ */
+export function mostWantedBy(own: Report, { members }: Ledger): number {
+  if (shortBeside(own, members).length === 0) return Number.POSITIVE_INFINITY;
+  return shareOf(members) - heldBy(own);
+}
+
+/** The other nodes that could use a free permit, but want none because of `mostWantedBy`. */
+export function nodesHoldingBack(id: number, ledger: Ledger): readonly string[] {
+  const { members } = ledger;
+  const free = freeOf(members);
+  if (free === 0 || !Number.isFinite(free) || !allowsTurns(ledger)) return [];
+  return members
+    .filter((each) => each.id !== id && (each.queued ?? 0) > 0 && each.wants.length === 0)
+    .filter((each) => heldBy(each) < lowest(each.rules, 'perNode'))
+    .map(({ node }) => node);
 }
 
 /**

@@ -2,13 +2,16 @@
 // end of each call to a file, synchronously, so that neither a kill nor a block hides a call.
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import pg from 'pg';
-import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
-import { Cluster } from '../../dist/index.js';
-import { limit, sequence } from '../../dist/machine.js';
 import { runCommands } from '../support/run-commands.mjs';
 
-async function start(config, { postgres, file, limits }) {
+/** `build` is the folder of today's build, or that of a release. */
+async function start(config, { postgres, file, limits, build }) {
+  const load = (name) => import(pathToFileURL(`${build}/dist/${name}.js`));
+  const { Cluster } = await load('index');
+  const { defineKind, entities, postgresStore } = await load('durable/index');
+  const { limit, sequence } = await load('machine');
   const kindOf = (name, limitName, options) => {
     const call = async ({ input: { key, callMs, blockMs = 0 } }) => {
       const fields = { node: config.nodeName, kind: name, limit: limitName, key };

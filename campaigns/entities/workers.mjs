@@ -1,10 +1,12 @@
 // Workers on PostgreSQL run a steady stream of jobs under limits with `perNode`. They grow from one
 // to three, one is killed, two steps block the event loop, and all are replaced in turn:
-//   node campaigns/entities/workers.mjs [--record]
+//   node campaigns/entities/workers.mjs [--mixed] [--record]
+// With --mixed, every other worker runs the last release.
 
 import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
@@ -13,10 +15,13 @@ import { freePort } from '../support/free-port.mjs';
 import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
 import { flag, readOptions } from '../support/options.mjs';
 import { PostgresServer } from '../support/postgres-server.mjs';
+import { buildRelease, RELEASES, releaseFolder, releaseProblem } from '../support/release.mjs';
 import { report } from '../support/report.mjs';
 import { pause } from './service.mjs';
 
 const NODE = new URL('workers-node.mjs', import.meta.url);
+const TODAY = fileURLToPath(new URL('../..', import.meta.url));
+const RELEASE = RELEASES.at(-1);
 const KINDS = ['pages', 'sheets', 'payouts'];
 /** Longer than the default lease. A block prolongs the calls beside it, so `graceMs` exceeds it. */
 const BLOCK_MS = 7_000;
@@ -28,7 +33,12 @@ const ARRIVAL_MS = 600;
 const BACKLOG = 30;
 const PATIENCE = { timeoutMs: 60_000 };
 
-readOptions({ record: flag });
+const { mixed } = readOptions({ mixed: flag, record: flag });
+if (mixed) {
+  const problem = releaseProblem(RELEASE);
+  if (problem !== null) throw new Error(problem);
+  buildRelease(RELEASE);
+}
 
 const server = await PostgresServer.start();
 const pool = new pg.Pool(server.options);
@@ -54,9 +64,10 @@ async function run(boot) {
   const start = async () => {
     booted += 1;
     const node = boot(`n${booted}`, NODE);
+    const build = mixed && booted % 2 === 0 ? releaseFolder(RELEASE) : TODAY;
     await node.start(
       { port: await freePort() },
-      { postgres: server.options, file, limits: LIMITS },
+      { postgres: server.options, file, limits: LIMITS, build },
     );
     return node;
   };
@@ -99,7 +110,7 @@ function judge(ended, acknowledged, [firstBlock, secondBlock]) {
   const repeated = (calls) => calls.length - new Set(calls.map(({ key }) => key)).size;
   const [browsers, bank] = [mostAtOnce('browsers'), mostAtOnce('bank')];
   report({
-    name: 'entities-workers',
+    name: mixed ? 'entities-workers-mixed' : 'entities-workers',
     title: 'Workers keep their bounds through a scale-up, a kill, a blocking step and a deploy',
     seeds: null,
     rows: [

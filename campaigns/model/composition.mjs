@@ -8,6 +8,7 @@ import { mailings } from './mailings.mjs';
 import { payouts } from './payouts.mjs';
 import { replacements } from './replacements.mjs';
 import { resolutions } from './resolutions.mjs';
+import { shares } from './shares.mjs';
 import { slowJobs } from './slow-jobs.mjs';
 import { workers } from './workers.mjs';
 
@@ -22,6 +23,7 @@ const PARTS = {
   claims,
   slowJobs,
   workers,
+  shares,
 };
 export const FIRST_PARTS = ['families', 'resolutions', 'replacements'];
 /** These parts count the calls at a provider, and need `atMostOnce` and `hasNoAttempt`. */
@@ -32,6 +34,8 @@ export const RECOVERY_PARTS = ['checkouts', 'claims'];
 export const LATE_PARTS = ['slowJobs'];
 /** These parts need `perNode`. */
 export const WORKER_PARTS = ['workers'];
+/** These parts need nodes that keep their shares of a limit. */
+export const SHARE_PARTS = ['shares'];
 const ACT_MS = 60_000;
 /** Faults and calls begin within this time. The rest of the act is for recovery. */
 const BUSY_MS = 14_000;
@@ -82,7 +86,9 @@ export function withComposition(plan, random, parts) {
   const calls = callsOf(FIRST_PARTS);
   const mutes = pick([[mute], [mute], []]);
   // Draw these last, so that a seed has the same faults with and without them.
-  calls.push(...[PROVIDER_PARTS, RECOVERY_PARTS, LATE_PARTS, WORKER_PARTS].flatMap(callsOf));
+  calls.push(
+    ...[PROVIDER_PARTS, RECOVERY_PARTS, LATE_PARTS, WORKER_PARTS, SHARE_PARTS].flatMap(callsOf),
+  );
   return {
     ...plan,
     composition: { from, calls, parts },

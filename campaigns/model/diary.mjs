@@ -41,6 +41,9 @@ class Composed {
   workerJobs = [];
   /** `{ key, node, at, endedAt }` for their calls. `running` counts the steps of the process. */
   workerCalls = [];
+  /** The jobs and calls of shares.mjs, in the same form. */
+  shareJobs = [];
+  shareCalls = [];
   /**
    * `{ subject, key, attempt, receipt, node, at, answeredAt, abortedAt }` for a checkout's calls.
    */

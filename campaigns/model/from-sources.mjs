@@ -1,6 +1,6 @@
 // Plays seeds on the sources, until one has a finding. scripts/model-mutants.mjs bundles this file
 // with a planted mistake, and runs it:
-//   node <bundle> <first seed> <last seed> [whole|provider|recovery|workers] [the only rule]
+//   node <bundle> <first seed> <last seed> [whole|provider|recovery|workers|shares] [the only rule]
 import * as xstate from 'xstate';
 import {
   defineKind,
@@ -20,7 +20,14 @@ import {
 } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
-import { planFor, play, providerPlanFor, recoveryPlanFor, workersPlanFor } from './play.mjs';
+import {
+  planFor,
+  play,
+  providerPlanFor,
+  recoveryPlanFor,
+  sharesPlanFor,
+  workersPlanFor,
+} from './play.mjs';
 
 const durable = { defineKind, entities, invocationKey, memoryStore, StoreError };
 const ofMachines = { step, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
@@ -31,10 +38,11 @@ const planner = {
   whole: planFor,
   provider: providerPlanFor,
   recovery: recoveryPlanFor,
+  shares: sharesPlanFor,
   workers: workersPlanFor,
 }[planName];
 // With `limit`, the other plans would change, and no longer match the seeds of their mistakes.
-if (planner === workersPlanFor) chartmesh.limit = limit;
+if (planner === workersPlanFor || planner === sharesPlanFor) chartmesh.limit = limit;
 for (let seed = first; seed <= last; seed += 1) {
   const plan = planner(chartmesh, seed);
   if (planner === planFor && !plan.designs.some(({ isKind }) => isKind)) continue;

@@ -7,6 +7,7 @@ import {
   PROVIDER_PARTS,
   RECOVERY_PARTS,
   readComposition,
+  SHARE_PARTS,
   serveComposition,
   WORKER_PARTS,
   withComposition,
@@ -136,6 +137,13 @@ export function workersPlanFor({ seededRandom }, seed) {
   const nodes = ['n1', 'n2', 'n3'].slice(0, 2 + (seed % 2));
   const empty = { nodes, designs: [], calls: [], faults: [], endsAt: START_MS };
   return withComposition(empty, seededRandom(seed).fork('workers'), WORKER_PARTS);
+}
+
+/** A run with only the backlogs of shares.mjs. */
+export function sharesPlanFor({ seededRandom }, seed) {
+  const nodes = ['n1', 'n2', 'n3'].slice(0, 2 + (seed % 2));
+  const empty = { nodes, designs: [], calls: [], faults: [], endsAt: START_MS };
+  return withComposition(empty, seededRandom(seed).fork('shares'), SHARE_PARTS);
 }
 
 function singleActFor({ seededRandom }, seed, stream, parts, maxNodes) {

@@ -3,7 +3,7 @@
 // `--provider-only` plays only the workflows that call provider.mjs, which is much faster.
 // `--recovery-only` plays only those of them that keep outputs or are reopened.
 // `--late-only` plays only the steps that succeed after their timeout, which `--package` omits.
-// `--workers-only` plays only the jobs under `perNode`, which `--package` omits too.
+// `--workers-only` plays only the jobs under `perNode` and kept shares, which `--package` omits too.
 // `--package` names the folder of any built chartmesh. `--diary` prints all that was observed of
 // one entity. Read model.mjs first, then machine.mjs and judge.mjs.
 import { createHash } from 'node:crypto';
@@ -22,6 +22,7 @@ import {
   play,
   providerPlanFor,
   recoveryPlanFor,
+  sharesPlanFor,
   workersPlanFor,
 } from './play.mjs';
 
@@ -44,10 +45,11 @@ if (!options['recovery-only']) planners.push(options['provider-only'] ? provider
 // Kept outputs have no export of their own. They came in the same release as `reopen`.
 if (chartmesh.ReopenError) planners.push(recoveryPlanFor);
 if (options['late-only']) planners.splice(0, planners.length, latePlanFor);
-else if (options['workers-only']) planners.splice(0, planners.length, workersPlanFor);
+else if (options['workers-only'])
+  planners.splice(0, planners.length, workersPlanFor, sharesPlanFor);
 // No export tells whether another package takes late successes, or has `perNode`.
 else if (planners[0] === planFor && options.package === undefined)
-  planners.push(latePlanFor, workersPlanFor);
+  planners.push(latePlanFor, workersPlanFor, sharesPlanFor);
 if (planners.length === 0) throw new Error('--recovery-only needs a package that has `reopen`');
 const [first, last] = options.seeds;
 const results = [];

@@ -1,10 +1,12 @@
-// Planted bugs in `perNode` and in the moves to nodes with room, one for each rule.
+// Planted bugs in `perNode`, in kept shares and in the moves to nodes with room, one for each rule.
 import { edit } from './bundle.mjs';
 
 const PERMITS = 'src/durable/permits/shared-permits.ts';
+const TURNS = 'src/durable/permits/turns.ts';
 const STEALING = 'src/durable/ownership/work-stealing.ts';
 const moves = (title) => ({ file: 'test/durable/ownership/work-stealing.test.ts', title });
 const bounds = (title) => ({ file: 'test/durable/permits/per-node.test.ts', title });
+const shares = (title) => ({ file: 'test/durable/permits/shares.test.ts', title });
 
 const MUTANTS = [
   {
@@ -84,6 +86,54 @@ const MUTANTS = [
     name: 'one group takes all free slots',
     test: bounds('free slots go to the highest priority'),
     edits: [edit('src/durable/permits/node-share.ts', '.slice(0, left)', '.slice(0, 1)')],
+  },
+  {
+    name: 'shares: a node reuses more than its entry has',
+    rule: 'the nodes exceeded a shared limit',
+    plan: 'shares',
+    edits: [edit(TURNS, 'Math.min(heldBy(own), ', 'Math.min(')],
+  },
+  {
+    name: 'shares: a read starts no turn',
+    rule: 'a busy node did not keep its share',
+    plan: 'shares',
+    edits: [edit(PERMITS, 'this.#startTurn(sight, 0);', ';')],
+  },
+  {
+    name: 'shares: steps that their group holds back take up room',
+    rule: 'a tenant at its cap delayed others',
+    plan: 'shares',
+    edits: [edit(PERMITS, 'if (this.#groupCaps === null) return', 'return')],
+  },
+  {
+    name: 'shares: steps that their group holds back are offered',
+    test: shares('are no backlog'),
+    edits: [edit(PERMITS, 'roomOf(group) > 0', 'true')],
+  },
+  {
+    name: 'shares: a node keeps its share beside one without permits',
+    test: shares('yields to a newcomer'),
+    edits: [edit(TURNS, 'short.length === 0', 'true')],
+  },
+  {
+    name: 'shares: a turn counts from the reply',
+    test: shares('a slow read has missed'),
+    edits: [edit(TURNS, 'endsAt: sentAt', 'endsAt: sentAt + time.latest - time.earliest')],
+  },
+  {
+    name: 'shares: a read starts a turn after a failed swap',
+    test: shares('a failed swap may yet return'),
+    edits: [edit(PERMITS, " || this.#entry.phase === 'unknown'", '')],
+  },
+  {
+    name: 'shares: a node wants a surplus beside one below its share',
+    test: shares('leaves its surplus'),
+    edits: [edit(TURNS, 'shortBeside(own, members).length === 0', 'true')],
+  },
+  {
+    name: 'shares: a node that holds back is not notified',
+    test: shares('leaves its surplus'),
+    edits: [edit(PERMITS, 'nodesHoldingBack(this.#id, ledger)', '[]')],
   },
 ];
 

@@ -8,6 +8,7 @@ import { judgeMail } from './mailings.mjs';
 import { judgePayout } from './payouts.mjs';
 import { judgeRuns } from './replacements.mjs';
 import { judgePayment } from './resolutions.mjs';
+import { judgeShares } from './shares.mjs';
 import { judgeSlowJob } from './slow-jobs.mjs';
 import { judgeWorkers } from './workers.mjs';
 
@@ -36,6 +37,7 @@ export function judgeComposition(diary, findAt) {
   for (const each of composed.slowJobs)
     judgeSlowJob(each, callsTo(each.key), composed.slowCalls, findIn(`slowJobs/${each.key}`));
   judgeWorkers(composed, findAt);
+  judgeShares(composed, findAt);
   judgeRuns(composed, (kind, rule, key, detail) => findAt(kind, rule, `jobs/${key}`, detail));
   const recoveries = [
     ...composed.checkouts.map((each) =>

@@ -1,0 +1,67 @@
+// Backlogs under a limit whose shares the nodes keep, and under one that holds a tenant back.
+// rules/shares.mjs judges their calls. They cannot share a run with workers.mjs, whose chosen limit
+// with groups forbids turns under `concurrency`.
+
+export const CONCURRENCY = 6;
+/** With equal numbers of grants, the slow node would hold most of the permits. */
+export const SYNC_MS = { n1: 1_000, n2: 400, n3: 400 };
+/** Longer than all faults together, so that only a dead node loses its permits. */
+const GRACE_MS = 25_000;
+const UNREST_MS = 70_000;
+const ACT_MS = 210_000;
+
+function plan({ pick, createdAt, anyTime, atFaults }) {
+  // The keys differ between seeds, so that other jobs share a shard.
+  const salt = Math.floor(anyTime());
+  const jobs = (role, length, draw) =>
+    Array.from({ length }, (_, n) => ({ role, key: `${role}${salt}-${n}`, ...draw(n) }));
+  const at = createdAt + UNREST_MS;
+  return [
+    ...jobs('disturbed', 80, () => ({ kind: 'syncs', at: pick(atFaults()) - 1_000 })),
+    ...jobs('sync', 150, () => ({ kind: 'syncs', at })),
+    ...jobs('import', 15, () => ({ kind: 'videos', at, input: { tenant: 'big', ms: 8_000 } })),
+    ...jobs('clip', 30, (n) => ({
+      kind: 'videos',
+      at: at + 2_000 + 1_500 * n,
+      input: { tenant: `small${n}`, ms: 100 },
+    })),
+  ];
+}
+
+function kinds({ xstate: { setup }, defineKind, limit, step }, clock, diary, node) {
+  const kindOf = (name, options) => {
+    const work = async ({ input: { key, role, tenant, ms = SYNC_MS[node] } }) => {
+      const call = { kind: name, key, role, tenant, node, at: diary.now() };
+      diary.composed.shareCalls.push(call);
+      await new Promise((done) => clock.setTimeout(done, ms));
+      call.endedAt = diary.now();
+    };
+    const machine = setup({ actors: { work: step(work, options) } }).createMachine({
+      context: ({ input }) => input,
+      initial: 'working',
+      states: {
+        working: { invoke: { src: 'work', input: ({ context }) => context, onDone: 'done' } },
+        done: {},
+      },
+    });
+    return defineKind({ name, machine });
+  };
+  const encoder = limit('encoder', { perNode: 1, perGroup: 1 });
+  return [
+    kindOf('syncs', { limit: limit('api', { concurrency: CONCURRENCY, graceMs: GRACE_MS }) }),
+    kindOf('videos', { limit: encoder, group: ({ input }) => input.tenant }),
+  ];
+}
+
+function call(served, { kind, key, role, input }) {
+  return served[kind].create(key, { ...input, key, role });
+}
+
+async function read(sim, served, diary) {
+  for (const created of diary.composed.calls.filter(({ part }) => part === 'shares')) {
+    const snapshot = await sim.settle(served[created.kind].get(created.key).snapshot());
+    diary.composed.shareJobs.push({ ...created, state: snapshot?.value });
+  }
+}
+
+export const shares = { plan, kinds, call, read, actMs: ACT_MS };

@@ -1,6 +1,15 @@
 /** Children of a machine that XState's persisted snapshot would lose. */
-import { type AnyActorRef, type AnyMachineSnapshot, createEmptyActor } from 'xstate';
+import {
+  type AnyActorRef,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createEmptyActor,
+  type EventObject,
+  matchesState,
+  type StateValue,
+} from 'xstate';
 import { type ActorId, rename } from './actors.ts';
+import { machineAt } from './machines.ts';
 
 /**
  * Copies the snapshot's children, with each of `unnamed` under its generated id. XState lists a
@@ -31,4 +40,34 @@ export function standIn(id: ActorId, snapshot: object): AnyActorRef {
 
 export function isStandIn(actor: object | null): boolean {
   return actor !== null && standIns.has(actor);
+}
+
+/** What a stand-in's snapshot has beside its data, if the child ran a machine. */
+export function endedMachineFields(
+  { value, tags }: { value?: StateValue | undefined; tags?: ReadonlySet<string> | undefined },
+  resolved: (method: string, value: StateValue) => AnyMachineSnapshot | undefined,
+): object {
+  if (value === undefined) return {};
+  return {
+    children: {},
+    matches: (parent: StateValue) => matchesState(parent, value),
+    hasTag: (tag: string) => tags?.has(tag) ?? false,
+    can: (event: EventObject) => resolved('can', value)?.can(event) ?? false,
+    getMeta: () => resolved('getMeta', value)?.getMeta() ?? {},
+  };
+}
+
+/** Rebuilds a stand-in's full snapshot. Undefined if its machine or its state no longer exists. */
+export function resolvedAt(
+  root: AnyStateMachine,
+  sources: readonly string[],
+  value: StateValue,
+  actor: AnyActorRef,
+): AnyMachineSnapshot | undefined {
+  try {
+    return machineAt(root, sources)?.resolveState({ value, context: actor.getSnapshot().context });
+  } catch {
+    // XState throws for a state that the machine lacks.
+    return undefined;
+  }
 }

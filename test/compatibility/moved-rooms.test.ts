@@ -71,7 +71,7 @@ async function serveTable(
   type Facts = { context: { score: number; saved: ReturnType<typeof xstate.createActor> } };
   const config: object = {
     context: isSecond ? { score: 0 } : {},
-    entry: assign(({ spawn }) => ({ saved: spawn('save'), guest: spawn('prices') })),
+    entry: assign(({ spawn }) => ({ saved: spawn('save'), guest: spawn('score') })),
     invoke: [
       ...(isSecond ? [{ src: 'metrics' }] : []),
       { src: 'prices', onError: { actions: 'log' } },
@@ -80,6 +80,9 @@ async function serveTable(
     after: { 3600000: {}, ...(isSecond && { 1: { actions: assign({ score: -1 }) } }) },
     on: {
       leave: { actions: stopChild(({ context }) => context.guest) },
+      peek: {
+        actions: assign({ last: ({ context }) => context.guest?.getSnapshot().context.toFixed() }),
+      },
       save: { actions: [spawnChild('save'), spawnChild(actors.save)] },
       read: {
         actions: reply(({ context }: Facts) => [context.score, context.saved.getSnapshot().output]),
@@ -147,7 +150,7 @@ describeRelease(OLD, 'rooms that move beside release', () => {
     const first = await deploy(from, (next) => next.run(serveTable, false));
     await first.run(play, 'tables', true, [{ type: 'leave' }]);
     const second = await deploy(to, (next) => next.run(serveTable, true));
-    const events = ['leave', 'save', 'read'].map((type) => ({ type }));
+    const events = ['leave', 'peek', 'save', 'read'].map((type) => ({ type }));
     expect((await second.run(play, 'tables', false, events)).reply).toEqual([7, 'saved']);
   });
 });

@@ -7,8 +7,8 @@ import { isCollection, Walk } from '../../codec/walk.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { MOVES } from '../../limits/moves.ts';
 import { FIXED } from '../../limits.ts';
-import { type ActorId, isActorId, parentOf, phaseOf } from '../../xstate/actors.ts';
-import { isStandIn, standIn } from '../../xstate/children.ts';
+import { parentOf, phaseOf } from '../../xstate/actors.ts';
+import { isStandIn } from '../../xstate/children.ts';
 import { actorMarker, isActorMarker } from '../../xstate/snapshots.ts';
 import { isTarget } from '../../xstate/systems.ts';
 
@@ -50,11 +50,13 @@ export class ReferenceWriter {
   hasAddedMarkers = false;
   /** The id of a referenced actor that does not move with the machine, if there is one. */
   strayId: unknown;
+  /** The referenced children that have ended, each with the number in its markers. */
+  readonly ended = new Map<AnyActorRef, number>();
   readonly #paths: ReadonlyMap<unknown, Path>;
   readonly #walk = new Walk(SEARCH);
   readonly #keepsEnded: boolean;
 
-  /** With `keepsEnded`, a reference to a child that is no longer listed keeps its id and status. */
+  /** With `keepsEnded`, children that are no longer listed are collected in `ended`. */
   constructor(paths: ReadonlyMap<unknown, Path>, keepsEnded: boolean) {
     this.#keepsEnded = keepsEnded;
     this.#paths = paths;
@@ -71,7 +73,8 @@ export class ReferenceWriter {
       return { ...actorMarker(fieldsOf(stored).id), path };
     }
     if (this.#keepsEnded && isTarget(actor) && this.#isEndedChild(actor)) {
-      return { ...actorMarker(actor.id), ended: actor.getSnapshot().status };
+      if (!this.ended.has(actor)) this.ended.set(actor, this.ended.size);
+      return { ...actorMarker(actor.id), ended: this.ended.get(actor) };
     }
     if (isMarker) this.strayId ??= fieldsOf(stored).id;
     if (!isContainer(stored)) return stored;
@@ -96,7 +99,10 @@ export class ReferenceWriter {
  * Finds the markers in a state before XState's restore overwrites them. Returns a function that
  * puts the restored actors in their places.
  */
-export function findReferences(state: object): (root: AnyActorRef) => void {
+export function findReferences(
+  state: object,
+  standIns: readonly (AnyActorRef | undefined)[],
+): (root: AnyActorRef) => void {
   const walk = new Walk(SEARCH);
   const places: (readonly [container: object, key: unknown, marker: unknown])[] = [];
   const search = (container: object): unknown =>
@@ -106,14 +112,10 @@ export function findReferences(state: object): (root: AnyActorRef) => void {
       return part;
     });
   search(state);
+  for (const each of standIns) if (each) search(each.getSnapshot());
   return (root) => {
-    const standIns = new Map<unknown, AnyActorRef>();
     const resolve = (part: unknown) => {
-      if (isEndedMarker(part)) {
-        const { id, ended } = part;
-        if (!standIns.has(id)) standIns.set(id, standIn(id, { status: ended }));
-        return standIns.get(id);
-      }
+      if (isEndedMarker(part)) return standIns[part.ended];
       const path = pathIn(part);
       return path ? actorAt(root, path) : part;
     };
@@ -134,14 +136,28 @@ export function findReferences(state: object): (root: AnyActorRef) => void {
   };
 }
 
+/** Replaces the references to actors below `root`, and copies only the containers around them. */
+export function replaceChildren(
+  value: unknown,
+  root: AnyActorRef,
+  replace: (child: AnyActorRef) => AnyActorRef,
+): unknown {
+  const paths = new Map<unknown, Path>(pathsBelow(root));
+  if (paths.size === 1) return value;
+  const walk = new Walk(SEARCH);
+  const visit = (part: unknown): unknown => {
+    if (paths.get(part)?.length && isTarget(part)) return replace(part);
+    return isContainer(part) ? walk.into(part, visit) : part;
+  };
+  return visit(value);
+}
+
 function isContainer(value: unknown): value is object {
   return typeof value === 'object' && value !== null && (isPlain(value) || isCollection(value));
 }
 
-function isEndedMarker(value: unknown): value is { id: ActorId; ended: string } {
-  if (!isActorMarker(value)) return false;
-  const { id, ended } = fieldsOf(value);
-  return isActorId(id) && typeof ended === 'string';
+function isEndedMarker(value: unknown): value is { ended: number } {
+  return isActorMarker(value) && typeof fieldsOf(value).ended === 'number';
 }
 
 function pathIn(value: unknown): Path | undefined {

@@ -75,7 +75,7 @@ export class RoomMachine implements Guard, ActorHost {
       // A room whose state is lost must not start afresh.
       lost: rethrow,
       keepsEnded: true,
-      strayReference: (id) => this.#warnOfReference(id),
+      strayReference: (id, cause) => this.#warnOfReference(id, cause),
       fit: fitArrival,
     });
     this.clock = this.movable.clock;
@@ -237,11 +237,15 @@ export class RoomMachine implements Guard, ActorHost {
     if (this.#plannedCheck !== 'move') this.#plannedCheck = isEarly ? 'move' : 'size';
   }
 
-  #warnOfReference(id: unknown): void {
+  #warnOfReference(id: unknown, cause: unknown): void {
     if (this.#hasStrayReference) return;
     this.#hasStrayReference = true;
-    const problem = `will lose its reference to the actor ${preview(id)} in its next move. Keep only references to its own children, or to actors of the cluster`;
-    this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_CANNOT_MOVE', problem);
+    const remedy =
+      cause === undefined
+        ? 'Keep only references to its own children, or to actors of the cluster'
+        : 'Copy what you need from that ended child, whose last snapshot cannot move';
+    const problem = `will lose its reference to the actor ${preview(id)} in its next move. ${remedy}`;
+    this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_CANNOT_MOVE', problem, cause);
   }
 
   #checkChildren(): void {

@@ -137,9 +137,9 @@ export class RoomServer implements RoomHost, Adopter {
   /** The new room is another actor, so that the old one's subscribers still get its final state. */
   #replace(finished: Room, input: unknown, subscription: ShardSubscription): Answer {
     const { key } = finished;
-    this.#add(key, subscription);
+    const next = this.#add(key, subscription);
     const answer = this.#withRoom(key, subscription, (room) => this.#create(room, input));
-    if (this.rooms.has(key)) finished.replaced();
+    if (this.rooms.has(key)) finished.replacedBy(next);
     else this.rooms.set(key, finished);
     return answer;
   }

@@ -30,7 +30,11 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    *
    * A first state that cannot move is refused as `not_storable`. A later one keeps running, and is
    * lost in its next move. Each node tries the move after its first ten events of each type, and
-   * warns with `CHARTMESH_CANNOT_MOVE`.
+   * warns with `CHARTMESH_CANNOT_MOVE`. That trial reads getters, so they must have no effects.
+   *
+   * A reference to a stopped child keeps its last snapshot through a move. If that is no data or
+   * does not fit, the reference becomes undefined, with the same warning. A child that a new field
+   * of the context spawns is stopped in a moved room, which warns with `CHARTMESH_NOT_STARTED`.
    *
    * A machine with `meta.defer`, `startEntity`, `runEntity`, `askEntity` or a step with a `limit`
    * is refused, since those need a store. A `sendTo(entity(...))`, or a `startEntity` within

@@ -148,8 +148,9 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     this.#remove('normal', 'it was deleted');
   }
 
-  /** Removes a finished room whose key has a new one. */
-  replaced(): void {
+  /** Removes a finished room. Its successor inherits its history, or a stale copy would win. */
+  replacedBy(next: Room): void {
+    next.#revision += this.#revision + 1;
     this.#remove('normal');
   }
 

@@ -1,15 +1,8 @@
-import {
-  type AnyActorRef,
-  type AnyMachineSnapshot,
-  type EventObject,
-  matchesState,
-  type StateValue,
-} from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot, StateValue } from 'xstate';
 import { Walk, type WalkOptions } from '../../../codec/walk.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
 import { type ActorId, isActorId } from '../../../xstate/actors.ts';
-import { standIn } from '../../../xstate/children.ts';
-import { machineAt } from '../../../xstate/machines.ts';
+import { endedMachineFields, resolvedAt, standIn } from '../../../xstate/children.ts';
 import type { ActorPath } from '../../record/entity-record.ts';
 import { unmarked, type Warn, watchLeftOut } from './trimmed.ts';
 
@@ -98,29 +91,18 @@ export function endedActor(
 ): AnyActorRef {
   const { id, givenId, state } = placeholder;
   const { sources = [], ...fields } = state;
-  const { value, tags } = state;
   /**
    * Rebuilds a full snapshot for the state value with the current machine. Warns and returns
    * undefined if the machine or the state no longer exists.
    */
   const resolved = (method: string, value: StateValue): AnyMachineSnapshot | undefined => {
-    try {
-      const machine = machineAt(root.getSnapshot().machine, sources);
-      if (machine) return machine.resolveState({ value, context: actor.getSnapshot().context });
-    } catch {
-      // XState throws for a state that the machine lacks. The warning below covers that case.
-    }
+    const whole = resolvedAt(root.getSnapshot()?.machine, sources, value, actor);
+    if (whole) return whole;
     const what = `${method}() of the ended child '${id}' finds nothing, since its machine or its last state is gone`;
     warn(new NotDurableError(what, 'Look at its `status` first.'));
     return undefined;
   };
-  const ofMachine = value !== undefined && {
-    children: {},
-    matches: (parent: StateValue) => matchesState(parent, value),
-    hasTag: (tag: string) => tags?.has(tag) ?? false,
-    can: (event: EventObject) => resolved('can', value)?.can(event) ?? false,
-    getMeta: () => resolved('getMeta', value)?.getMeta() ?? {},
-  };
+  const ofMachine = endedMachineFields(state, resolved);
   const snapshot = unmarked(
     withActors({ ...fields, ...ofMachine }, () => undefined, warn),
     id,

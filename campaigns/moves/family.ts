@@ -100,7 +100,10 @@ export function generatedFamily(
   const names = [...Object.keys(actors), 'player', 'player', 'team'];
   const hasState = (name: string) => name === 'player' || name === 'reducer';
   const ended = note(({ event }) => `ended ${event.output ?? event.error?.message}`);
-  const changed = note(({ event }) => `snapshot ${event.snapshot.context.pings}`);
+  // A restored child sends its snapshot again, so the trace has each value without a count.
+  const changed = assign(({ context, event }: Facts) => ({
+    trace: { ...context.trace, [`snapshot ${event.snapshot.context.pings}`]: 1 },
+  }));
 
   function spawning() {
     const name = pick(names);

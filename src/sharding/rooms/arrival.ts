@@ -6,18 +6,15 @@ import { preview } from '../../errors.ts';
 import { rename } from '../../xstate/actors.ts';
 import { AFTER_PREFIX } from '../../xstate/logic.ts';
 import { activeStatesOf, type StateNode } from '../../xstate/machines.ts';
-import { markAsSeen } from './room-children.ts';
 
 type Invocation = StateNode['invoke'][number];
 
 export function fitArrival(arrival: Arrival): void {
-  const { actors, work, hasNewFields } = arrival;
+  const { actors, work } = arrival;
   // Several actors may run the same machine, and each must be compared with the old one.
   const before = new Set(work);
   followDelays(arrival, [...before]);
   for (const actor of actors) {
-    // A new field of the context may get its value from `onSnapshot`.
-    if (!hasNewFields) markAsSeen(actor);
     for (const state of activeStatesOf(actor.getSnapshot())) {
       followInvocations(actor, state, before, work);
     }

@@ -28,14 +28,7 @@ import { isMachine } from '../../xstate/machines.ts';
 import { type MachineTime, withClock } from '../../xstate/running-clock.ts';
 import { historyFor } from '../../xstate/snapshots.ts';
 import { isTarget, type System, sendTo } from '../../xstate/systems.ts';
-import {
-  dropFinished,
-  isRepeatedSnapshot,
-  restoreMarks,
-  sourceOf,
-  withMarks,
-  withUnnamed,
-} from './room-children.ts';
+import { dropFinished, restoreMarks, sourceOf, withMarks, withUnnamed } from './room-children.ts';
 
 export interface Guard {
   readonly clock: MachineTime;
@@ -110,7 +103,6 @@ function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLo
     };
   }
   wrapper.transition = (before, event, scope) => {
-    if (isRepeatedSnapshot(event)) return before;
     held ??= new HeldEffects(scope, guard);
     const inner = held.begin();
     guard.active();

@@ -8,8 +8,6 @@ import { isMachine, nameInSetup } from '../../xstate/machines.ts';
 
 /** The children of `spawnChild` without an id. Those of `spawn` stay listed after their end. */
 const unnamed = new WeakSet<AnyActorRef>();
-/** The snapshots of restored children, which their parents have seen on the previous node. */
-const seen = new WeakSet<object>();
 
 /** The name in `setup` of a new child that was spawned by its logic. */
 export function sourceOf(child: AnyActorRef, logic: AnyActorLogic): string | undefined {
@@ -66,16 +64,4 @@ export function restoreMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot
     if (isUnnamed === true) unnamed.add(child);
     if (isActorId(id) && String(id) === key) rename({ self: child }, id);
   }
-}
-
-/** A child sends its snapshot whenever it starts, so each move would repeat an `onSnapshot`. */
-export function markAsSeen(child: AnyActorRef): void {
-  seen.add(child.getSnapshot());
-}
-
-/** True once for each snapshot of `markAsSeen`. */
-export function isRepeatedSnapshot(event: EventObject): boolean {
-  const { snapshot } = fieldsOf(event);
-  if (snapshot === undefined || !event.type.startsWith('xstate.snapshot.')) return false;
-  return seen.delete(fieldsOf(snapshot));
 }

@@ -103,10 +103,10 @@ describe('children', () => {
     ]);
   });
 
-  test('do not repeat `onSnapshot` in a move', async () => {
+  test('send their snapshot again after a move, for the caches of the new process', async () => {
     const { deploy, countAfter } = await created({ invoke: { src: 'round', onSnapshot: plus(1) } });
     await deploy();
-    expect(await countAfter(0)).toBe(1);
+    expect(await countAfter(0)).toBe(2);
   });
 });
 

@@ -19,6 +19,8 @@ export interface Clock {
   readonly busyMs?: (() => number) | undefined;
   setTimeout(fire: () => void, delayMs: number): Timer;
   clearTimeout(timer: Timer): void;
+  /** Lets the process exit while this timer is pending. @internal */
+  unref?(timer: Timer): void;
   /**
    * Calls `run` after the current callback and before any I/O. Used to batch the writes of a tick.
    */

@@ -35,7 +35,7 @@ export interface Client<TKinds> {
 /**
  * Creates a client for the handler at this URL. `TApi` is the type of that handler.
  *
- * The client needs neither Node.js nor XState, and is at most 6 kB gzipped. A serverless function
+ * The client needs neither Node.js nor XState, and is at most 7 kB gzipped. A serverless function
  * can call `ask` and `create` without a subscriber, which opens no stream. That client keeps the
  * states of its answers, so create one for each user.
  *

@@ -44,6 +44,8 @@ export interface Watcher {
   take(state: State): void;
   /** Applies a change of these fields to the last state that the request has delivered. */
   advance(change: (last: Visible) => Pick<Visible, 'revision' | 'progress'>): void;
+  /** Patches the view in that state, and replaces these fields. */
+  change(patch: unknown, fields: Pick<Visible, 'revision' | 'progress'>): void;
   /** Marks the state as stale, because no request keeps it up to date any more. */
   markStale(): void;
 }
@@ -166,7 +168,7 @@ export function connectionTo(server: Server): Connection {
       for (const watcher of asked) watcher.begin();
       const entities = asked.map(({ kind, key }) => ({ kind, key }));
       client ??= server.random.bytes(8).join('-');
-      const body = { entities, poll, client, patches: true };
+      const body = { entities, poll, client, patches: true, changes: true };
       const response = await server.post('watch', () => body, signal);
       for await (const frame of framesOf(response)) {
         signal.throwIfAborted();
@@ -194,6 +196,13 @@ export function connectionTo(server: Server): Connection {
             if (awaited.delete(watcher)) moveToEnd(watcher);
             if (awaited.size === 0) unfinished = 0;
             watcher.take(frame.state);
+          }
+          if (isRefreshDue) refresh();
+        } else if (frame.type === 'change') {
+          const { type: _, at, patch, ...fields } = frame;
+          for (const watcher of asked) {
+            if (watcher.kind === asked[at]?.kind && watcher.key === asked[at].key)
+              watcher.change(patch, fields);
           }
           if (isRefreshDue) refresh();
         } else if (frame.type === 'progress' || frame.type === 'patch') {

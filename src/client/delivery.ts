@@ -40,7 +40,7 @@ export async function deliver(
       if (server.page?.isOffline()) await server.reach(attempt.signal);
       const response = await server.post(action, checkedBody, attempt.signal);
       const outcome = (await response.json()) as Outcome;
-      if (outcome.state.status) return outcome;
+      if (outcome.state.status || outcome.since) return outcome;
     } catch (error) {
       cause = error;
       const failure = error instanceof AskError ? error : undefined;

@@ -1,4 +1,5 @@
 /** Presents a server entity as an actor, and orders the states from the stream and from replies. */
+import { patched } from '../codec/patch.ts';
 import { fieldsOf } from '../fields.ts';
 import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
@@ -39,8 +40,13 @@ export interface AskOptions {
  *
  * If the machine keeps the `replyTo` of an event, the call waits for the reply, and the page's
  * later events for that entity wait behind it. Unless `answers` lists the event, a wait beyond
- * `askMs` is logged. Each answer has the whole view. If that takes over 15 s to arrive, the event
- * runs, but rejects with `timeout` and `delivered: 'maybe'`.
+ * `askMs` is logged. If an answer takes over 15 s to arrive, the event runs, but rejects with
+ * `timeout` and `delivered: 'maybe'`.
+ *
+ * Streams and answers carry only the changes of a view. Reordering a list resends that list. The
+ * whole view travels in each poll and at the start of each stream, so after each reconnect and at
+ * least once in `streamMs`. An answer has it if it is at most 1 kB, or if its process has not
+ * answered this page about the entity within `streamMs`.
  *
  * Data travels as JSON, so a `Date` arrives as a string, and an instance of a class as its public
  * fields. The client refuses a value that JSON would lose, such as `NaN`, a `Map` or a `FormData`,
@@ -82,6 +88,8 @@ export function entityOf(
   let isAhead = false;
   /** The last state that the stream has delivered. */
   let streamed = LOADING;
+  /** The states of recent replies by their tags, oldest first. */
+  let answered = new Map<unknown, State>();
   let confirming: unknown;
   /** Resolves a call that is waiting for a state from a request started after the call's reply. */
   let onReceived: (() => void) | undefined;
@@ -188,8 +196,14 @@ export function entityOf(
       // `maybe`.
       if (late.aborted) await aborted(signal);
       const framesBefore = frames;
-      const outcome = await deliver(server, login, [action, body], signal, endsAt);
-      const { caller, answer, state } = outcome;
+      const bases = new Map(answered);
+      const sent = { ...body, has: [...bases.keys()] };
+      const outcome = await deliver(server, login, [action, sent], signal, endsAt);
+      const { caller, answer, tag, since, patch } = outcome;
+      const state = since ? changed(bases.get(since), patch, outcome.state) : outcome.state;
+      bases.delete(since);
+      if (tag) bases.set(tag, state);
+      if (login === server.login) answered = new Map([...bases].slice(-CLIENT.maxAnswers));
       // Only a page has one login. On a server, one client may make calls for many users.
       if (server.page && login === server.login) {
         server.setCaller(caller);
@@ -235,12 +249,14 @@ export function entityOf(
       const { progress: _, ...rest } = streamed;
       take({ ...rest, ...change(streamed) });
     },
+    change: (patch, fields) => take(changed(streamed, patch, fields)),
     markStale,
     begin() {
       hasBegun = true;
       isAhead = false;
     },
     drop() {
+      answered.clear();
       isAhead = false;
       update({ state: LOADING, stale: true, failure: withoutIssues(parts.failure) });
     },
@@ -256,6 +272,12 @@ export function entityOf(
     },
   };
   return entity;
+}
+
+/** A patch covers neither `revision` nor `progress`. The fields keep the order of a whole state. */
+function changed(last: State | undefined, patch: unknown, fields: object): State {
+  const { revision, progress: _, ...looks } = fieldsOf(last);
+  return { revision, ...fieldsOf(patched(looks, patch)), ...fields } as State;
 }
 
 /**

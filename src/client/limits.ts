@@ -48,4 +48,6 @@ export const CLIENT = {
    * Smaller changes of the server's clock offset are network jitter, and countdowns ignore them.
    */
   clockSlackMs: 1_000,
+  /** The answers of one entity that a page keeps: one from each process behind its proxy. */
+  maxAnswers: 8,
 } as const;

@@ -99,6 +99,11 @@ export interface FirstState {
 export interface Outcome {
   readonly caller: string;
   readonly answer?: unknown;
+  /** Names this state in `has` of a later request. Only a request with `has` gets it. */
+  readonly tag?: string | undefined;
+  /** The tag of the state that `patch` changes. `state` then has only `revision` and `progress`. */
+  readonly since?: string;
+  readonly patch?: Patch;
   readonly state: State;
 }
 
@@ -130,5 +135,13 @@ export type Frame =
       readonly at: number;
       readonly revision?: number;
       readonly patch: Patch;
+    }
+  /** Changes the other fields of that state. Only a request with `changes: true` gets this frame. */
+  | {
+      readonly type: 'change';
+      readonly at: number;
+      readonly revision: number;
+      readonly patch: Patch;
+      readonly progress?: Progress;
     }
   | { readonly type: 'ping' | 'bye' };

@@ -6,9 +6,15 @@ import { fieldsOf, isPlain } from '../fields.ts';
 
 /**
  * A string is appended to the previous string. An array holds the whole new value. An object has a
- * patch for each changed or appended field of an object, or item of an array.
+ * patch for each changed or appended field of an object, or item of an array. An array of four
+ * splices the fields or items, and then patches them. Only changes of views use splices: 0.6.0
+ * would misread one in a report.
  */
-export type Patch = string | readonly [value: unknown] | { readonly [name: string]: Patch };
+export type Patch =
+  | string
+  | readonly [value: unknown]
+  | readonly [at: number, removed: number, added: readonly unknown[], then: Patch]
+  | { readonly [name: string]: Patch };
 
 /** Both values must be decoded ones, which have no cycles and a bounded depth. */
 export function patchOf(before: unknown, after: unknown): Patch | undefined {
@@ -32,8 +38,14 @@ export function patchOf(before: unknown, after: unknown): Patch | undefined {
 /** Applies a `Patch`. The result shares the unchanged parts of `before`, which stays as it is. */
 export function patched(before: unknown, patch: unknown): unknown {
   if (typeof patch === 'string') return typeof before === 'string' ? before + patch : patch;
-  if (Array.isArray(patch)) return patch[0];
   const old = fieldsOf(before);
+  if (Array.isArray(patch)) {
+    if (patch.length < 4) return patch[0];
+    const [at, removed, added, then] = patch;
+    const parts = Array.isArray(before) ? before : Object.entries(old);
+    const rest = parts.slice(0, at).concat(added, parts.slice(at + removed));
+    return patched(Array.isArray(before) ? rest : Object.fromEntries(rest), then);
+  }
   const changes = Object.entries(fieldsOf(patch)).map(([name, part]) => [
     name,
     patched(old[name], part),

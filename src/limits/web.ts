@@ -76,6 +76,22 @@ export const WEB = {
    * so that patches do not make entities unavailable.
    */
   patchShare: 0.5,
+  /** The views that are kept as bases of changes may take these further shares of those limits. */
+  viewShares: { streams: 0.5, answers: 0.25 },
+  /** A view up to this length travels whole in each answer, since it fits into one packet. */
+  wholeAnswerLength: 1_000,
+  /** Random bytes in the tag of an answer: enough that the tags of two processes never collide. */
+  tagBytes: 12,
+  /** Deeper parts of a view are left to `JSON.stringify`, which detects cycles. */
+  treeDepth: 64,
+  /** From this length, a string that views share counts once. That costs about 200 bytes. */
+  sharedStringLength: 256,
+  /** The change of a container with fewer parts is quicker to compute than to cache. */
+  cachedParts: 8,
+  /** Searches for a splice in one array or object. Bounds their time and the depth of a patch. */
+  maxSplices: 16,
+  /** How far one such search looks for items that have shifted. */
+  maxShift: 64,
   /** `toNode` closes the socket of a client that reads nothing for this long. */
   stalledMs: 30_000,
   /** Chunk size of `toNode`. A connection of 3 kB/s transfers one chunk within `stalledMs`. */

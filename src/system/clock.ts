@@ -25,6 +25,9 @@ export const systemClock: Clock = {
   clearTimeout: (timer) => {
     if (timer instanceof SystemTimer) timer.clear();
   },
+  unref: (timer) => {
+    if (timer instanceof SystemTimer) timer.unref();
+  },
   endOfTurn: (run) => withoutContext(nextTick, run),
   // The poll phase may queue reads for one more round; a second `setImmediate` follows them all.
   afterPoll: (run) => {
@@ -51,6 +54,10 @@ class SystemTimer {
 
   clear(): void {
     clearTimeout(this.#handle);
+  }
+
+  unref(): void {
+    this.#handle.unref?.();
   }
 
   #start(fire: () => void, delayMs: number): NodeJS.Timeout {

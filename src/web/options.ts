@@ -31,6 +31,11 @@ import { checkNames, type Exposure, exposureOf } from './expose.ts';
  * They also count the last `progress` that each stream has sent, but only up to half of either
  * limit. Beyond that, pages get reports at the pace of `reportMs`, which is logged in the same way.
  *
+ * To send only changes, the handler keeps the last view of each stream, within a further half of
+ * either limit. It keeps the views of answers for `streamMs`, within a further quarter. Parts that
+ * viewers share count once for `stateBytes`, and in full for each caller. A view that does not fit
+ * travels whole, with the process warning `CHARTMESH_WEB_WHOLE_VIEWS` once a minute.
+ *
  * An entity without a first state after `askMs`, or after half the lifetime of its stream, is
  * `unavailable`. So is a request whose `caller` or schema takes longer than `askMs`, which is
  * logged as `WEB_LATE`.

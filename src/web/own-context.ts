@@ -19,7 +19,7 @@ export function ownContext(shared: unknown): unknown {
     let kept: { readonly value: unknown } | undefined;
     Object.defineProperty(own, name, {
       get() {
-        kept ??= { value: copyOf(part) };
+        kept ??= { value: copyOfStored(part) };
         return kept.value;
       },
       set(value) {
@@ -39,10 +39,23 @@ export function quickContext(shared: unknown): unknown {
   const get = (own: object, name: string | symbol) => {
     const part: unknown = Reflect.get(own, name);
     const isShared = typeof part === 'object' && part === Reflect.get(shared, name);
-    if (isShared && Object.hasOwn(own, name)) Reflect.set(own, name, copyOf(part));
+    if (isShared && Object.hasOwn(own, name)) Reflect.set(own, name, copyOfStored(part));
     return Reflect.get(own, name);
   };
   return new Proxy({ ...shared }, { get });
+}
+
+/** A quicker `copyOf` for decoded values, which have no cycles. Each viewer pays for it. */
+function copyOfStored(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOfStored);
+  if (Object.getPrototypeOf(value) !== Object.prototype) return copyOf(value);
+  const own: Record<string, unknown> = { ...value };
+  for (const name in own) {
+    const part = own[name];
+    if (typeof part === 'object' && Object.hasOwn(own, name)) own[name] = copyOfStored(part);
+  }
+  return own;
 }
 
 /** No state, event or input that can be stored goes beyond these limits, or has a cycle. */

@@ -10,10 +10,21 @@ import type { LiveReport } from '../durable/machine/live-reports.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
 import { type Caller, remainingMs } from './caller.ts';
+import { changeOf } from './changes.ts';
 import { bytesOf } from './held-states.ts';
+import { jsonOf } from './json-tree.ts';
+import type { KeptView, KeptViews } from './kept-views.ts';
 import type { Settings } from './options.ts';
 import { type PatchMemory, ProgressPatches } from './progress-patches.ts';
-import { jsonWith, MISSING, type Reported, type Shown, UNAVAILABLE, type Views } from './views.ts';
+import {
+  jsonWith,
+  MISSING,
+  type Reported,
+  type Shown,
+  textOf,
+  UNAVAILABLE,
+  type Views,
+} from './views.ts';
 
 export interface Wanted {
   /** Equal in all streams that watch this entity. */
@@ -28,12 +39,17 @@ export interface Wanted {
 
 /** The budget for the states that a stream keeps in this process. */
 export interface Memory extends PatchMemory {
+  /** A budget of its own, so that views never displace a state or a report. */
+  readonly views: KeptViews;
   /** Notes the size of a held state. If it does not fit, the stream must release it. */
   fits(id: unknown, bytes: number): boolean;
 }
 
-/** What a stream remembers of a state that it has sent. Views are too large to keep. */
+/** What a stream remembers of a state that it has sent. */
 interface Sent {
+  /** The base of the next change. */
+  readonly view: KeptView | undefined;
+  /** The digest of a view that is not kept. */
   readonly looks: string;
   readonly progress: string;
 }
@@ -41,6 +57,7 @@ interface Sent {
 interface StreamMode {
   readonly isPoll: boolean;
   readonly takesPatches: boolean;
+  readonly takesChanges: boolean;
 }
 
 const encoder = new TextEncoder();
@@ -65,6 +82,8 @@ export class Stream {
   #wanted: readonly Wanted[] = [];
   /** Null for a poll, and for a client that takes no patches. */
   #patches: ProgressPatches | null = null;
+  /** The entities that travel as changes. One whose view has not fitted stays out. */
+  #withChanges = new Set<Wanted>();
   #isPoll = false;
   #hasGreeted = false;
   #hasSaidBye = false;
@@ -99,10 +118,11 @@ export class Stream {
   }
 
   /** A poll ends after the first state of each entity. */
-  begin(wanted: readonly Wanted[], { isPoll, takesPatches }: StreamMode): void {
+  begin(wanted: readonly Wanted[], { isPoll, takesPatches, takesChanges }: StreamMode): void {
     const { limits, live } = this.#settings;
     this.#wanted = wanted;
     this.#isPoll = isPoll;
+    if (takesChanges && !isPoll) this.#withChanges = new Set(wanted);
     if (takesPatches && !isPoll) this.#patches = new ProgressPatches(this.#memory);
     const longestMs = limits.streamMs * (1 - live.random.float() * WEB.jitterShare);
     const maxDurationMs = Math.min(longestMs, remainingMs(this.#caller, live.clock));
@@ -131,6 +151,8 @@ export class Stream {
     }
     for (const unfollow of this.#unfollows.values()) unfollow();
     this.#waiting.clear();
+    this.#withChanges.clear();
+    for (const { view } of this.#sent.values()) this.#memory.views.release(view);
     this.#sent.clear();
     this.#patches?.clear();
     this.#ended();
@@ -151,10 +173,14 @@ export class Stream {
     };
     /** True until the reader has taken the newest stored state. */
     let isViewDue = false;
+    const encode = (view: object) =>
+      this.#withChanges.has(wanted)
+        ? this.#memory.views.treeOf(wanted.id, view, this.#sent.get(wanted)?.view)
+        : jsonOf(view);
     const show = (seen: Seen | null, reports: readonly LiveReport[]) => {
       if (isViewDue) {
         isViewDue = false;
-        return views.stateFor(this.#caller, key, seen, reports);
+        return views.stateFor(this.#caller, key, seen, reports, encode);
       }
       return views.reportsFor(this.#caller, key, seen, reports);
     };
@@ -237,10 +263,10 @@ export class Stream {
   #frameOf(wanted: Wanted, state: Shown | Reported): string | undefined {
     const { at, kind, key } = wanted;
     const last = this.#sent.get(wanted);
-    const looks = state.looks === undefined ? (last?.looks ?? '') : digestOf(state.looks);
-    const progress = digestOf(state.progress);
-    this.#sent.set(wanted, { looks, progress });
-    if (state.looks === undefined || last?.looks === looks) {
+    const { looks, progress } = this.#remember(wanted, state);
+    const patch =
+      last?.view && typeof state.looks === 'object' ? changeOf(last.view.tree, state.looks) : null;
+    if (state.looks === undefined || (patch === null ? last?.looks === looks : patch === '')) {
       // A step of which this caller sees nothing makes no frame.
       if (last?.progress === progress) return undefined;
       const change = this.#patches?.changeTo(wanted, state);
@@ -253,7 +279,23 @@ export class Stream {
     // An earlier end would cut off the same slow entities in each stream of the page.
     const hasSentAll = this.#sent.size === this.#wanted.length;
     if (this.#hasUnavailable && hasSentAll) this.#endWithin(WEB.unavailableMs);
-    return jsonWith({ type: 'state', kind, key }, state);
+    if (patch === null) return jsonWith({ type: 'state', kind, key }, state);
+    const reports = state.progress ? `,"progress":${state.progress}` : '';
+    return `{"type":"change","at":${at},"revision":${state.revision},"patch":${patch}${reports}}`;
+  }
+
+  #remember(wanted: Wanted, state: Shown | Reported): Sent {
+    let { view, looks = '' } = this.#sent.get(wanted) ?? {};
+    if (state.looks !== undefined) {
+      const tree = typeof state.looks === 'string' ? undefined : state.looks;
+      const next = tree && { caller: this.#caller.id, entity: wanted.id, tree };
+      view = this.#memory.views.replace(view, next);
+      if (next && !view) this.#withChanges.delete(wanted);
+      looks = view ? '' : digestOf(textOf(state.looks));
+    }
+    const sent = { view, looks, progress: digestOf(state.progress) };
+    this.#sent.set(wanted, sent);
+    return sent;
   }
 
   #planPing(): void {

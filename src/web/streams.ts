@@ -4,6 +4,7 @@ import { fieldsOf } from '../fields.ts';
 import { WEB } from '../limits/web.ts';
 import type { Caller } from './caller.ts';
 import { HeldStates } from './held-states.ts';
+import { KeptViews } from './kept-views.ts';
 import type { Settings } from './options.ts';
 import { Refusal, type Report } from './refusal.ts';
 import { type Memory, Stream, type Wanted } from './stream.ts';
@@ -45,11 +46,13 @@ export class Streams {
   readonly #report: Report;
   readonly #open = new Set<Stream>();
   readonly #states = new HeldStates();
+  readonly #views: KeptViews;
   readonly #byCaller = new Map<string, CallerStreams>();
   readonly #reportedAt = new Map<string, number>();
 
   constructor(settings: Settings, kinds: ReadonlyMap<string, Views>, report: Report) {
     this.#settings = settings;
+    this.#views = new KeptViews(settings, 'streams');
     this.#kinds = kinds;
     this.#report = report;
   }
@@ -57,7 +60,7 @@ export class Streams {
   /** @throws Refusal */
   open(
     caller: Caller,
-    { entities, poll, client, patches }: Readonly<Record<string, unknown>>,
+    { entities, poll, client, patches, changes }: Readonly<Record<string, unknown>>,
     request: Request,
   ): ReadableStream<Uint8Array> {
     const { id } = caller;
@@ -85,8 +88,9 @@ export class Streams {
     own.byClient.set(clientId, stream);
     this.#byCaller.set(id, own);
     request.signal.addEventListener('abort', end);
+    const takes = { takesPatches: patches === true, takesChanges: changes === true };
     if (request.signal.aborted) end();
-    else stream.begin(wanted, { isPoll: poll === true, takesPatches: patches === true });
+    else stream.begin(wanted, { isPoll: poll === true, ...takes });
     return stream.body;
   }
 
@@ -122,6 +126,7 @@ export class Streams {
       );
     };
     return {
+      views: this.#views,
       hold: (id) => {
         own.hold(id);
         all.hold(id);

@@ -1,16 +1,15 @@
 /** Turns stored states into what one caller may see of them. */
 import type { AnyMachineSnapshot, EventObject, StateValue } from 'xstate';
-import { emptiedByJson } from '../client/json.ts';
 import type { Visible } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
 import { defers } from '../durable/machine/defer.ts';
 import { type LiveReport, withLiveReports } from '../durable/machine/live-reports.ts';
 import { withSteps } from '../durable/machine/no-attempt.ts';
-import { InvalidWebOptionError } from '../errors/web.ts';
-import { ClusterError, preview } from '../errors.ts';
+import { ClusterError } from '../errors.ts';
 import { WEB } from '../limits/web.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
+import { jsonOf, serialized, type Tree } from './json-tree.ts';
 import { copyOf, ownContext, quickContext } from './own-context.ts';
 import { isForLog, type Report } from './refusal.ts';
 
@@ -18,8 +17,8 @@ import { isForLog, type Report } from './refusal.ts';
  * A `State` for one caller. It is written only once, since each watcher costs that at each step.
  */
 export interface Shown {
-  /** The JSON of all but the revision and the progress: equal for states that look the same. */
-  readonly looks: string;
+  /** All but the revision and the progress: JSON, or a tree for a page that takes changes. */
+  readonly looks: string | Tree;
   /** As JSON. It is kept apart, so that a report travels without the unchanged view. */
   readonly progress?: string | undefined;
   readonly revision?: number;
@@ -30,19 +29,25 @@ export interface Reported extends Omit<Shown, 'looks'> {
   readonly looks?: undefined;
 }
 
+export type Encode = (view: object) => Shown['looks'];
+
 type Reports = readonly LiveReport[];
 
 export const MISSING: Shown = { looks: '{"status":"missing"}' };
 export const UNAVAILABLE: Shown = { looks: '{"status":"unavailable"}' };
 
 /** The JSON of `fields`, which are at least one, and of a further field `state`. */
-export function jsonWith(fields: object, { looks, revision, progress }: Shown): string {
+export function jsonWith(fields: object, { looks, revision, progress }: Shown | Reported): string {
   const parts = [
     revision !== undefined && `"revision":${revision}`,
-    looks.slice(1, -1),
+    looks && textOf(looks).slice(1, -1),
     progress && `"progress":${progress}`,
   ];
   return `${jsonOf(fields).slice(0, -1)},"state":{${parts.filter(Boolean).join(',')}}}`;
+}
+
+export function textOf(looks: Shown['looks']): string {
+  return typeof looks === 'string' ? looks : serialized(looks);
 }
 
 /** No misuse: each deploy that changes `version` has such entities for a while. */
@@ -71,7 +76,13 @@ export class Views {
   }
 
   /** No entity and no right to read it look the same. Never throws. */
-  stateFor(caller: Caller, key: string, seen: Seen | null, reports: Reports = []): Shown {
+  stateFor(
+    caller: Caller,
+    key: string,
+    seen: Seen | null,
+    reports: Reports = [],
+    encode: Encode = jsonOf,
+  ): Shown {
     if (seen === null) return MISSING;
     if (!this.fits(seen)) return UNAVAILABLE;
     try {
@@ -79,7 +90,7 @@ export class Views {
       // A view that JSON cannot hold fails here, and spares the other entities of its stream.
       if (!visible) return MISSING;
       const progress = this.#progress(caller, seen, reports);
-      return { looks: jsonOf(visible), revision: seen.revision, progress };
+      return { looks: encode(visible), revision: seen.revision, progress };
     } catch (error) {
       return this.failed(error);
     }
@@ -190,17 +201,6 @@ export class Views {
     this.#snapshots.set(seen, byType.set(type, snapshot));
     return snapshot;
   }
-}
-
-/** Serializes a view or an answer, and throws for an object that JSON turns into `{}`. */
-function jsonOf(shown: object): string {
-  return JSON.stringify(shown, (name, value: unknown) => {
-    const emptied = emptiedByJson(value);
-    if (emptied === undefined) return value;
-    const fault = `${preview(name)} is ${emptied}, which JSON cannot hold`;
-    const remedy = 'use an array, a string or a plain object in the view or the answer';
-    throw new InvalidWebOptionError(`${fault}: ${remedy}`);
-  });
 }
 
 /** The data and the `replyTo` of a future event are unknown, so a test that reads them may hold. */

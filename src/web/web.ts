@@ -6,6 +6,7 @@ import { shortened } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
 import { withoutRequests } from '../inventory/http-requests.ts';
 import { isSecretName } from '../inventory/redaction.ts';
+import { Answers } from './answers.ts';
 import { bodyOf } from './body.ts';
 import { type Caller, checkCaller, remainingMs } from './caller.ts';
 import { checkForm } from './cross-site.ts';
@@ -115,6 +116,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     [...settings.exposures].map(([name, exposure]) => [name, new Views(exposure, report)]),
   );
   const streams = new Streams(settings, kinds, report);
+  const answers = new Answers(settings);
   const rate = new Rate(limits);
   let isClosed = false;
 
@@ -140,7 +142,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     if (action === 'watch') {
       return new Response(streams.open(caller, body, request), { headers: STREAM_HEADERS });
     }
-    const write = { caller, body, kinds, report, settings };
+    const write = { caller, body, kinds, report, settings, answers };
     const outcome = await (action === 'ask' ? ask(write) : create(write));
     return new Response(outcome, { headers: JSON_HEADERS });
   }
@@ -187,6 +189,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
   function close(): void {
     isClosed = true;
     streams.endAll();
+    answers.clear();
   }
 
   return Object.assign(handler, { read, close });

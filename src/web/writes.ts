@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import type { EventObject } from 'xstate';
 import type { SchemaIssue, StandardSchema } from '../actors/running/standard-schema.ts';
-import type { Issue, Outcome } from '../client/protocol.ts';
+import type { Issue } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
 import { keyFault } from '../durable/store/storable.ts';
 import { EntityError } from '../errors/durable.ts';
@@ -11,13 +11,14 @@ import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { WEB } from '../limits/web.ts';
+import type { Answers } from './answers.ts';
 import type { Caller } from './caller.ts';
 import { decide, partsOf } from './decision.ts';
 import { inTime } from './in-time.ts';
 import type { Settings } from './options.ts';
 import { copyOf } from './own-context.ts';
 import { Refusal, type Report, reasonOf, refusalOf } from './refusal.ts';
-import { jsonWith, type Views } from './views.ts';
+import type { Views } from './views.ts';
 
 export interface Write {
   readonly caller: Caller;
@@ -25,6 +26,7 @@ export interface Write {
   readonly kinds: ReadonlyMap<unknown, Views>;
   readonly settings: Settings;
   readonly report: Report;
+  readonly answers: Answers;
 }
 
 /** Resolves with the JSON of an `Outcome`. @throws Refusal, EntityError, the error of a rule */
@@ -127,13 +129,14 @@ function undelivered(report: Report): (error: unknown) => never {
 }
 
 function outcomeOf(
-  { caller, report }: Write,
+  { caller, body, report, answers }: Write,
   { views, key, seen }: { views: Views; key: string; seen: Seen | null },
   answer: () => unknown,
 ): string {
   try {
-    const state = views.stateFor(caller, key, seen);
-    return jsonWith({ caller: caller.id, answer: answer() } satisfies Partial<Outcome>, state);
+    return answers.outcomeOf(body, { caller: caller.id, answer: answer() }, (encode) =>
+      views.stateFor(caller, key, seen, [], encode),
+    );
   } catch (error) {
     throw refusalOf(error, report, 'yes');
   }

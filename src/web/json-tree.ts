@@ -1,0 +1,185 @@
+/** Views as immutable trees of JSON, so that viewers and states can share their equal parts. */
+import { types } from 'node:util';
+import { emptiedByJson } from '../client/json.ts';
+import { InvalidWebOptionError } from '../errors/web.ts';
+import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { WEB } from '../limits/web.ts';
+import { sizeOf } from './held-states.ts';
+
+export type Part = Tree | string | number | boolean | null;
+
+export interface Tree {
+  /**
+   * The only part of a `string` is a long string, which needs an identity to be counted once. That
+   * of a `json` is the JSON of a value below `WEB.treeDepth`.
+   */
+  readonly type: 'object' | 'array' | 'string' | 'json';
+  /** The name of each part of an object. */
+  readonly names: readonly string[];
+  readonly parts: readonly Part[];
+  /** The approximate length of the JSON. Equal trees have equal lengths. */
+  readonly length: number;
+  /** The estimated memory, including that of all subtrees. */
+  readonly bytes: number;
+}
+
+/** An earlier part at the same path, which is reused if it is equal. */
+type Like = Part | undefined;
+
+const NONE: readonly never[] = [];
+/** A tree, its two arrays, and its entry in a table of reference counts. */
+const TREE_BYTES = 200;
+
+export function isTree(part: Like): part is Tree {
+  return typeof part === 'object' && part !== null;
+}
+
+/**
+ * The tree of `jsonOf(view)`. Its content never depends on `peer`, the view of another viewer, or
+ * on `own`, the last of this one: their parts are reused only after a comparison. No object of
+ * `view` is kept, since the application may modify it.
+ */
+export function treeOf(view: object, peer?: Tree, own?: Tree): Tree {
+  return objectOf(view, peer, own, 0);
+}
+
+/** Undefined for a value that JSON omits. */
+function partOf(value: unknown, name: string | number, peer: Like, own: Like, depth: number): Like {
+  const parsed = isLiteral(value, depth) ? value : throughJson(value, name);
+  if (typeof parsed === 'number') return Number.isFinite(parsed) ? parsed : null;
+  if (typeof parsed === 'string') {
+    if (parsed.length < WEB.sharedStringLength) return stringOf(parsed, peer, own);
+    return leafOf('string', parsed, peer, own);
+  }
+  if (typeof parsed === 'boolean' || parsed === null || parsed === undefined) return parsed;
+  if (depth >= WEB.treeDepth) return leafOf('json', JSON.stringify(parsed), peer, own);
+  if (Array.isArray(parsed)) return arrayOf(parsed, peer, own, depth);
+  return objectOf(parsed, peer, own, depth);
+}
+
+/** False for values that need the rules of `JSON.stringify`, such as dates and cycles. */
+function isLiteral(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) {
+    return typeof value !== 'bigint' && typeof value !== 'function' && typeof value !== 'symbol';
+  }
+  if (depth >= WEB.treeDepth || typeof fieldsOf(value).toJSON === 'function') return false;
+  return Array.isArray(value) || (value.constructor === Object && !(Symbol.toStringTag in value));
+}
+
+function throughJson(value: unknown, name: string | number): unknown {
+  return Object.values(JSON.parse(jsonOf({ [name]: value })))[0];
+}
+
+function stringOf(value: string, peer: Like, own: Like): string {
+  if (value === peer) return peer;
+  // A substring keeps its whole source in memory, which no budget would count. A copy does not.
+  return value === own ? own : JSON.parse(JSON.stringify(value));
+}
+
+function leafOf(type: 'string' | 'json', value: string, peer: Like, own: Like): Tree {
+  const parts = [stringOf(value, partsOf(peer)[0], partsOf(own)[0])];
+  return reused(type, NONE, parts, peer, own) ?? created(type, NONE, parts);
+}
+
+function arrayOf(items: readonly unknown[], peer: Like, own: Like, depth: number): Tree {
+  const peers = partsOf(peer);
+  const owns = partsOf(own);
+  const parts: Part[] = [];
+  for (let at = 0; at < items.length; at += 1) {
+    parts.push(partOf(items[at], at, peers[at], owns[at], depth + 1) ?? null);
+  }
+  return reused('array', NONE, parts, peer, own) ?? created('array', NONE, parts);
+}
+
+function objectOf(value: object, peer: Like, own: Like, depth: number): Tree {
+  const keys = Object.keys(value);
+  const peers = partsNamed(keys, peer);
+  const owns = own === peer ? peers : partsNamed(keys, own);
+  const fields = fieldsOf(value);
+  const all = keys.map((key, at) => partOf(fields[key], key, peers[at], owns[at], depth + 1));
+  const parts = all.every(isPresent) ? all : all.filter(isPresent);
+  const names = parts === all ? keys : keys.filter((_, at) => isPresent(all[at]));
+  const equal = reused('object', names, parts, peer, own);
+  if (equal) return equal;
+  // Splices count fields, and a proxy may list them in an order that no object in a page can have.
+  if (types.isProxy(value)) return objectOf({ ...value }, peer, own, depth);
+  return created('object', names, parts);
+}
+
+function isPresent(part: Like): part is Part {
+  return part !== undefined;
+}
+
+function partsOf(like: Like): readonly Part[] {
+  return isTree(like) ? like.parts : NONE;
+}
+
+function partsNamed(names: readonly string[], like: Like): readonly Like[] {
+  if (!isTree(like) || areSame(names, like.names)) return partsOf(like);
+  const byName = new Map(like.names.map((name, at) => [name, like.parts[at]]));
+  return names.map((name) => byName.get(name));
+}
+
+function reused(
+  type: Tree['type'],
+  names: Tree['names'],
+  parts: Tree['parts'],
+  peer: Like,
+  own?: Like,
+): Tree | undefined {
+  const isAlike = isTree(peer) && peer.type === type;
+  if (isAlike && areSame(parts, peer.parts) && areSame(names, peer.names)) return peer;
+  return own ? reused(type, names, parts, own) : undefined;
+}
+
+function created(type: Tree['type'], names: Tree['names'], parts: Tree['parts']): Tree {
+  let length = 1;
+  let bytes = TREE_BYTES;
+  for (const name of names) {
+    length += name.length + 3;
+    bytes += sizeOf(name);
+  }
+  for (const part of parts) {
+    if (typeof part === 'string') length += part.length + 3;
+    else length += (isTree(part) ? part : String(part)).length + 1;
+    bytes += isTree(part) ? sizeOf(null) + part.bytes : sizeOf(part);
+  }
+  return { type, names, parts, length, bytes };
+}
+
+function areSame(some: readonly unknown[], others: readonly unknown[]): boolean {
+  if (some.length !== others.length) return false;
+  for (let at = 0; at < some.length; at += 1) if (some[at] !== others[at]) return false;
+  return true;
+}
+
+export function areEqual(one: Like, other: Like): boolean {
+  if (one === other) return true;
+  if (!isTree(one) || !isTree(other) || one.length !== other.length) return false;
+  return (
+    one.type === other.type &&
+    areSame(one.names, other.names) &&
+    one.parts.every((part, at) => areEqual(part, other.parts[at]))
+  );
+}
+
+export function serialized(part: Part): string {
+  if (!isTree(part)) return JSON.stringify(part);
+  if (part.type === 'json') return part.parts.join();
+  const parts = part.parts.map(serialized);
+  if (part.type === 'string') return parts.join();
+  if (part.type === 'array') return `[${parts.join()}]`;
+  return `{${part.names.map((name, at) => `${JSON.stringify(name)}:${parts[at]}`).join()}}`;
+}
+
+/** Serializes a view or an answer, and throws for an object that JSON turns into `{}`. */
+export function jsonOf(shown: object): string {
+  return JSON.stringify(shown, (name, value: unknown) => {
+    const emptied = emptiedByJson(value);
+    if (emptied === undefined) return value;
+    const fault = `${preview(name)} is ${emptied}, which JSON cannot hold`;
+    const remedy = 'use an array, a string or a plain object in the view or the answer';
+    throw new InvalidWebOptionError(`${fault}: ${remedy}`);
+  });
+}

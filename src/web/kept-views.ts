@@ -1,0 +1,100 @@
+/** The memory budget for views that pages have received, which are the bases of later changes. */
+import { preview } from '../errors.ts';
+import { WEB } from '../limits/web.ts';
+import { isTree, type Tree, treeOf } from './json-tree.ts';
+import type { Settings } from './options.ts';
+
+export interface KeptView {
+  readonly caller: string;
+  /** Equal for all views of one entity. */
+  readonly entity: string;
+  readonly tree: Tree;
+}
+
+type Purpose = keyof typeof WEB.viewShares;
+
+export class KeptViews {
+  readonly #settings: Settings;
+  readonly #purpose: Purpose;
+  /** Reference counts, so that a shared subtree counts once in `#bytes`. */
+  readonly #holders = new Map<Tree, number>();
+  /** A caller's views count in full, whoever shares them. */
+  readonly #callerBytes = new Map<string, number>();
+  /** The newest view of each entity, with which the next shares its equal parts. */
+  readonly #newest = new Map<string, KeptView>();
+  readonly #warnedAt = new Map<string, number>();
+  #bytes = 0;
+
+  constructor(settings: Settings, purpose: Purpose) {
+    this.#settings = settings;
+    this.#purpose = purpose;
+  }
+
+  treeOf(entity: string, view: object, last: KeptView | undefined): Tree {
+    return treeOf(view, this.#newest.get(entity)?.tree, last?.tree);
+  }
+
+  /** Releases `last`. Returns `next` if it fits, in which case it must be released later. */
+  replace(last: KeptView | undefined, next: KeptView | undefined): KeptView | undefined {
+    // In this order, the counts below an unchanged subtree need no update.
+    if (next) this.#charge(next, 1);
+    this.release(last);
+    if (!next) return undefined;
+    const { caller, entity } = next;
+    const fits =
+      this.#isWithin('stateBytesPerCaller', this.#callerBytes.get(caller) ?? 0, caller) &&
+      this.#isWithin('stateBytes', this.#bytes, caller);
+    if (fits) this.#newest.set(entity, next);
+    else this.release(next);
+    return fits ? next : undefined;
+  }
+
+  release(view: KeptView | undefined): void {
+    if (!view) return;
+    this.#charge(view, -1);
+    if (this.#newest.get(view.entity) === view) this.#newest.delete(view.entity);
+  }
+
+  #charge({ caller, tree }: KeptView, sign: 1 | -1): void {
+    add(this.#callerBytes, caller, sign * tree.bytes);
+    this.#count(tree, sign);
+  }
+
+  #count(tree: Tree, sign: 1 | -1): void {
+    const hasOtherHolders = add(this.#holders, tree, sign) > (sign > 0 ? 1 : 0);
+    if (hasOtherHolders) return;
+    this.#bytes += sign * tree.bytes;
+    for (const part of tree.parts) {
+      if (!isTree(part)) continue;
+      this.#bytes -= sign * part.bytes;
+      this.#count(part, sign);
+    }
+  }
+
+  /** An exhausted budget fails no request, so it is a warning, and does not reach `onError`. */
+  #isWithin(limit: 'stateBytes' | 'stateBytesPerCaller', bytes: number, caller: string): boolean {
+    const { limits, live } = this.#settings;
+    const share = WEB.viewShares[this.#purpose];
+    if (bytes <= limits[limit] * share) return true;
+    const now = live.clock.now();
+    if (now - (this.#warnedAt.get(limit) ?? Number.NEGATIVE_INFINITY) >= WEB.limitReportMs) {
+      this.#warnedAt.set(limit, now);
+      const cause = `The views of ${this.#purpose} exceed ${100 * share}% of limits.${limit} (${limits[limit]})`;
+      const effect = `the caller ${preview(caller)} gets whole views instead of changes`;
+      process.emitWarning(
+        `${cause}, so ${effect}. Raise that limit of web(), or shorten the views.`,
+        {
+          code: 'CHARTMESH_WEB_WHOLE_VIEWS',
+        },
+      );
+    }
+    return false;
+  }
+}
+
+function add<TKey>(sums: Map<TKey, number>, key: TKey, amount: number): number {
+  const sum = (sums.get(key) ?? 0) + amount;
+  if (sum === 0) sums.delete(key);
+  else sums.set(key, sum);
+  return sum;
+}

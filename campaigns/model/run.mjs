@@ -4,6 +4,7 @@
 // `--recovery-only` plays only those of them that keep outputs or are reopened.
 // `--late-only` plays only the steps that succeed after their timeout, which `--package` omits.
 // `--workers-only` plays only the jobs under `perNode` and kept shares, which `--package` omits too.
+// `--shares-only` plays only those with kept shares, and with a tenant at its cap.
 // `--package` names the folder of any built chartmesh. `--diary` prints all that was observed of
 // one entity. Read model.mjs first, then machine.mjs and judge.mjs.
 import { createHash } from 'node:crypto';
@@ -35,6 +36,7 @@ const options = readOptions({
   'recovery-only': flag,
   'late-only': flag,
   'workers-only': flag,
+  'shares-only': flag,
   record: flag,
 });
 const chartmesh = await loadPackage(
@@ -45,6 +47,7 @@ if (!options['recovery-only']) planners.push(options['provider-only'] ? provider
 // Kept outputs have no export of their own. They came in the same release as `reopen`.
 if (chartmesh.ReopenError) planners.push(recoveryPlanFor);
 if (options['late-only']) planners.splice(0, planners.length, latePlanFor);
+else if (options['shares-only']) planners.splice(0, planners.length, sharesPlanFor);
 else if (options['workers-only'])
   planners.splice(0, planners.length, workersPlanFor, sharesPlanFor);
 // No export tells whether another package takes late successes, or has `perNode`.

@@ -7,8 +7,8 @@ export const CONCURRENCY = 6;
 export const SYNC_MS = { n1: 1_000, n2: 400, n3: 400 };
 /** Longer than all faults together, so that only a dead node loses its permits. */
 const GRACE_MS = 25_000;
-const UNREST_MS = 70_000;
-const ACT_MS = 210_000;
+const UNREST_MS = 60_000;
+const ACT_MS = 135_000;
 
 function plan({ pick, createdAt, anyTime, atFaults }) {
   // The keys differ between seeds, so that other jobs share a shard.
@@ -17,10 +17,18 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
     Array.from({ length }, (_, n) => ({ role, key: `${role}${salt}-${n}`, ...draw(n) }));
   const at = createdAt + UNREST_MS;
   return [
-    ...jobs('disturbed', 80, () => ({ kind: 'syncs', at: pick(atFaults()) - 1_000 })),
-    ...jobs('sync', 150, () => ({ kind: 'syncs', at })),
-    ...jobs('import', 15, () => ({ kind: 'videos', at, input: { tenant: 'big', ms: 8_000 } })),
-    ...jobs('clip', 30, (n) => ({
+    ...jobs('disturbed', 48, () => ({ kind: 'syncs', at: pick(atFaults()) - 1_000 })),
+    // A dead node's grace passes only while another node writes the ledger.
+    {
+      role: 'disturbed',
+      kind: 'syncs',
+      key: 'long',
+      at: createdAt + 22_000,
+      input: { ms: 30_000 },
+    },
+    ...jobs('sync', 120, () => ({ kind: 'syncs', at })),
+    ...jobs('import', 10, () => ({ kind: 'videos', at, input: { tenant: 'big', ms: 6_000 } })),
+    ...jobs('clip', 24, (n) => ({
       kind: 'videos',
       at: at + 2_000 + 1_500 * n,
       input: { tenant: `small${n}`, ms: 100 },

@@ -1,0 +1,67 @@
+/** Programs that work on 0.6.0, and are nearest to the rules for kept shares and held-back steps. */
+import { execFileSync } from 'node:child_process';
+import { describe, expect, test } from 'vitest';
+import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { describeRelease } from './release.ts';
+
+const OLD = '7119e738';
+/** Two nodes. `kindName` is an expression of the node's `name`. */
+const simulation = (kindName: string, options: string) => `
+import { defineKind, entities, limits } from 'chartmesh/durable';
+import { limit, sequence } from 'chartmesh/machine';
+import { createSimulation } from 'chartmesh/testing';
+const [ran, on] = [[], {}];
+const call = ({ input }) => {
+  ran.push(input.tenant);
+  return new Promise((done) => sim.clock.setTimeout(done, 400));
+};
+const onStart = ({ name, cluster }) => {
+  const machine = sequence().step('call', call, ${options}).done();
+  on[name] = entities(cluster, defineKind({ name: ${kindName}, machine }));
+};
+const sim = createSimulation({ seed: 1, nodes: 2, onStart });
+sim.start();
+await sim.advance(10_000);
+const add = (jobs, tenant, length) =>
+  sim.settle(Promise.all(Array.from({ length }, (_, n) => jobs.create(tenant + n, { tenant }))));
+`;
+
+describeRelease(OLD, 'shares of a limit and release', () => {
+  describe.each([OLD, 'today'])('on %s', (build) => {
+    function resultOf(program: string): unknown {
+      const args = [
+        '--input-type=module',
+        '--eval',
+        `${program}\nconsole.log(JSON.stringify(result));`,
+      ];
+      const cwd = build === OLD ? releaseFolder(OLD) : '.';
+      return JSON.parse(
+        execFileSync(process.execPath, args, { cwd, encoding: 'utf8', timeout: 120_000 }),
+      );
+    }
+
+    test('a backlog yields to another service, and to a pause', () => {
+      const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
+        await add(on.n1, 'bulk', 30);
+        await sim.advance(1_000);
+        await add(on.n2, 'single', 1);
+        await sim.advance(700);
+        await sim.settle(limits(sim.node('n2').cluster).pause('api'));
+        const before = ran.length;
+        await sim.advance(3_000);
+        const result = { hasYielded: ran.includes('single'), during: ran.length - before };`);
+      expect(result).toEqual({ hasYielded: true, during: 0 });
+    });
+
+    test('a tenant at its cap drains one job at a time', () => {
+      const options = "{ limit: limit('cpu', { perNode: 1, perGroup: 1 }), group: () => 'big' }";
+      const result = resultOf(`${simulation("'jobs'", options)}
+        await add(on.n1, 'big', 10);
+        await sim.advance(1_900);
+        const result = [ran.length];
+        await sim.advance(3_000);
+        result.push(ran.length);`);
+      expect(result).toEqual([5, 10]);
+    });
+  });
+});

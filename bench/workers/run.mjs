@@ -1,40 +1,40 @@
-// Jobs under `perNode`: waits in virtual time beside an ideal shared queue, and the CPU time of
-// three processes and PostgreSQL beside a limit for the whole cluster.
-//   node bench/workers/run.mjs [--only waits|cpu] [--seeds 10] [--jobs 1000] [--rounds 6]
-import { setTimeout as sleep } from 'node:timers/promises';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
+// Jobs under a limit on several workers. Each part fails if a job runs twice.
+//   node bench/workers/run.mjs [--only PART] [--seeds N] [--jobs N] [--rounds 5]
+// In virtual time:
+//   waits    waits under `perNode`, beside an ideal shared queue
+//   crowd    the rate of 20 workers, beside the ideal rate
+// With processes and PostgreSQL:
+//   rates    the rate, CPU time and memory of one and three workers, beside 0.6.0
+//   slots    the use of ten slots with a distant database, beside 0.6.0
+//   ceiling  the rate under limits that write their row for each job
+//   cpu      the CPU time under `perNode`, beside `concurrency`
+//   join     two workers join during a backlog
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { onServer } from '../durable/server.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
-import { cpuMsOf, postmasterOf } from '../support/process-usage.mjs';
+import { ofRelease } from '../support/release.mjs';
 import { median } from '../support/rounds.mjs';
+import { drainOnCrowd, NODES, SLOTS } from './crowd.mjs';
+import { inTurns, sum, whileJoining } from './drain.mjs';
 import { backlogMs, meanWaitMs } from './simulated.mjs';
 
-const PARTS = { waits, cpu };
-const NODES = ['a', 'b', 'c'];
-const LIMITS = { node: { perNode: 10 }, cluster: { concurrency: 10 * NODES.length } };
-const CONFIG = {
-  host: '127.0.0.1',
-  port: 0,
-  clusterSecret: 'the secret of a benchmark of workers',
-};
-const WARM_UP_ROUNDS = 2;
-const BALANCE_MS = 4_000;
-const POLL_MS = 100;
-const LIMIT_MS = 300_000;
+const PARTS = { waits, crowd, rates, slots, ceiling, cpu, join };
+const RELEASE = '7119e738';
+const TEN = { concurrency: 10 };
+/** The heap limits for a container of 512 MiB. */
+const SMALL_HEAP = '--max-old-space-size=256 --max-semi-space-size=1';
 
-const { only, seeds, jobs, rounds } = readOptions({
-  only: text(undefined, 'waits or cpu', (name) => Object.hasOwn(PARTS, name)),
-  seeds: whole(10),
-  jobs: whole(1_000),
-  rounds: whole(6),
+const options = readOptions({
+  only: text(undefined, Object.keys(PARTS).join(', '), (name) => Object.hasOwn(PARTS, name)),
+  seeds: whole(undefined),
+  jobs: whole(undefined),
+  rounds: whole(5),
 });
-const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
+const { only, rounds } = options;
 const rangeOf = (ratios) => ({ from: Math.min(...ratios), to: Math.max(...ratios) });
-for (const part of only ? [only] : Object.keys(PARTS)) showGoals(await PARTS[part]());
+for (const part of only ? [only] : Object.keys(PARTS)) showGoals(await PARTS[part](options));
 
-async function waits() {
+async function waits({ seeds = 10 }) {
   const goals = [];
   for (const [what, play, atMost] of [
     ['mean wait at 70 % load', meanWaitMs, 1.3],
@@ -51,39 +51,89 @@ async function waits() {
   return goals;
 }
 
-async function cpu() {
-  const rows = await onServer((server) => withProcesses((boot) => cpuMsPerJob(server, boot)));
-  console.table(rows);
-  console.log(JSON.stringify(machine()));
-  const ratios = rows.map(({ node, cluster }) => node / cluster);
-  const found = { measured: median(ratios), ...rangeOf(ratios) };
-  return [judged('CPU time of an empty job, perNode / concurrency', found, { atMost: 1 })];
+async function crowd({ seeds = 3 }) {
+  const goals = [];
+  for (const limit of [{ concurrency: NODES * SLOTS }, { perNode: SLOTS }]) {
+    const all = [];
+    for (let seed = 1; seed <= seeds; seed += 1) all.push(await drainOnCrowd(seed, limit));
+    console.table(all);
+    const says = `${NODES} workers under ${JSON.stringify(limit)} / ideal rate`;
+    goals.push(
+      judged(says, summaryOf(all.map(({ share }) => share)), { atLeast: 0.9, isCount: true }),
+    );
+  }
+  return goals;
 }
 
-/** Both limits run in the same processes, and alternate in going first. */
-async function cpuMsPerJob(server, boot) {
-  const nodes = NODES.map((name) => boot(name, new URL('node.mjs', import.meta.url)));
-  for (const [at, node] of nodes.entries())
-    await node.ask('start', { ...CONFIG, nodeName: NODES[at] }, server.options, LIMITS);
-  await sleep(BALANCE_MS);
-  const total = async (command) => sum(await Promise.all(nodes.map((node) => node.ask(command))));
-  const usedMs = async () => (await total('cpuMs')) + cpuMsOf(postmasterOf(server));
-  const rows = [];
-  let expected = 0;
-  for (let round = 0; round < WARM_UP_ROUNDS + rounds; round += 1) {
-    rows.push({});
-    for (const name of round % 2 === 0 ? ['node', 'cluster'] : ['cluster', 'node']) {
-      const [before, deadline] = [await usedMs(), performance.now() + LIMIT_MS];
-      expected += jobs;
-      await nodes[0].ask('add', name, round, jobs);
-      while ((await total('calls')) < expected && performance.now() < deadline)
-        await sleep(POLL_MS);
-      // The last outputs have yet to be stored.
-      await sleep(POLL_MS);
-      const calls = await total('calls');
-      if (calls !== expected) throw new Error(`${calls} calls for ${expected} jobs`);
-      rows[round][name] = Number((((await usedMs()) - before) / jobs).toFixed(3));
-    }
+async function rates({ jobs = 1_500 }) {
+  const one = { name: 'one', workers: 1, kind: TEN };
+  const three = { name: 'three', workers: 3, kind: TEN };
+  const small = { ...one, name: 'one, small heap', flags: SMALL_HEAP };
+  const compare = await measure([...withRelease(one), ...withRelease(three), small], jobs);
+  return [
+    compare('jobsPerS', 'three', 'three of 0.6.0', { atLeast: 1.4, ofRelease: true }),
+    compare('jobsPerS', 'three', 'one', { atLeast: 1 }),
+    compare('cpuMs', 'three', 'three of 0.6.0', { atMost: 0.7, ofRelease: true }),
+    compare('jobsPerS', 'one', 'one of 0.6.0', { atLeast: 1, ofRelease: true }),
+    compare('peakRssMib', 'one', 'one of 0.6.0', { atMost: 1, ofRelease: true }),
+  ].flat();
+}
+
+async function slots({ jobs = 600 }) {
+  const three = { name: 'three', workers: 3, kind: { ...TEN, jobMs: 20 }, isDistant: true };
+  const compare = await measure(withRelease(three), jobs);
+  return compare('busySlots', 'three', 'three of 0.6.0', { atLeast: 1.25, ofRelease: true });
+}
+
+async function ceiling({ jobs = 600 }) {
+  const rate = { count: 100_000, perMs: 1_000 };
+  const variants = [
+    { name: 'groups', workers: 3, kind: { ...TEN, hasGroups: true } },
+    { name: 'rate', workers: 3, kind: { ...TEN, rate } },
+  ];
+  await measure(variants, jobs);
+  return [];
+}
+
+async function cpu({ jobs = 1_000 }) {
+  const variants = [
+    { name: 'perNode', workers: 3, kind: { perNode: 10 } },
+    { name: 'concurrency', workers: 3, kind: { concurrency: 30 } },
+  ];
+  return (await measure(variants, jobs))('cpuMs', 'perNode', 'concurrency', { atMost: 1 });
+}
+
+async function join({ jobs = 10_000 }) {
+  const goals = [];
+  for (const kind of [TEN, { perNode: 10 }]) {
+    const says = `workers that ran ${jobs} jobs once under ${JSON.stringify(kind)}`;
+    goals.push(judged(says, { measured: await whileJoining(kind, jobs) }, { atLeast: 3 }));
   }
-  return rows.slice(WARM_UP_ROUNDS);
+  return goals;
+}
+
+function withRelease(variant) {
+  return [variant, ...ofRelease([{ ...variant, name: `${variant.name} of 0.6.0` }], RELEASE)];
+}
+
+function summaryOf(values) {
+  return { measured: median(values), ...rangeOf(values) };
+}
+
+/** Prints the medians, and returns a function that judges the ratio of two variants, if both ran. */
+async function measure(variants, jobs) {
+  const rows = await inTurns(variants, { rounds, jobs });
+  const medians = {};
+  for (const { name } of variants) {
+    medians[name] = {};
+    for (const figure of Object.keys(rows[0][name]))
+      medians[name][figure] = Number(median(rows.map((row) => row[name][figure])).toPrecision(3));
+  }
+  console.table(medians);
+  console.log(JSON.stringify(machine()));
+  return (figure, name, base, goal) => {
+    if (!(base in medians)) return [];
+    const ratios = rows.map((row) => row[name][figure] / row[base][figure]);
+    return [judged(`${figure}, ${name} / ${base}`, summaryOf(ratios), goal)];
+  };
 }

@@ -17,6 +17,7 @@ export {
   entity,
   type Kinds,
 } from './durable/machine/other-entities.ts';
+export { type PresenceEvent, trackPresence } from './durable/machine/presence.ts';
 export {
   type ChildTypes,
   type RunEntityInput,

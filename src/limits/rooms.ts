@@ -30,4 +30,25 @@ export const ROOMS = {
   unreachedMs: 60_000,
   /** A room counts as lost once no node has served its kind for this long. */
   unservedMs: 5_000,
+  /** How long a room remembers the event of a page: ten times the client's default timeout. */
+  receiptMs: 300_000,
+  /** A page sends one event at a time, so only the caller's other pages displace its receipt. */
+  receiptsPerCaller: 100,
+  /** The receipts of one room. They fit into the move of a small state. */
+  maxReceipts: 50_000,
+  /** The length of each hash in a receipt, in base64: 96 bits. */
+  digestLength: 16,
+  /** An upper bound for an encoded receipt without its outcome. */
+  receiptBytes: 72,
+  /** Outcomes up to this size are always kept. Larger ones share `maxOutcomeBytes` in a room. */
+  smallOutcomeBytes: 64,
+  maxOutcomeBytes: 1_048_576,
+  /** The delayed events with an `id` that an update lists, as for an entity. */
+  maxShownEvents: 32,
+  /** Pages get at most one state of a room in this time, since no store paces its transitions. */
+  frameMs: 50,
+  /** How often a watched room is read if it is missing or finished, or no watcher may read it. */
+  pollMs: 2_000,
+  /** Concurrent reads of that sort for one kind, so that invented keys cannot crowd out calls. */
+  maxPolls: 100,
 } as const;

@@ -2,14 +2,16 @@
  * Runs the rules for an event, and notes what they read. The entity takes the event only while that
  * is unchanged. So no event runs after its right has ended, and other changes disturb nobody.
  */
+
 import type { StateValue } from 'xstate';
-import type { LiveAsk, Seen } from '../durable/live.ts';
+import type { Seen } from '../durable/live.ts';
 import { fieldsOf } from '../fields.ts';
+import type { Expected } from '../sharding/live/expectation.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
 import { copyOf, quickContext } from './own-context.ts';
 
-export type Decision = Exclude<LiveAsk['expect'], false | undefined> | 'missing' | 'forbidden';
+export type Decision = Expected | 'missing' | 'forbidden';
 
 export function decide(
   { mayRead, maySend, mayBegin }: Exposure,

@@ -1,14 +1,18 @@
 /** Pairs a kind with its access rules. Whatever no rule allows is denied. */
+
 import type { AnyStateMachine } from 'xstate';
 import { isSchema, type StandardSchema } from '../actors/running/standard-schema.ts';
 import type { Exposed } from '../client/shape.ts';
 import { isThenable } from '../codec/realm.ts';
-import { type LiveKind, liveKindOf } from '../durable/live.ts';
+import { type AnyLive, liveKindOf } from '../durable/live.ts';
 import { otherCopyProblem, ownedByThisCopy } from '../errors/copies.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
+import { liveRooms } from '../sharding/rooms/live-rooms.ts';
+import type { Rooms } from '../sharding/rooms/room-types.ts';
 import { isMachine } from '../xstate/machines.ts';
+import { checkNotForgeable, checkTracking } from './presence-rule.ts';
 import type { CreationOf, MachineIn, Rules, Schema, Schemas, Sent } from './rules.ts';
 
 type Rule = (facts: object) => unknown;
@@ -16,7 +20,7 @@ type Right = (facts: object) => boolean;
 
 /** The validated rules of a kind. */
 export interface Exposure {
-  readonly live: LiveKind;
+  readonly live: AnyLive;
   readonly machine: AnyStateMachine;
   readonly events: ReadonlyMap<string, StandardSchema | null>;
   readonly answers: ReadonlyMap<string, Rule>;
@@ -25,6 +29,7 @@ export interface Exposure {
   readonly view: Rule;
   readonly mayRead: Right;
   readonly maySend: Right;
+  readonly isPresent: Right | null;
   /** Whether the caller may create the entity by sending its first event. */
   readonly mayBegin: Right;
   readonly creation: {
@@ -34,20 +39,48 @@ export interface Exposure {
   } | null;
 }
 
-const RULES = ['read', 'view', 'events', 'send', 'create', 'answers', 'delays', 'progress'];
+const RULES = [
+  'read',
+  'view',
+  'events',
+  'send',
+  'create',
+  'answers',
+  'delays',
+  'progress',
+  'present',
+];
 
 const exposures = new WeakMap<object, Exposure>();
 
 /**
- * Defines what callers may do with the entities of a kind. `handle` is the result of `entities`.
+ * Defines what callers may do with a kind. `handle` is the result of `entities` or `rooms`.
  *
  * Nothing is read, sent or created, and no context, reply or error message leaves the server,
  * unless a rule allows it.
  *
+ * Rules, clients and hooks treat a room like an entity, with these differences:
+ *
+ * - A retried event runs once, because the room keeps a receipt for each caller's last 100 events,
+ *   for five minutes. With 50,000 receipts, it refuses events that need more as `unavailable`.
+ * - Receipts pass to a room that replaces a finished one. They move with the room, in the space
+ *   that its state leaves of 4 MB. A crash or `forget` deletes them, so a retried `create` or first
+ *   event can create the room again.
+ * - The receipts of a room keep the newest 1 MiB of replies above 64 bytes. A retry whose reply is
+ *   gone is `failed` with `delivered: 'yes'`. So is an event that still awaits its reply when the
+ *   room moves or is deleted, or after `askMs`.
+ * - A page gets at most one change in 50 ms. A lost room is `missing`.
+ * - A process reads a room every 2 s while it is missing or finished, or no watcher passes `read`.
+ *   Such watchers do not keep it from `forgetAfterMs`. Any other watched room counts against
+ *   `limits.maxObservers`, beyond which it is `unavailable`.
+ * - The version that rules see is the machine's `version`. A room on a node of 0.6.0 is
+ *   `unavailable`.
+ * - There is no `progress`.
+ *
  * @throws InvalidWebOptionError
  */
 export function expose<
-  THandle extends { readonly started: Promise<void> },
+  THandle extends { readonly started: Promise<void> } | Pick<Rooms, 'forget'>,
   TView,
   TSchemas extends Schemas<THandle> = Record<never, never>,
   TAnswers = Record<never, never>,
@@ -69,22 +102,32 @@ export function expose<
   }>
 >;
 export function expose(handle: unknown, rules: unknown): object {
-  const live = liveKindOf(handle);
+  const live: AnyLive | undefined = liveKindOf(handle) ?? liveRooms.get(fieldsOf(handle));
   if (!live) {
-    const problem = otherCopyProblem(handle, 'the result of entities()');
-    throw wrong(problem ?? 'expose() takes the result of entities(cluster, kind)');
+    const problem = otherCopyProblem(handle, 'the result of rooms() or the result of entities()');
+    throw wrong(
+      problem ?? 'expose() takes the result of entities(cluster, kind) or rooms(cluster, kind)',
+    );
   }
   const { machine } = live;
   if (!machine || !isMachine(machine)) {
-    throw wrong(`expose() needs the machine of ${preview(live.name)}: pass the kind to entities()`);
+    throw wrong(
+      `expose() needs the machine of ${preview(live.name)}: pass the kind to ${live.terms.factory}`,
+    );
   }
   checkNames(rules, RULES, 'a rule');
   const { read, view, events, send = no, create = no, answers, delays = [] } = fieldsOf(rules);
   const schemas = new Map(Object.entries(fieldsOf(events)).map(eventOf));
+  const { present, progress } = fieldsOf(rules);
+  if (present !== undefined) checkTracking(machine);
+  checkNotForgeable(machine, [...schemas.keys()]);
+  if (progress !== undefined && !live.hasProgress) {
+    throw wrong(`${live.terms.one} has no \`progress\`: keep it in the context, for \`view\``);
+  }
   const isFunction = typeof create === 'function';
   if (isFunction && create !== no && !live.beginsWithEvent) {
     const remedy = 'give the kind an `input`, or write `create: { schema, allow, input }`';
-    throw wrong(`no event creates an entity of ${preview(live.name)}: ${remedy}`);
+    throw wrong(`no event creates ${live.terms.one} of ${preview(live.name)}: ${remedy}`);
   }
   // Any string is accepted, since a machine can compute the id of a delayed event at run time.
   if (!Array.isArray(delays) || delays.some((name) => typeof name !== 'string')) {
@@ -105,10 +148,11 @@ export function expose(handle: unknown, rules: unknown): object {
       }),
     ),
     delays: new Set(delays),
-    progress: progressRulesOf(fieldsOf(rules).progress, machine),
+    progress: progressRulesOf(progress, machine),
     view: ruleOf(view, 'view'),
     mayRead: rightOf(read, 'read'),
     maySend: rightOf(send, 'send'),
+    isPresent: present === undefined ? null : rightOf(present, 'present'),
     mayBegin: isFunction ? rightOf(create, 'create') : no,
     creation: isFunction ? null : creationOf(create),
   });

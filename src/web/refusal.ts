@@ -70,6 +70,11 @@ export function isForLog(error: unknown): boolean {
   );
 }
 
+/** An overload affects many requests at once, so it is logged for the kind and not for each. */
+export function isOverload(error: unknown): boolean {
+  return error instanceof EntityError && error.reason === 'overloaded';
+}
+
 /** `delivered` holds for an error that does not say it. */
 export function refusalOf(
   error: unknown,

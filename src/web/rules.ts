@@ -1,18 +1,22 @@
 /** The types of the rules of `expose`. They tie schemas, views and replies to the machine. */
+
 import type { AnyStateMachine, ContextFrom, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { Answer } from '../actors/refs/messages.ts';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
 import type { Entities, EntitiesOf } from '../durable/entity-types.ts';
 import type { EventOf } from '../durable/kind.ts';
+import type { Rooms } from '../sharding/rooms/room-types.ts';
 import type { Caller } from './caller.ts';
 
-/** The machine behind a result of `entities`. */
+/** The machine behind a result of `entities` or `rooms`. */
 export type MachineIn<THandle> = Extract<
   THandle extends EntitiesOf<infer TKind>
     ? TKind['machine']
     : THandle extends Entities<infer TMachine>
       ? TMachine
-      : never,
+      : THandle extends Rooms<infer TMachine>
+        ? TMachine
+        : never,
   AnyStateMachine
 >;
 
@@ -163,6 +167,21 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
    * Whether the caller may send this event. Applies to an existing entity that the caller may read.
    */
   send?(facts: Facts<MachineIn<THandle>> & { event: Checked<NoInfer<TSchemas>> }): boolean;
+  /**
+   * Whether a caller who watches the key, and passes `read`, counts for the machine's
+   * `trackPresence`. The rule runs for each state of a stream, and for each poll of a hidden page.
+   *
+   * Each handler reports its callers of a key as the event `presence`: within 500 ms of a change,
+   * and every 10 s. For an entity, each report is a write. A report bypasses the kind's `schema`,
+   * and never creates a key.
+   *
+   * `expose` throws if the machine's root lacks `trackPresence`, if a state would take `presence`
+   * first, as with `'*'`, or if `events` lists `presence` or `viewer.*`.
+   *
+   * A handler counts at most 1,000 callers for a key, and 100,000 keys of a kind. For further
+   * callers who would count, the key is `unavailable`, and the log shows `WEB_PRESENCE_LIMIT`.
+   */
+  present?(facts: Facts<MachineIn<THandle>>): boolean;
   /**
    * How callers may create entities. If the kind's entities start with their first event, pass a
    * function that decides whether to allow that event.

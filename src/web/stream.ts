@@ -202,11 +202,17 @@ export class Stream {
       if (isViewDue || this.#patches?.has(wanted)) queue(seen, reports);
     };
     const error = (cause: unknown) => this.#queueState(wanted, () => views.failed(cause));
-    const { live, progress } = views.exposure;
+    const { progress } = views.exposure;
     this.#memory.hold(id);
     this.#unfollows.set(wanted, unfollow);
-    if (this.#isPoll) live.read(key).then(next, error);
-    else unwatch = live.watch(key, { next, reportsOf: [...progress.keys()], reported, error });
+    if (this.#isPoll) views.audience.poll(this.#caller, key).then(next, error);
+    else
+      unwatch = views.audience.watch(this.#caller, key, {
+        next,
+        reportsOf: [...progress.keys()],
+        reported,
+        error,
+      });
   }
 
   /** A method of its own, since a closure beside the state would keep that state in memory. */

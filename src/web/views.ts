@@ -1,17 +1,19 @@
 /** Turns stored states into what one caller may see of them. */
+
 import type { AnyMachineSnapshot, EventObject, StateValue } from 'xstate';
 import type { Visible } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
 import { defers } from '../durable/machine/defer.ts';
 import { type LiveReport, withLiveReports } from '../durable/machine/live-reports.ts';
 import { withSteps } from '../durable/machine/no-attempt.ts';
-import { ClusterError } from '../errors.ts';
+import { ClusterError, preview } from '../errors.ts';
 import { WEB } from '../limits/web.ts';
+import { Audience } from './audience.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
 import { jsonOf, serialized, type Tree } from './json-tree.ts';
 import { copyOf, ownContext, quickContext } from './own-context.ts';
-import { isForLog, type Report } from './refusal.ts';
+import { isForLog, isOverload, type Report } from './refusal.ts';
 
 /**
  * A `State` for one caller. It is written only once, since each watcher costs that at each step.
@@ -56,14 +58,16 @@ class OtherVersionError extends ClusterError {
   readonly hint =
     'If no deploy is under way, use the same kind definition in this process as on the nodes.';
 
-  constructor(kind: string, version: number, own: number | undefined) {
-    const fact = `An entity of '${kind}' has version ${version}, and the rules here are for ${own}`;
+  constructor({ name, terms, version: own }: Exposure['live'], version: Seen['version']) {
+    const subject = terms.one.replace(/^a/, 'A');
+    const fact = `${subject} of '${name}' has version ${preview(version)}, and the rules here are for ${preview(own)}`;
     super(`${fact}, so it is unavailable here. That is expected while a deploy lasts`);
   }
 }
 
 export class Views {
   readonly exposure: Exposure;
+  readonly audience: Audience;
   readonly #report: Report;
   /** One for each state and type of event, however many callers watch it. */
   readonly #snapshots = new WeakMap<Seen, Map<string | undefined, AnyMachineSnapshot>>();
@@ -73,6 +77,7 @@ export class Views {
   constructor(exposure: Exposure, report: Report) {
     this.exposure = exposure;
     this.#report = report;
+    this.audience = new Audience(exposure, (error) => this.failed(error));
   }
 
   /** No entity and no right to read it look the same. Never throws. */
@@ -111,16 +116,16 @@ export class Views {
 
   /** Rules written for one version of a machine could allow too much on the context of another. */
   fits({ version }: Seen): boolean {
-    const { name, version: own } = this.exposure.live;
-    if (version === own) return true;
-    this.failed(new OtherVersionError(name, version, own));
+    const { live } = this.exposure;
+    if (version === live.version) return true;
+    this.failed(new OtherVersionError(live, version));
     return false;
   }
 
   /** The state of an entity that could not be read or shown. */
   failed(error: unknown): Shown {
     const now = this.exposure.live.clock.now();
-    if (isForLog(error) && now - this.#reportedAt >= WEB.reportMs) {
+    if ((isForLog(error) || isOverload(error)) && now - this.#reportedAt >= WEB.reportMs) {
       this.#reportedAt = now;
       this.#report(error);
     }

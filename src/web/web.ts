@@ -188,6 +188,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
 
   function close(): void {
     isClosed = true;
+    for (const { audience } of kinds.values()) audience.close();
     streams.endAll();
     answers.clear();
   }

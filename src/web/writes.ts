@@ -17,7 +17,7 @@ import { decide, partsOf } from './decision.ts';
 import { inTime } from './in-time.ts';
 import type { Settings } from './options.ts';
 import { copyOf } from './own-context.ts';
-import { Refusal, type Report, reasonOf, refusalOf } from './refusal.ts';
+import { isOverload, Refusal, type Report, reasonOf, refusalOf } from './refusal.ts';
 import type { Views } from './views.ts';
 
 export interface Write {
@@ -58,6 +58,7 @@ export async function ask(write: Write): Promise<string> {
       // unauthorised caller.
       if (typeof decision === 'string' && !isOwn) throw new Refusal(decision);
       if (isUnanswered(error) && !exposure.answers.has(type)) views.failed(unanswered(type, error));
+      if (isOverload(error)) views.failed(error);
       const isChanged = error instanceof EntityError && error.reason === 'unexpected';
       if (!isChanged) throw refusalOf(error, write.report, 'maybe');
       if (expect && checks === WEB.maxChecks) views.failed(restless(views, partsOf(expect)));
@@ -77,7 +78,7 @@ function unanswered(type: string, { entity, cause }: EntityError): Error {
 }
 
 function restless({ exposure }: Views, parts: string): Error {
-  const fault = `an entity of '${exposure.live.name}' changes faster than its rights are checked`;
+  const fault = `${exposure.live.terms.one} of '${exposure.live.name}' changes faster than its rights are checked`;
   const remedy = 'keep what they need in fields of the context that seldom change';
   return new InvalidWebOptionError(`${fault}. \`read\` and \`send\` use ${parts}: ${remedy}`);
 }
@@ -94,6 +95,7 @@ export async function create(write: Write): Promise<string> {
   if (!creation.allows({ caller, key, data: copyOf(data) })) throw new Refusal('forbidden');
   const input = creation.input({ caller, key, data });
   const seen = await live.create(key, input, { once, by: caller.id, timeoutMs }).catch((error) => {
+    if (isOverload(error)) views.failed(error);
     throw refusalOf(error, write.report, 'maybe');
   });
   return outcomeOf(write, { views, key, seen }, () => undefined);

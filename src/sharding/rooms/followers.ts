@@ -10,12 +10,17 @@ import { fieldsOf } from '../../fields.ts';
 import { ROOMS } from '../../limits/rooms.ts';
 import { LIMITS } from '../../limits.ts';
 import type { Timer } from '../../ports.ts';
-import { failure, type State, UPDATE } from './protocol.ts';
+import { failure, type State, UPDATE, type Update } from './protocol.ts';
 import type { RoomClient } from './room-client.ts';
 import { roomError } from './room-errors.ts';
 
 const LOST = "it was lost in a crash, a partition or a move, or was deleted. See the nodes' logs";
 const TOO_MANY = 'this process follows too many rooms and actors. Raise `limits.maxObservers`';
+
+interface RoomSink extends Sink<unknown> {
+  /** Gets each update as it arrives, also that of a key without a room. */
+  updated?(update: Update): void;
+}
 
 /** The followed rooms of all kinds on one node. The subscribers of a room share its follower. */
 export class Followers {
@@ -23,7 +28,7 @@ export class Followers {
   readonly #queued = new Set<Follower>();
   #lookups = 0;
 
-  subscribe(client: RoomClient, key: string, sink: Sink<unknown>): () => void {
+  subscribe(client: RoomClient, key: string, sink: RoomSink): () => void {
     const room = `${client.name}/${key}`;
     const present = this.#byRoom.get(room);
     if (present) return present.add(sink);
@@ -69,7 +74,8 @@ class Follower implements Sink<unknown> {
   readonly #all: Followers;
   readonly #client: RoomClient;
   readonly #key: string;
-  readonly #sinks = new Set<Sink<unknown>>();
+  readonly #sinks = new Set<RoomSink>();
+  #update: Update | undefined;
   #last: { readonly id: number; readonly revision: number; readonly state: State } | null = null;
   /** Whether the last update had no state, so that the room's end follows. */
   #isEnding = false;
@@ -85,8 +91,9 @@ class Follower implements Sink<unknown> {
     this.room = room;
   }
 
-  add(sink: Sink<unknown>): () => void {
+  add(sink: RoomSink): () => void {
     this.#sinks.add(sink);
+    if (this.#update) sink.updated?.(this.#update);
     if (this.#last) sink.next(this.#last.state);
     return () => {
       if (this.#sinks.delete(sink) && this.#sinks.size === 0) this.#close();
@@ -107,6 +114,8 @@ class Follower implements Sink<unknown> {
     if (!parsed.success) return this.#fail('unreadable');
     const [id, revision, state] = parsed.output;
     this.#failingSince = null;
+    this.#update = parsed.output;
+    for (const sink of this.#sinks) sink.updated?.(parsed.output);
     if (this.#last && id !== this.#last.id) return this.#fail('not_found', LOST);
     if (id === null) return;
     this.#isEnding = state === undefined;

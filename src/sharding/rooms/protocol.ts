@@ -1,11 +1,15 @@
 /** The values that nodes exchange about rooms. Each is validated on arrival. */
+
 import * as v from 'valibot';
+import type { AnyStateMachine } from 'xstate';
 import { Ref } from '../../actors/refs/ref.ts';
 import type { Delivered } from '../../errors/actors.ts';
 import { type EntityErrorReason, isEntityErrorReason } from '../../errors/durable.ts';
 import { isPlain } from '../../fields.ts';
 import { LISTS } from '../../limits/durable.ts';
 import { ROOMS } from '../../limits/rooms.ts';
+import type { Expectation } from '../live/expectation.ts';
+import type { LiveState } from '../live/live-kind.ts';
 
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const BYTES = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
@@ -30,9 +34,49 @@ export const QUERY = v.object({
 });
 export type Query = v.InferOutput<typeof QUERY>;
 
+/**
+ * What a subscriber gets: the random id of the room's creation, its revision and its state. A key
+ * without a room has no id, and a deleted room has no state. The machine's version and its named
+ * delays follow, which nodes of 0.6.0 neither send nor read.
+ */
+export const UPDATE = v.tuple([
+  v.nullable(v.number()),
+  COUNT,
+  v.optional(STATE),
+  v.optional(v.string()),
+  v.optional(v.array(v.object({ name: v.string(), due: v.number() }))),
+]);
+export type Update = v.InferOutput<typeof UPDATE>;
+
+export function versionOf(machine: AnyStateMachine): string {
+  return String(machine.version ?? '');
+}
+
+/** An unknown version becomes 0, which no rules match, since theirs is a string. */
+export function stateIn(update: Update | undefined): LiveState | null {
+  if (!update) return null;
+  const [id, revision, state, version = 0, delays = []] = update;
+  return state ? { state, life: String(id), revision, version, delays } : null;
+}
+
+export const ASK_IF = v.object({
+  event: v.unknown(),
+  once: v.optional(v.string()),
+  by: v.optional(v.string()),
+  // A field of the wrong type matches no state.
+  expect: v.custom<Expectation>((value) => value === false || isPlain(value)),
+});
+export type AskIf = v.InferOutput<typeof ASK_IF>;
+
 /** The result of each type of request. */
 export const RESULTS = {
   ask: v.unknown(),
+  /** The `ask` of the web handler. Nodes of 0.6.0 refuse it, but would ignore a condition. */
+  askIf: v.tuple([v.unknown(), v.optional(UPDATE)]),
+  /** The handler's `snapshot`, which does not count as a use of the room. */
+  read: v.optional(UPDATE),
+  /** The handler's `create`. */
+  open: UPDATE,
   create: v.undefined(),
   /** A `create` with `replaceFinished`. Nodes of 0.6.0 refuse it, but would ignore an option. */
   replace: v.undefined(),
@@ -61,6 +105,7 @@ export const FAILURE = v.object({
 export type Failure = v.InferOutput<typeof FAILURE>;
 
 export type Outcome = [result: unknown] | Failure;
+export type Answer = Outcome | Promise<Outcome>;
 
 export function failure(
   reason: EntityErrorReason,
@@ -70,12 +115,6 @@ export function failure(
   return { reason, delivered, cause: typeof cause === 'string' ? new Error(cause) : cause };
 }
 
-/**
- * What a subscriber gets: the random id of the room's creation, its revision and its state. A key
- * without a room has no id, and a deleted room has no state.
- */
-export const UPDATE = v.tuple([v.nullable(v.number()), COUNT, v.optional(STATE)]);
-
 /** A room on its way to the next owner. It has either a running machine or a final state. */
 export const MOVED = v.object({
   id: v.number(),
@@ -83,4 +122,20 @@ export const MOVED = v.object({
   unusedMs: v.pipe(v.number(), v.finite()),
   input: BYTES,
   machine: v.union([BYTES, STATE]),
+  // Nodes of 0.6.0 drop the remaining fields.
+  version: v.optional(v.string()),
+  presenceRevisions: v.optional(COUNT),
+  /** Encoded `RECEIPTS`, so that they count as one value. */
+  receipts: v.optional(BYTES),
 });
+
+/** The hashes of the caller, the idempotency key and the event, the time left, and the outcome. */
+const RECEIPT = v.tuple([
+  v.string(),
+  v.string(),
+  v.string(),
+  v.pipe(v.number(), v.finite()),
+  v.nullable(BYTES),
+]);
+export type MovedReceipt = v.InferOutput<typeof RECEIPT>;
+export const RECEIPTS = v.pipe(v.array(RECEIPT), v.maxLength(ROOMS.maxReceipts));

@@ -27,7 +27,13 @@ import { failureOf, roomError } from './room-errors.ts';
 type Target = string | number;
 
 /** The public methods whose requests have another name. */
-const METHODS: Readonly<Record<string, string>> = { find: 'snapshots$', replace: 'create' };
+const METHODS: Readonly<Record<string, string>> = {
+  find: 'snapshots$',
+  replace: 'create',
+  open: 'create',
+  askIf: 'ask',
+  read: 'snapshot',
+};
 
 export class RoomClient {
   readonly name: string;

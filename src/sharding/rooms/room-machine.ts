@@ -1,4 +1,5 @@
 /** The running machine of a room on one node, with the asks that wait for its replies. */
+
 import type { AnyActor, AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { ActorHost, EndReason } from '../../actors/association/actor-table.ts';
@@ -13,10 +14,12 @@ import { shownAs } from '../../actors/running/shown-names.ts';
 import { preview } from '../../errors.ts';
 import { KEYED } from '../../inventory/machine-id.ts';
 import { ROOMS } from '../../limits/rooms.ts';
+import { afterIn, isAfter } from '../../xstate/ids.ts';
 import { hasTransition, isInternalEvent } from '../../xstate/logic.ts';
 import { isErrorHandled } from '../../xstate/machines.ts';
 import { type MachineTime, withClock } from '../../xstate/running-clock.ts';
 import { resetSystemIds } from '../../xstate/systems.ts';
+import { PRESENCE_EVENT, tracksPresence } from '../live/presence-event.ts';
 import type { StateCarrier } from '../transport/shard-keys.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext } from '../transport/transport.ts';
@@ -37,7 +40,8 @@ export interface MachineOwner extends CheckedRoom {
   readonly carrier: StateCarrier<ShardSubscription>;
   /** One of the machine's actors takes an event. */
   used(): void;
-  changed(): void;
+  /** `isPresence` is true if an event of `trackPresence` has caused the change. */
+  changed(isPresence: boolean): void;
   /** The machine has ended without a call of `stop`. */
   ended(reason: EndReason, detail: unknown): void;
 }
@@ -58,6 +62,7 @@ export class RoomMachine implements Guard, ActorHost {
   #isReviewPlanned = false;
   #hasStrayReference = false;
   #events = 0;
+  #isPresence = false;
   /** The actors that the start or an early event may have replaced. Null at other times. */
   #known: AnyActorRef[] | null = [];
   #nextSizeCheck: number = ROOMS.firstSizeCheck;
@@ -88,6 +93,24 @@ export class RoomMachine implements Guard, ActorHost {
     return this.#local.snapshot().state as State;
   }
 
+  /** The root machine's earliest delay of each name: that of an `after`, or an event's `id`. */
+  get namedDelays(): { name: string; due: number }[] {
+    const own = this.movable.pendingDelays.filter(({ source }) => source === this.#actor);
+    if (own.length === 0) return [];
+    const known = Object.keys(this.#owner.host.machine.implementations.delays);
+    const dates = new Map<string, number>();
+    let events = 0;
+    for (const { id, date } of own.sort((a, b) => a.dueAt - b.dueAt)) {
+      if (id === undefined || date === undefined || !Number.isFinite(date)) continue;
+      const isEvent = !isAfter(id);
+      const name = isEvent ? String(id) : afterIn(id, known).delay;
+      if (dates.has(name) || (isEvent && events === ROOMS.maxShownEvents)) continue;
+      if (isEvent) events += 1;
+      dates.set(name, date);
+    }
+    return [...dates].map(([name, due]) => ({ name, due }));
+  }
+
   /** Whether a delay, a promise or an ask is pending. */
   get isWaiting(): boolean {
     return Boolean(this.#kept?.size) || this.#local.isWaiting();
@@ -114,7 +137,8 @@ export class RoomMachine implements Guard, ActorHost {
     warnOfIgnoredStarts(this.#actor);
     host.node.inventory?.watch(this.#actor, KEYED + host.name, key);
     this.#local.observe(() => {
-      if (!this.#isStopped) this.#owner.changed();
+      if (!this.#isStopped) this.#owner.changed(this.#isPresence);
+      this.#isPresence = false;
     });
     withClock(this.clock, () => this.#local.start());
     this.#checkChildren();
@@ -178,6 +202,7 @@ export class RoomMachine implements Guard, ActorHost {
 
   handles(type: string): void {
     this.#events += 1;
+    if (type === PRESENCE_EVENT) this.#isPresence = tracksPresence(this.#owner.host.machine);
     const isEarly = this.#owner.host.checks.isEarly(type);
     if (isEarly) this.#known ??= [...pathsBelow(this.#actor)].map(([each]) => each);
     if (isEarly || this.#events >= this.#nextSizeCheck) this.#planCheck(isEarly);
@@ -202,6 +227,7 @@ export class RoomMachine implements Guard, ActorHost {
   refuses(actor: AnyActorRef, { type }: EventObject, error: unknown): boolean {
     // A machine that dropped the result of its own work would wait for it forever.
     if (!this.#asking || isInternalEvent(type) || isErrorHandled(actor, error)) return false;
+    this.#isPresence = false;
     const isFirst = this.#transitions === 1;
     this.#asking.refusal ??= failure('threw', error, isFirst ? 'no' : 'yes');
     resetSystemIds(

@@ -1,5 +1,6 @@
 /** Serves one node's share of a kind of rooms, until that run of the node ends. */
 
+import * as v from 'valibot';
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { ActorNode } from '../../actors/actor-node.ts';
 import { type Pause, pauseBefore } from '../../actors/association/planned.ts';
@@ -14,19 +15,19 @@ import { isInternalEvent } from '../../xstate/logic.ts';
 import type { MeshTransport } from '../carriers/mesh.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { keyOf } from '../keys/key-options.ts';
+import { isPresenceReport } from '../live/presence-event.ts';
 import { Node } from '../node/node.ts';
 import { Call } from '../transport/call.ts';
 import { adopters } from '../transport/moving-parts.ts';
 import type { Adopter, ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
+import { askIf } from './conditional-ask.ts';
 import { localPage } from './local-page.ts';
-import { failure, type Outcome } from './protocol.ts';
+import { type Answer, ASK_IF, type AskIf, failure, type Outcome } from './protocol.ts';
 import { Room, type RoomHost } from './room.ts';
 import { RoomChecks } from './room-checks.ts';
 import { RoomCodec } from './room-codec.ts';
 import type { RoomKind } from './room-types.ts';
-
-type Answer = Outcome | Promise<Outcome>;
 
 const NOT_AN_EVENT = 'an event needs a `type` that does not start with "xstate.", and no `replyTo`';
 
@@ -101,6 +102,9 @@ export class RoomServer implements RoomHost, Adopter {
     if (envelope.type === 'list') return localPage(this, subscription.carrier, value);
     const key = keyOf(envelope);
     const room = this.rooms.get(key);
+    // Any caller can cause these two requests, so they must not keep the room from `forgetAfterMs`.
+    if (envelope.type === 'read') return [room?.update];
+    if (envelope.type === 'askIf') return this.#askIf(key, value, subscription, context);
     room?.used();
     switch (envelope.type) {
       case 'ask':
@@ -110,6 +114,11 @@ export class RoomServer implements RoomHost, Adopter {
         if (envelope.type === 'replace' && room?.state?.status === 'done')
           return this.#replace(room, value, subscription);
         return this.#withRoom(key, subscription, (each) => this.#create(each, value));
+      case 'open':
+        return this.#withRoom(key, subscription, (each) => {
+          const outcome = this.#create(each, value);
+          return Array.isArray(outcome) ? [each.update] : outcome;
+        });
       case 'find':
         return this.#withRoom(key, subscription, (each) => {
           each.expectSubscriber();
@@ -144,19 +153,35 @@ export class RoomServer implements RoomHost, Adopter {
     return answer;
   }
 
+  #askIf(
+    key: string,
+    request: unknown,
+    subscription: ShardSubscription,
+    context: HandlerContext,
+  ): Answer {
+    if (!v.is(ASK_IF, request)) return failure('unreadable');
+    return askIf(this, key, request, () => {
+      this.rooms.get(key)?.used();
+      return this.#ask(key, request.event, subscription, context, request);
+    });
+  }
+
   #ask(
     key: string,
     given: unknown,
     subscription: ShardSubscription,
     context: HandlerContext,
+    web?: AskIf,
   ): Answer {
     const { input, schema } = this.#kind;
     if (!isOwnEvent(given)) return failure('not_an_event', NOT_AN_EVENT);
-    const checked = schema && check(schema, given);
+    const isReport = web !== undefined && isPresenceReport(given, web.by);
+    const checked = schema && !isReport ? check(schema, given) : undefined;
     if (checked?.ok === false) return failure('invalid', checked.problem);
     // The event gets its `replyTo` in place, and a schema may return a frozen or shared object.
     const event = checked ? { ...fieldsOf(checked.value) } : given;
     if (!isOwnEvent(event)) return failure('not_an_event', NOT_AN_EVENT);
+    if (web?.by !== undefined) Object.assign(event, { by: web.by });
     const present = this.rooms.get(key);
     if (present?.exists) return present.ask(event, context);
     if (!input) return failure('not_found');

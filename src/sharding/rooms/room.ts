@@ -2,6 +2,7 @@
  * One key on its owner. It runs a machine, keeps a final state, or is vacant for subscribers who
  * wait for its creation. It is in the node's table of actors, where subscribers observe it.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { EventObject } from 'xstate';
 import type { ActorState, EndReason, LocalActor } from '../../actors/association/actor-table.ts';
@@ -14,7 +15,18 @@ import { LOSSES } from '../carriers/mesh/move-reports.ts';
 import type { HeldKey } from '../transport/shard-keys.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext } from '../transport/transport.ts';
-import { type Failure, failure, MOVED, type Outcome, REQUEST, type State } from './protocol.ts';
+import {
+  type Failure,
+  failure,
+  MOVED,
+  type Outcome,
+  RECEIPTS,
+  REQUEST,
+  type State,
+  type Update,
+  versionOf,
+} from './protocol.ts';
+import { Receipts } from './receipts.ts';
 import type { RoomCodec } from './room-codec.ts';
 import { type MachineOwner, RoomMachine } from './room-machine.ts';
 
@@ -37,6 +49,10 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   /** Null while the key is vacant. The input is kept encoded, since the machine may modify it. */
   #creation: { readonly id: number; readonly input: Uint8Array } | null = null;
   #revision = 0;
+  /** The revisions that presence has caused. */
+  #presenceRevisions = 0;
+  #version: string | undefined;
+  #receipts: Receipts | undefined;
   #machine: RoomMachine | null = null;
   /** The state of a machine that has finished or moved. */
   #last: State | undefined;
@@ -66,6 +82,26 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
 
   get state(): State | undefined {
     return this.#machine?.state ?? this.#last;
+  }
+
+  /** Distinguishes this room from others that had its key. */
+  get life(): string | null {
+    return this.#creation && String(this.#creation.id);
+  }
+
+  /** The version of the machine that made the state. A final state moves to any version. */
+  get version(): string | undefined {
+    return this.#version;
+  }
+
+  get update(): Update {
+    const id = this.#creation?.id ?? null;
+    return [id, this.#revision, this.state, this.#version, this.#machine?.namedDelays];
+  }
+
+  get receipts(): Receipts {
+    this.#receipts ??= new Receipts();
+    return this.#receipts;
   }
 
   get maxStateBytes(): number {
@@ -100,14 +136,16 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
 
   /**
    * Continues a room of the former owner, or throws the reason why it cannot. Of two rooms, the one
-   * with more history stays. By age, a hung node would erase played rooms when it wakes.
+   * with more history stays. By age, a hung node would erase played rooms when it wakes. Presence
+   * is no history, or an empty room would win by being watched.
    */
   adopt({ bytes, savedAt }: SavedState): void {
     const moved = this.host.moveCodec.read(MOVED, bytes);
     const input = moved && this.host.codec.read(REQUEST, moved.input);
     if (!moved || !input) throw new Error('its state has arrived in an unknown format');
-    if (this.exists && moved.revision <= this.#revision) throw new Error(LOSSES.duplicate);
-    const { id, machine: state } = moved;
+    const { id, machine: state, presenceRevisions = 0 } = moved;
+    const isLonger = moved.revision - presenceRevisions > this.#revision - this.#presenceRevisions;
+    if (this.exists && !isLonger) throw new Error(LOSSES.duplicate);
     const next =
       state instanceof Uint8Array
         ? new RoomMachine(this, input[0], { bytes: state, savedAt })
@@ -118,6 +156,11 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     }
     this.#creation = { id, input: moved.input };
     this.#revision = moved.revision;
+    this.#presenceRevisions = presenceRevisions;
+    this.#version = moved.version;
+    this.#receipts = undefined;
+    const receipts = moved.receipts && this.host.moveCodec.read(RECEIPTS, moved.receipts);
+    if (receipts) this.receipts.restore(receipts, savedAt);
     this.#usedAt = savedAt - moved.unusedMs;
     if (next instanceof RoomMachine) return this.#start(next);
     this.#last = next;
@@ -138,6 +181,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   }
 
   removeIfUnused(forgetAfterMs: number): void {
+    this.#receipts?.expire(this.carrier.clock.now());
     const limitMs = this.exists ? forgetAfterMs : ROOMS.vacantMs;
     if (this.#unusedMs >= limitMs && !this.#machine?.isWaiting) this.forget();
   }
@@ -148,9 +192,14 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     this.#remove('normal', 'it was deleted');
   }
 
-  /** Removes a finished room. Its successor inherits its history, or a stale copy would win. */
+  /**
+   * Removes a finished room. Its successor inherits its history, or a stale copy would win, and its
+   * receipts, or a retried event would run in the new room.
+   */
   replacedBy(next: Room): void {
     next.#revision += this.#revision + 1;
+    next.#presenceRevisions += this.#presenceRevisions;
+    next.#receipts = this.#receipts;
     this.#remove('normal');
   }
 
@@ -184,8 +233,20 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
       revision: this.#revision,
       unusedMs: this.#unusedMs,
       machine,
+      version: this.#version,
+      presenceRevisions: this.#presenceRevisions,
     };
-    return { bytes: this.host.moveCodec.writeState(moved), savedAt };
+    const { moveCodec } = this.host;
+    const bytes = moveCodec.writeState(moved);
+    const receipts = this.#saveReceipts(MOVES.maxStateBytes - bytes.length, savedAt);
+    return { bytes: receipts ? moveCodec.writeState({ ...moved, receipts }) : bytes, savedAt };
+  }
+
+  /** Receipts get the space that the state has left, so that they never make a move fail. */
+  #saveReceipts(maxBytes: number, savedAt: number): Uint8Array | null {
+    if (!this.#receipts) return null;
+    const saved = this.#receipts.save(maxBytes, savedAt);
+    return saved.length > 0 ? this.host.moveCodec.write(saved) : null;
   }
 
   get #unusedMs(): number {
@@ -194,6 +255,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
 
   #start(machine: RoomMachine): void {
     this.#machine = machine;
+    this.#version = versionOf(this.host.machine);
     this.#publish?.();
     machine.start();
   }
@@ -217,7 +279,8 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     this.#usedAt = this.carrier.clock.now();
   }
 
-  changed(): void {
+  changed(isPresence: boolean): void {
+    if (isPresence) this.#presenceRevisions += 1;
     this.#revision += 1;
     this.#publish?.();
   }
@@ -235,7 +298,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   // ---- called by the node ---------------------------------------------------------------------
 
   snapshot(): ActorState {
-    return { state: [this.#creation?.id ?? null, this.#revision, this.state] };
+    return { state: this.update };
   }
 
   observe(publish: () => void): () => void {

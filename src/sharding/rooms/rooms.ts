@@ -6,6 +6,7 @@ import type { Actors, NodeRun } from '../../actors/actors.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
 import { withMatches } from '../../actors/refs/matches.ts';
 import { stream } from '../../actors/refs/observe.ts';
+import { ownedByThisCopy } from '../../errors/copies.ts';
 import { EntityError } from '../../errors/durable.ts';
 import { checkIfExists } from '../../errors/if-exists.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
@@ -15,6 +16,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import { type MeshCluster, MeshTransport } from '../carriers/mesh.ts';
 import { checkAskOptions, checkedKey } from './call-arguments.ts';
 import { Followers } from './followers.ts';
+import { LiveRooms, liveRooms } from './live-rooms.ts';
 import { RoomClient } from './room-client.ts';
 import { checkedKind } from './room-kind.ts';
 import { listRooms } from './room-list.ts';
@@ -82,6 +84,7 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
   const options = { clock, maxConcurrentHandlers: Infinity, handlerTimeoutMs: Infinity };
   const transport = new MeshTransport(internals, `rooms:${name}`, options, ROOMS.ownerWaitMs);
   const client = new RoomClient(internals, name, transport);
+  const live = new LiveRooms(kind, client, followers, internals.random);
 
   async function serve(node: ActorNode): Promise<void> {
     await actors.whenStarted();
@@ -90,13 +93,15 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
   }
   function begin({ node }: NodeRun): void {
     node.stops.add(() => followers.completeAll());
+    node.stops.add(() => live.watches.suspend());
     void client.begin(node, serve(node));
+    live.watches.resume();
   }
   actors.runStarts.add(begin);
   if (actors.openLife) begin(actors.openLife);
 
   const get = (key: string) => new RoomHandle(client, followers, checkedKey(key));
-  return {
+  const handle = {
     get,
     create: async (key: string, input: unknown, options?: RoomCreateOptions) => {
       const room = get(key);
@@ -107,6 +112,8 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
       client.request(checkedKey(key), 'forget', undefined, options),
     list: (query: unknown, options?: AskOptions) => listRooms(client, query, options),
   };
+  liveRooms.set(ownedByThisCopy(handle), live);
+  return handle;
 }
 
 async function create(

@@ -1,14 +1,11 @@
 /**
  * Optimistic concurrency for web requests. A request's access rules are checked against the
- * entity's state, and the request then carries that state as its expectation. The entity runs the
- * event only if its state still matches. So an event cannot run after another one has changed the
- * state that allowed it.
+ * state of a room or an entity, and the request then carries that state as its expectation. The
+ * owner runs the event only if the state still matches. So an event cannot run after another one
+ * has changed the state that allowed it.
  */
 import type { StateValue } from 'xstate';
-import { fieldsOf } from '../../../fields.ts';
-import type { Execution } from '../../executor/execution.ts';
-import { eventHash } from '../../record/event-hash.ts';
-import type { RecordCodec } from '../../record/record-codec.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
 
 /** Every field that is present must match the entity's current state. */
 export interface Expected {
@@ -18,7 +15,7 @@ export interface Expected {
    */
   readonly life?: string | null;
   /** The expected version of the kind's machine, on the node that runs the event. */
-  readonly version?: number;
+  readonly version?: number | string;
   readonly status?: string;
   readonly value?: StateValue;
   /** The expected values of some fields of the context. Other fields are not compared. */
@@ -35,27 +32,35 @@ export interface Expected {
  */
 export type Expectation = Expected | false;
 
-/** Whether the entity matches `expected`. `execution` is null if the entity does not exist. */
+interface Actual {
+  /** Null if the key has no room or entity. */
+  readonly life: string | null;
+  readonly version: number | string | undefined;
+  readonly snapshot: unknown;
+  /** Converts a part of the context into the form that readers get. */
+  shown?(part: unknown): unknown;
+}
+
+/** Whether the current state matches `expected`. `bytesOf` encodes a value as a message. */
 export function holds(
   expected: Expectation,
-  execution: Execution | null,
-  version: number,
-  codec: RecordCodec,
+  actual: Actual,
+  bytesOf: (part: unknown) => Uint8Array,
 ): boolean {
+  const { version, shown = (part) => part } = actual;
   if (expected === false || (expected.version ?? version) !== version) return false;
   const { life, status, value, context, wholeContext } = expected;
-  if (life !== undefined && life !== (execution?.generation ?? null)) return false;
-  const snapshot = fieldsOf(execution?.root.getSnapshot());
+  if (life !== undefined && life !== actual.life) return false;
+  const snapshot = fieldsOf(actual.snapshot);
   // Compare the values in their serialised form, because that is what the caller has seen. Objects
   // with a different key order thus differ. That is intended, because the order may carry meaning,
   // such as the order of players.
-  const bytesOf = (part: unknown) => codec.writeAsMessage(part);
   const isSame = (seen: unknown, present: unknown) =>
-    seen === present || Buffer.compare(bytesOf(seen), bytesOf(execution?.shown(present))) === 0;
+    seen === present || Buffer.compare(bytesOf(seen), bytesOf(shown(present))) === 0;
   try {
     return (
       (status === undefined || status === snapshot.status) &&
-      (value === undefined || eventHash([value], codec) === eventHash([snapshot.value], codec)) &&
+      (value === undefined || isSameValue(value, snapshot.value)) &&
       (wholeContext === undefined || isSame(wholeContext, snapshot.context)) &&
       Object.entries(context ?? {}).every(([name, seen]) =>
         isSame(seen, fieldsOf(snapshot.context)[name]),
@@ -65,4 +70,13 @@ export function holds(
     // A value that cannot be encoded as a message cannot be what the caller saw.
     return false;
   }
+}
+
+/** Compares two state values. The order of parallel regions has no meaning. */
+function isSameValue(a: unknown, b: unknown): boolean {
+  if (!isPlain(a) || !isPlain(b)) return a === b;
+  const names = Object.keys(a);
+  return (
+    names.length === Object.keys(b).length && names.every((name) => isSameValue(a[name], b[name]))
+  );
 }

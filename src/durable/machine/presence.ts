@@ -1,0 +1,164 @@
+/**
+ * Presence is ordinary state: leases in the context, and one delay. So it moves with a room, is
+ * stored with an entity, and expires when a web process dies.
+ */
+import { type ActionFunction, type EventObject, enqueueActions } from 'xstate';
+import { PRESENCE } from '../../limits/presence.ts';
+import { PRESENCE_EVENT, TRACKS_PRESENCE } from '../../sharding/live/presence-event.ts';
+import { now } from './now.ts';
+
+/** The events of `trackPresence`. Add them to a machine's events. `by` is the id of a caller. */
+export type PresenceEvent =
+  | {
+      readonly type: 'presence';
+      /** The id of the reporting handler. Without it, the event only expires leases. */
+      readonly from?: string;
+      /** All callers who are present through that handler. */
+      readonly callers?: readonly string[];
+      /** True if the handler is stopping, so that its callers must reconnect to another. */
+      readonly isLast?: boolean;
+    }
+  | { readonly type: 'viewer.joined'; readonly by: string }
+  | { readonly type: 'viewer.left'; readonly by: string };
+
+type Report = Extract<PresenceEvent, { type: 'presence' }>;
+
+interface Lease {
+  /** The handler that renews the lease. Null for a grace period, which nobody renews. */
+  readonly from: string | null;
+  readonly callers: readonly string[];
+  readonly until: number;
+  readonly isExtended?: true;
+}
+
+interface Tracked {
+  readonly online: readonly string[];
+  readonly presence?: readonly Lease[];
+}
+
+const DELAY = 'chartmesh.presence';
+
+/**
+ * The action for the event `presence`, at the root of a room's or an entity's machine. It keeps the
+ * ids of the callers who pass the rule `present` of `expose` in `context.online`, in their order of
+ * arrival. After updating that list, it raises `viewer.left` and `viewer.joined`, with the caller's
+ * id as `by`. A caller with several tabs counts once.
+ *
+ * The context must begin with `online: []`. The action keeps its leases in `context.presence`,
+ * which the machine must not modify, and a `view` should not show.
+ *
+ * | A caller leaves when                          | after                    |
+ * | --------------------------------------------- | ------------------------ |
+ * | its last tab closes, or a rule ends its right | 5 s, to cover a reload   |
+ * | its hidden page stops polling                 | 25 s                     |
+ * | its handler stops, and it does not reconnect  | 20 s                     |
+ * | its handler dies, and it does not reconnect   | at most 45 s             |
+ * | its network fails silently                    | at most `streamMs` + 5 s |
+ *
+ * A handler's lease lasts 30 s. When the machine finds it expired, its callers get 15 s more from
+ * that moment. So open pages have time to return after a database outage or a stalled node.
+ *
+ * @example
+ * ```ts
+ * import { type PresenceEvent, trackPresence } from 'chartmesh/machine';
+ * import { setup } from 'xstate';
+ *
+ * export const table = setup({
+ *   types: { context: {} as { online: string[] }, events: {} as PresenceEvent },
+ * }).createMachine({
+ *   context: { online: [] },
+ *   on: { presence: { actions: trackPresence() } },
+ *   initial: 'playing',
+ *   states: {
+ *     playing: { on: { 'viewer.left': 'paused' } },
+ *     paused: { on: { 'viewer.joined': 'playing' } },
+ *   },
+ * });
+ * ```
+ */
+export function trackPresence<
+  TContext extends { readonly online: readonly string[] },
+  TExpressionEvent extends EventObject,
+  TEvent extends EventObject,
+>(): ActionFunction<
+  TContext,
+  TExpressionEvent,
+  TEvent,
+  undefined,
+  never,
+  never,
+  never,
+  never,
+  never
+>;
+export function trackPresence(): unknown {
+  const action = enqueueActions<Tracked, Report, undefined, PresenceEvent>(
+    ({ context, event, enqueue, self }) => {
+      check(context, event);
+      const at = now(self);
+      const leases = (context.presence ?? []).map((lease) => extended(lease, at));
+      const presence = withReport(leases, event, at).filter(
+        ({ callers, until }) => callers.length > 0 && until > at,
+      );
+      const all = [...new Set(presence.flatMap(({ callers }) => callers))];
+      const left = without(context.online, all);
+      const joined = without(all, context.online);
+      enqueue.assign({ presence, online: [...without(context.online, left), ...joined] });
+      enqueue.cancel(DELAY);
+      if (presence.length > 0) {
+        const delay = Math.min(...presence.map(({ until }) => until)) - at;
+        enqueue.raise({ type: PRESENCE_EVENT }, { id: DELAY, delay });
+      }
+      for (const by of left) enqueue.raise({ type: 'viewer.left', by });
+      for (const by of joined) enqueue.raise({ type: 'viewer.joined', by });
+    },
+  );
+  return Object.assign(action, { [TRACKS_PRESENCE]: true });
+}
+
+function check({ online, presence = [] }: Tracked, event: Report): void {
+  if (!Array.isArray(online) || !Array.isArray(presence)) {
+    throw new TypeError('trackPresence() needs a context with `online: []` and no own `presence`');
+  }
+  const { type, from = '', callers = [] } = event;
+  const isReport =
+    type === PRESENCE_EVENT &&
+    Reflect.get(event, 'by') === undefined &&
+    Array.isArray(callers) &&
+    callers.length <= PRESENCE.maxCallers &&
+    [from, ...callers].every((id) => typeof id === 'string');
+  if (isReport) return;
+  throw new TypeError(
+    `trackPresence() takes only the event \`presence\` of a web handler, with at most ${PRESENCE.maxCallers} callers`,
+  );
+}
+
+/** The extension counts from now, because the machine may have been unable to receive reports. */
+function extended(lease: Lease, at: number): Lease {
+  const { from, callers, until, isExtended } = lease;
+  const isOverdue = at >= (from === null ? until + PRESENCE.lateMs : until);
+  if (isExtended || !isOverdue) return lease;
+  return { from: null, callers, until: at + PRESENCE.extensionMs, isExtended: true };
+}
+
+function withReport(leases: readonly Lease[], report: Report, at: number): readonly Lease[] {
+  const { from, callers = [], isLast } = report;
+  if (from === undefined) return leases;
+  const gone = without(leases.find((lease) => lease.from === from)?.callers ?? [], callers);
+  const reported = [...callers, ...gone];
+  // A caller who has reconnected no longer needs an earlier grace period.
+  const updated = (lease: Lease) =>
+    lease.from === null ? { ...lease, callers: without(lease.callers, reported) } : lease;
+  return [
+    ...leases.filter((lease) => lease.from !== from).map(updated),
+    { from: null, callers: gone, until: at + PRESENCE.graceMs },
+    isLast
+      ? { from: null, callers, until: at + PRESENCE.returnMs }
+      : { from, callers, until: at + PRESENCE.leaseMs },
+  ];
+}
+
+function without(ids: readonly string[], others: readonly string[]): string[] {
+  const excluded = new Set(others);
+  return ids.filter((id) => !excluded.has(id));
+}

@@ -1,0 +1,103 @@
+/** Watches and polls the keys of a kind for pages, and notes which callers are present. */
+import type { Seen } from '../durable/live.ts';
+import { PRESENCE } from '../limits/presence.ts';
+import type { Caller } from './caller.ts';
+import type { Exposure } from './expose.ts';
+import { quickContext } from './own-context.ts';
+import { PresenceReports } from './presence-reports.ts';
+
+type Sink = Parameters<Exposure['live']['watch']>[1];
+
+interface Visit {
+  readonly caller: Caller;
+  readonly key: string;
+}
+
+export class Audience {
+  readonly #exposure: Exposure;
+  /** Null without the rule `present`. */
+  readonly #reports: PresenceReports | null;
+
+  constructor(exposure: Exposure, failed: (error: unknown) => void) {
+    this.#exposure = exposure;
+    this.#reports = exposure.isPresent && new PresenceReports(exposure.live, failed);
+  }
+
+  /** Reads the state. A present caller counts until its next poll is overdue. */
+  async poll(caller: Caller, key: string): Promise<Seen | null> {
+    const seen = await this.#exposure.live.read(key);
+    const visit = { caller, key };
+    if (this.#note(visit, seen)) this.#reports?.leave(key, caller.id, visit, PRESENCE.returnMs);
+    return seen;
+  }
+
+  /** Presence follows the states as they arrive, so a page cannot outlast a ban by not reading. */
+  watch(caller: Caller, key: string, sink: Sink): () => void {
+    const { live } = this.#exposure;
+    const visit = { caller, key };
+    const mayRead = (seen: Seen) => this.#isReader(visit, seen);
+    const reports = this.#reports;
+    if (!reports) return live.watch(key, { ...sink, mayRead });
+    let isAvailable = false;
+    let isPresent = false;
+    const error = (cause: unknown) => {
+      isAvailable = false;
+      sink.error(cause);
+    };
+    const unwatch = live.watch(key, {
+      ...sink,
+      mayRead,
+      error,
+      reported: (seen, progress) => isAvailable && sink.reported?.(seen, progress),
+      next: (seen, progress) => {
+        isAvailable = seen === null || seen.version === live.version;
+        try {
+          if (isAvailable) isPresent = this.#note(visit, seen);
+        } catch (cause) {
+          isPresent = false;
+          reports.leave(key, caller.id, visit);
+          return error(cause);
+        }
+        sink.next(seen, progress);
+      },
+    });
+    return () => {
+      unwatch();
+      // The handler itself ends a stream with an unavailable state, and its page will return.
+      const stayMs = isPresent && !isAvailable ? PRESENCE.returnMs : undefined;
+      reports.leave(key, caller.id, visit, stayMs);
+    };
+  }
+
+  close(): void {
+    this.#reports?.close();
+  }
+
+  /** Returns whether the caller is present. Throws the error of a rule or of a limit. */
+  #note(visit: Visit, seen: Seen | null): boolean {
+    const { live, mayRead, isPresent } = this.#exposure;
+    const { caller, key } = visit;
+    if (!this.#reports || (seen && seen.version !== live.version)) return false;
+    const counts =
+      seen?.state.status === 'active' &&
+      mayRead(factsOf(visit, seen)) &&
+      isPresent?.(factsOf(visit, seen)) === true;
+    if (counts) this.#reports.enter(key, seen.life, caller.id, visit);
+    else this.#reports.leave(key, caller.id, visit, 0);
+    return counts;
+  }
+
+  #isReader(visit: Visit, seen: Seen): boolean {
+    const { live, mayRead } = this.#exposure;
+    try {
+      return seen.version === live.version && mayRead(factsOf(visit, seen));
+    } catch {
+      // The rule throws again for the caller's view, which reports the error.
+      return false;
+    }
+  }
+}
+
+function factsOf({ caller, key }: Visit, { state: { value, context } }: Seen): object {
+  return { caller, key, value, context: quickContext(context) };
+}

@@ -94,14 +94,21 @@ const MUTANTS = [
     edits: [edit(TURNS, 'Math.min(heldBy(own), ', 'Math.min(')],
   },
   {
-    name: 'shares: a read starts no turn',
+    name: 'shares: the first node keeps all permits',
     rule: 'a busy node did not keep its share',
+    seed: 4,
     plan: 'shares',
+    edits: [edit(TURNS, 'mostKeptBy(own, ledger, granted)', 'heldBy(own)')],
+  },
+  {
+    name: 'shares: a read starts no turn',
+    test: shares('writes only its heartbeats'),
     edits: [edit(PERMITS, 'this.#startTurn(sight, 0);', ';')],
   },
   {
     name: 'shares: steps that their group holds back take up room',
     rule: 'a tenant at its cap delayed others',
+    seed: 2,
     plan: 'shares',
     edits: [edit(PERMITS, 'if (this.#groupCaps === null) return', 'return')],
   },

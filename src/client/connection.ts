@@ -107,7 +107,7 @@ export function connectionTo(server: Server): Connection {
     if (watchers.delete(watcher)) watchers.set(watcher, isWanted);
   }
 
-  function restart(): void {
+  function restart(firstPauseMs: number = CLIENT.gatherMs): void {
     running?.abort();
     running = new AbortController();
     if (watchers.size === 0) {
@@ -115,10 +115,13 @@ export function connectionTo(server: Server): Connection {
       listening?.abort();
       return report('idle');
     }
-    void keepWatching(running.signal);
+    void keepWatching(running.signal, firstPauseMs);
     if (state.getSnapshot().status !== 'idle') return;
     listening = new AbortController();
-    page?.onChange(restart, listening.signal);
+    page?.onChange(
+      () => restart(page.isHidden() ? CLIENT.firstHiddenPollMs : undefined),
+      listening.signal,
+    );
     report('connecting');
   }
 
@@ -130,8 +133,8 @@ export function connectionTo(server: Server): Connection {
     else isRefreshDue = true;
   }
 
-  async function keepWatching(signal: AbortSignal): Promise<void> {
-    for (let pauseMs: number = CLIENT.gatherMs; ; ) {
+  async function keepWatching(signal: AbortSignal, firstPauseMs: number): Promise<void> {
+    for (let pauseMs = firstPauseMs; ; ) {
       await pause(clock, pauseMs, signal);
       if (signal.aborted) return;
       prune();

@@ -30,6 +30,8 @@ export const CLIENT = {
   pollMs: 2_000,
   /** Polling interval of a hidden page. */
   hiddenPollMs: 15_000,
+  /** A closing tab is hidden first. If it polled at once, its caller would stay present. */
+  firstHiddenPollMs: 900,
   /** Batching window: the components of one render subscribe within it and share a request. */
   gatherMs: 10,
   /**

@@ -38,8 +38,9 @@ export const ROOMS = {
   maxReceipts: 50_000,
   /** The length of each hash in a receipt, in base64: 96 bits. */
   digestLength: 16,
-  /** An upper bound for an encoded receipt without its outcome. */
-  receiptBytes: 72,
+  /** An upper bound for an encoded receipt with a short outcome, such as undefined or a number. */
+  receiptBytes: 78,
+  reservedOutcomeBytes: 10,
   /** Outcomes up to this size are always kept. Larger ones share `maxOutcomeBytes` in a room. */
   smallOutcomeBytes: 64,
   maxOutcomeBytes: 1_048_576,

@@ -64,8 +64,9 @@ const exposures = new WeakMap<object, Exposure>();
  * - A retried event runs once, because the room keeps a receipt for each caller's last 100 events,
  *   for five minutes. With 50,000 receipts, it refuses events that need more as `unavailable`.
  * - Receipts pass to a room that replaces a finished one. They move with the room, in the space
- *   that its state leaves of 4 MB. A crash or `forget` deletes them, so a retried `create` or first
- *   event can create the room again.
+ *   that its state leaves of 4 MB; the node warns of the rest with `CHARTMESH_RECEIPTS_DROPPED`.
+ * - A crash or `forget` deletes the receipts. A retried `create` can then undo the `forget`, and a
+ *   retried event can run in the key's next room.
  * - The receipts of a room keep the newest 1 MiB of replies above 64 bytes. A retry whose reply is
  *   gone is `failed` with `delivered: 'yes'`. So is an event that still awaits its reply when the
  *   room moves or is deleted, or after `askMs`.

@@ -613,6 +613,20 @@ describe('the connection', () => {
     expect(client.connection.getSnapshot()).toEqual({ status: 'offline', cause });
   });
 
+  test('does not poll in the moment in which a closing tab is hidden', async () => {
+    const shop = await Shop.open();
+    const { document } = browser();
+    shop
+      .client('ann')
+      .entity('orders', 'o-1')
+      .subscribe(() => {});
+    await shop.sim.advance(1_000);
+    document.hidden = true;
+    document.dispatchEvent(new Event('visibilitychange'));
+    await shop.sim.advance(800);
+    expect(shop.requests).toEqual(['watch']);
+  });
+
   test('polls in a fifth tab, and while the page is hidden', { tags: 'slow' }, async () => {
     const shop = await Shop.open();
     const { document } = browser();

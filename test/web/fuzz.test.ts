@@ -1,6 +1,7 @@
 /** Requests with random parts, derived from valid ones. Set `SEED` to try others. */
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { ENGINES } from './engines.ts';
 import { SECRET } from './orders.ts';
 import { requestOf, Shop } from './shop.ts';
 
@@ -43,27 +44,30 @@ const requests = fc.tuple(
   fc.oneof({ arbitrary: json, weight: 8 }, damaged, fc.uint8Array(), fc.json()),
 );
 
-test("no input crashes the handler, leaks a secret, or changes another user's order", {
-  tags: 'slow',
-}, async () => {
-  const shop = await Shop.open({ limits: { requestBurst: 10_000 } });
-  await shop.tell({ type: 'note', text: 'private' });
-  await shop.settle(shop.orders().create('o-2', { owner: 'eve', cents: 0 }));
-  const before = await shop.stored();
-  const statuses = new Set<number>();
-  for (const [action, bytes] of fc.sample(requests, { seed, numRuns: 1_000 })) {
-    const response = await shop.settle(shop.api()(requestOf(action, bytes, { user: 'eve' })));
-    const answer = await shop.settle(response.text());
-    const input = `${action} ${Buffer.from(bytes).toString().slice(0, 2_000)}`;
-    statuses.add(response.status);
-    expect(shop.errors, input).toEqual([]);
-    expect(answer, input).not.toMatch(new RegExp(`${SECRET}|private`));
-    for (const line of answer.split('\n\n').filter(Boolean)) JSON.parse(line.replace(/^data:/, ''));
-  }
-  expect([...statuses].filter((status) => status !== 413).sort()).toEqual([
-    200, 400, 403, 404, 409, 422,
-  ]);
-  expect(await shop.stored()).toEqual(before);
-  expect(await shop.stored('o-2')).toMatchObject({ owner: 'eve', intrusions: 0 });
-  expect(Object.keys(Object.prototype)).toEqual([]);
+describe.each(ENGINES)('with %s:', (engine) => {
+  test("no input crashes the handler, leaks a secret, or changes another user's order", {
+    tags: 'slow',
+  }, async () => {
+    const shop = await Shop.open({ engine, limits: { requestBurst: 10_000 } });
+    await shop.tell({ type: 'note', text: 'private' });
+    await shop.settle(shop.orders().create('o-2', { owner: 'eve', cents: 0 }));
+    const before = await shop.stored();
+    const statuses = new Set<number>();
+    for (const [action, bytes] of fc.sample(requests, { seed, numRuns: 1_000 })) {
+      const response = await shop.settle(shop.api()(requestOf(action, bytes, { user: 'eve' })));
+      const answer = await shop.settle(response.text());
+      const input = `${action} ${Buffer.from(bytes).toString().slice(0, 2_000)}`;
+      statuses.add(response.status);
+      expect(shop.errors, input).toEqual([]);
+      expect(answer, input).not.toMatch(new RegExp(`${SECRET}|private`));
+      for (const line of answer.split('\n\n').filter(Boolean))
+        JSON.parse(line.replace(/^data:/, ''));
+    }
+    expect([...statuses].filter((status) => status !== 413).sort()).toEqual([
+      200, 400, 403, 404, 409, 422,
+    ]);
+    expect(await shop.stored()).toEqual(before);
+    expect(await shop.stored('o-2')).toMatchObject({ owner: 'eve', intrusions: 0 });
+    expect(Object.keys(Object.prototype)).toEqual([]);
+  });
 });

@@ -1,4 +1,5 @@
 /** A shop on simulated nodes, each with a handler, behind a round-robin proxy. */
+
 import { onTestFinished } from 'vitest';
 import { type ConnectOptions, connect } from '../../src/client/index.ts';
 import type { Frame } from '../../src/client/protocol.ts';
@@ -6,12 +7,18 @@ import { type EntityCluster, entities } from '../../src/durable/index.ts';
 import { fieldsOf } from '../../src/fields.ts';
 import { createSimulation, type Simulation, seededRandom } from '../../src/testing/index.ts';
 import { type Caller, type WebOptions, web } from '../../src/web/index.ts';
+import { type Engine, serve } from './engines.ts';
 import { exposeOrders, type OrderEvent, orderKind } from './orders.ts';
 
-export type Options = Partial<Omit<WebOptions<never, unknown>, 'kinds'>>;
+export type Options = Partial<Omit<WebOptions<never, unknown>, 'kinds'>> & { engine?: Engine };
 
-export function apiOn(cluster: EntityCluster, options: Options = {}) {
-  const orders = exposeOrders(entities(cluster, orderKind));
+/** `rooms` can be called only once for a name. */
+const roomsOn = new WeakMap<object, Parameters<typeof exposeOrders>[0]>();
+
+export function apiOn(cluster: EntityCluster, { engine = 'entities', ...options }: Options = {}) {
+  const handle = serve(engine, cluster, orderKind);
+  if (engine === 'rooms') roomsOn.set(cluster, handle);
+  const orders = exposeOrders(handle);
   return web({ caller: callerOf, ...options, kinds: { orders } });
 }
 
@@ -96,7 +103,8 @@ export class Shop {
   }
 
   orders(node = 'n1') {
-    return entities<typeof orderKind>(this.sim.node(node).cluster, { name: 'orders' });
+    const { cluster } = this.sim.node(node);
+    return roomsOn.get(cluster) ?? entities<typeof orderKind>(cluster, { name: 'orders' });
   }
 
   settle<T>(promise: Promise<T>): Promise<T> {

@@ -1,212 +1,227 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { ENGINES } from './engines.ts';
 import { SECRET } from './orders.ts';
 import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
 
 const ANN = { user: 'ann' };
 const MISSING = { status: 'missing' };
 
-test('each caller gets its own view, and no frame for a transition that it cannot see', {
-  tags: 'slow',
-}, async () => {
-  const shop = await Shop.open({ nodes: 2 });
-  const ann = await shop.watch(ANN, ['o-1'], 'n2');
-  const clerk = await shop.watch({ user: 'clerk' });
-  const bob = await shop.watch({ user: 'bob' });
-  await shop.tell({ type: 'review' });
-  await shop.sim.advance(500);
-  expect(statesIn(ann)).toMatchObject([{ can: ['crash', 'add', 'transfer', 'note'] }]);
-  expect(statesIn(clerk)).toMatchObject([
-    { can: [], context: { reviews: 0 } },
-    { can: [], context: { reviews: 1 } },
-  ]);
-  expect(statesIn(bob)).toEqual([MISSING]);
-  expect(JSON.stringify([ann, clerk, bob])).not.toMatch(new RegExp(`${SECRET}|fraudCheck|owner`));
-});
+describe.each(ENGINES)('with %s:', (engine) => {
+  /** A room that is missing, or that no watcher may read, is polled. */
+  const pollMs = engine === 'rooms' ? 2_000 : 0;
 
-test('a transition can revoke a permission based on the context, and another can restore it', {
-  tags: 'slow',
-}, async () => {
-  const shop = await Shop.open();
-  const frames = await shop.watch(ANN);
-  await shop.tell({ type: 'transfer', to: 'bob' });
-  await shop.tell({ type: 'note', text: 'for Bob' });
-  await shop.tell({ type: 'note', text: 'for all' });
-  await shop.sim.advance(500);
-  expect(statesIn(frames).slice(1)).toEqual([MISSING]);
-  await shop.tell({ type: 'transfer', to: 'ann' });
-  await shop.sim.advance(500);
-  expect(statesIn(frames).map(({ status }) => status)).toEqual(['active', 'missing', 'active']);
-  expect(JSON.stringify(frames)).not.toContain('for Bob');
-});
-
-test('a stream ends when its token expires', async () => {
-  const shop = await Shop.open();
-  const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 3_000 });
-  await shop.sim.advance(2_400);
-  expect(frames.map(({ type }) => type)).toEqual(['hello', 'state']);
-  await shop.sim.advance(200);
-  expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'bye']);
-});
-
-test('no state is sent after the token expires, even if the wall clock has jumped', async () => {
-  const shop = await Shop.open();
-  const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 30_000 });
-  shop.sim.jumpWall('n1', 31_000);
-  await shop.tell({ type: 'note', text: 'late' });
-  await shop.sim.advance(500);
-  expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'bye']);
-});
-
-test('a stream pings, and ends within a minute, so that `caller` runs again', async () => {
-  const shop = await Shop.open();
-  const frames = await shop.watch(ANN);
-  await shop.sim.advance(47_000);
-  expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'ping', 'ping', 'ping']);
-  await shop.sim.advance(12_500);
-  expect(frames.at(-1)).toEqual({ type: 'bye' });
-});
-
-test('`forget` hides an entity, even a finished one, and the next one is a new generation', {
-  tags: 'slow',
-}, async () => {
-  const shop = await Shop.open({ nodes: 2 });
-  await shop.ask('ann', { type: 'add', cents: 1 });
-  await shop.tell({ type: 'pay' });
-  await shop.tell({ type: 'ship' });
-  const frames = await shop.watch(ANN, ['o-1'], 'n2');
-  await shop.settle(shop.orders().forget('o-1'));
-  expect(statesIn(await shop.watch(ANN, ['o-1'], 'n2'))).toEqual([MISSING]);
-  await shop.settle(shop.orders().create('o-1', { owner: 'ann', cents: 2 }));
-  await shop.sim.advance(500);
-  const [first, gone, second] = statesIn(frames);
-  expect([first?.status, gone, second?.status]).toEqual(['done', MISSING, 'active']);
-  expect(second?.life).not.toBe(first?.life);
-});
-
-test('a slow reader gets the newest state, and delays no other', { tags: 'slow' }, async () => {
-  const shop = await Shop.open();
-  const slow = await shop.stream(ANN);
-  const quick = await shop.watch(ANN);
-  for (let n = 1; n <= 20; n += 1) {
-    await shop.ask('ann', { type: 'add', cents: 1 });
-    await shop.sim.advance(100);
-  }
-  const late = framesOf(slow);
-  await shop.sim.advance(100);
-  expect(statesIn(quick)).toHaveLength(21);
-  expect(statesIn(late)).toMatchObject([{ context: { cents: 20 } }]);
-});
-
-test('a reader that reads nothing loses its slot, and gets no state afterwards', async () => {
-  const shop = await Shop.open({ limits: { streamsPerCaller: 1 } });
-  const stuck = await shop.stream(ANN);
-  await shop.sim.advance(60_000);
-  expect((await shop.stream(ANN)).status).toBe(200);
-  const frames = framesOf(stuck);
-  await shop.sim.advance(100);
-  expect(frames.map(({ type }) => type)).toEqual(['hello', 'bye']);
-});
-
-test('an abort ends the stream of a request that the server no longer references', async () => {
-  const shop = await Shop.open({ limits: { streamsPerCaller: 1 } });
-  const leaving = new AbortController();
-  await shop.api()(new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal }));
-  setFlagsFromString('--expose-gc');
-  for (let round = 0; round < 3; round += 1) {
-    await new Promise(setImmediate);
-    runInNewContext('gc')();
-  }
-  leaving.abort();
-  expect((await shop.stream(ANN)).status).toBe(200);
-});
-
-test('streams are limited per caller and in total, and one that ends frees its slot', async () => {
-  const shop = await Shop.open({ limits: { streamsPerCaller: 2, streams: 3 } });
-  const statusOf = async (user: string) => (await shop.stream({ user })).status;
-  const cancelled = await shop.stream(ANN);
-  const leaving = new AbortController();
-  const aborted = new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal });
-  await shop.api()(aborted);
-  expect(await (await shop.stream(ANN)).json()).toEqual({
-    error: { reason: 'too_many_streams', delivered: 'no' },
-  });
-  expect([await statusOf('bob'), await statusOf('eve')]).toEqual([200, 429]);
-  expect(shop.errors.map(({ error }) => String(error))).toEqual([
-    expect.stringMatching(/"ann" exceeds limits.streamsPerCaller \(2\).* Behind a proxy/),
-    expect.stringContaining('"eve" exceeds limits.streams (3)'),
-  ]);
-  await cancelled.body?.cancel();
-  leaving.abort();
-  expect(aborted.signal.aborted).toBe(true);
-  expect([await statusOf('ann'), await statusOf('ann')]).toEqual([200, 200]);
-});
-
-test('a stream has at most 100 entities, and a bad key does not affect the others', async () => {
-  const shop = await Shop.open();
-  const keys = ['o-1', '', '\0', ...Array.from({ length: 97 }, (_, n) => `none-${n}`)];
-  const statuses = statesIn(await shop.watch(ANN, keys)).map(({ status }) => status);
-  expect(statuses.sort()).toEqual(['active', ...Array(99).fill('missing')]);
-  expect((await shop.stream(ANN, [...keys, 'more'])).status).toBe(413);
-});
-
-test('an entity that is named twice is watched once', async () => {
-  const shop = await Shop.open();
-  expect(statesIn(await shop.watch(ANN, ['o-1', 'o-1']))).toHaveLength(1);
-});
-
-test.each(['stateBytesPerCaller', 'stateBytes'])(
-  'beyond %s an entity is unavailable, until a stream frees its memory',
-  async (limit) => {
-    const shop = await Shop.open({ limits: { [limit]: 30_000 } });
-    await shop.settle(shop.orders().create('o-2', { owner: 'ann', cents: 0 }));
-    for (const key of ['o-1', 'o-2']) await shop.tell({ type: 'note', text: 'x'.repeat(1e4) }, key);
-    const statusOf = async (key: string, user = ANN) =>
-      statesIn(await shop.watch(user, [key]))[0]?.status;
-    expect([await statusOf('o-1'), await statusOf('o-1')]).toEqual(['active', 'active']);
-    expect([await statusOf('o-2'), await statusOf('o-2')]).toEqual(['unavailable', 'unavailable']);
-    expect(await statusOf('o-2', { user: 'bob' })).toBe('missing');
-    expect(shop.errors).toMatchObject([
-      { error: { code: 'WEB_STREAM_LIMIT', message: expect.stringContaining(`${limit} (30000)`) } },
+  test('each caller gets its own view, and no frame for a transition that it cannot see', {
+    tags: 'slow',
+  }, async () => {
+    const shop = await Shop.open({ engine, nodes: 2 });
+    const ann = await shop.watch(ANN, ['o-1'], 'n2');
+    const clerk = await shop.watch({ user: 'clerk' });
+    const bob = await shop.watch({ user: 'bob' });
+    await shop.tell({ type: 'review' });
+    await shop.sim.advance(500);
+    expect(statesIn(ann)).toMatchObject([{ can: ['crash', 'add', 'transfer', 'note'] }]);
+    expect(statesIn(clerk)).toMatchObject([
+      { can: [], context: { reviews: 0 } },
+      { can: [], context: { reviews: 1 } },
     ]);
+    expect(statesIn(bob)).toEqual([MISSING]);
+    expect(JSON.stringify([ann, clerk, bob])).not.toMatch(new RegExp(`${SECRET}|fraudCheck|owner`));
+  });
+
+  test('a transition can revoke a permission based on the context, and another can restore it', {
+    tags: 'slow',
+  }, async () => {
+    const shop = await Shop.open({ engine });
+    const frames = await shop.watch(ANN);
+    await shop.tell({ type: 'transfer', to: 'bob' });
+    await shop.tell({ type: 'note', text: 'for Bob' });
+    await shop.tell({ type: 'note', text: 'for all' });
+    await shop.sim.advance(500);
+    expect(statesIn(frames).slice(1)).toEqual([MISSING]);
+    await shop.tell({ type: 'transfer', to: 'ann' });
+    await shop.sim.advance(pollMs + 500);
+    expect(statesIn(frames).map(({ status }) => status)).toEqual(['active', 'missing', 'active']);
+    expect(JSON.stringify(frames)).not.toContain('for Bob');
+  });
+
+  test('a stream ends when its token expires', async () => {
+    const shop = await Shop.open({ engine });
+    const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 3_000 });
+    await shop.sim.advance(2_400);
+    expect(frames.map(({ type }) => type)).toEqual(['hello', 'state']);
+    await shop.sim.advance(200);
+    expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'bye']);
+  });
+
+  test('no state is sent after the token expires, even if the wall clock has jumped', async () => {
+    const shop = await Shop.open({ engine });
+    const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 30_000 });
+    shop.sim.jumpWall('n1', 31_000);
+    await shop.tell({ type: 'note', text: 'late' });
+    await shop.sim.advance(500);
+    expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'bye']);
+  });
+
+  test('a stream pings, and ends within a minute, so that `caller` runs again', async () => {
+    const shop = await Shop.open({ engine });
+    const frames = await shop.watch(ANN);
+    await shop.sim.advance(47_000);
+    expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'ping', 'ping', 'ping']);
+    await shop.sim.advance(12_500);
+    expect(frames.at(-1)).toEqual({ type: 'bye' });
+  });
+
+  test('`forget` hides an entity, even a finished one, and the next one is a new generation', {
+    tags: 'slow',
+  }, async () => {
+    const shop = await Shop.open({ engine, nodes: 2 });
+    await shop.ask('ann', { type: 'add', cents: 1 });
+    await shop.tell({ type: 'pay' });
+    await shop.tell({ type: 'ship' });
+    const frames = await shop.watch(ANN, ['o-1'], 'n2');
+    await shop.settle(shop.orders().forget('o-1'));
+    expect(statesIn(await shop.watch(ANN, ['o-1'], 'n2'))).toEqual([MISSING]);
+    await shop.settle(shop.orders().create('o-1', { owner: 'ann', cents: 2 }));
+    await shop.sim.advance(pollMs + 500);
+    const [first, gone, second] = statesIn(frames);
+    expect([first?.status, gone, second?.status]).toEqual(['done', MISSING, 'active']);
+    expect(second?.life).not.toBe(first?.life);
+  });
+
+  test('a slow reader gets the newest state, and delays no other', { tags: 'slow' }, async () => {
+    const shop = await Shop.open({ engine });
+    const slow = await shop.stream(ANN);
+    const quick = await shop.watch(ANN);
+    for (let n = 1; n <= 20; n += 1) {
+      await shop.ask('ann', { type: 'add', cents: 1 });
+      await shop.sim.advance(100);
+    }
+    const late = framesOf(slow);
+    await shop.sim.advance(100);
+    expect(statesIn(quick)).toHaveLength(21);
+    expect(statesIn(late)).toMatchObject([{ context: { cents: 20 } }]);
+  });
+
+  test('a reader that reads nothing loses its slot, and gets no state afterwards', async () => {
+    const shop = await Shop.open({ engine, limits: { streamsPerCaller: 1 } });
+    const stuck = await shop.stream(ANN);
     await shop.sim.advance(60_000);
-    expect(await statusOf('o-2')).toBe('active');
-  },
-);
+    expect((await shop.stream(ANN)).status).toBe(200);
+    const frames = framesOf(stuck);
+    await shop.sim.advance(100);
+    expect(frames.map(({ type }) => type)).toEqual(['hello', 'bye']);
+  });
 
-test('a poll ends after the first states', async () => {
-  const shop = await Shop.open();
-  const entities = ['o-1', 'o-2'].map((key) => ({ kind: 'orders', key }));
-  const frames = framesOf(await shop.api()(requestOf('watch', { entities, poll: true })));
-  await shop.sim.advance(500);
-  expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'state', 'bye']);
-});
+  test('an abort ends the stream of a request that the server no longer references', async () => {
+    const shop = await Shop.open({ engine, limits: { streamsPerCaller: 1 } });
+    const leaving = new AbortController();
+    await shop.api()(new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal }));
+    setFlagsFromString('--expose-gc');
+    for (let round = 0; round < 3; round += 1) {
+      await new Promise(setImmediate);
+      runInNewContext('gc')();
+    }
+    leaving.abort();
+    expect((await shop.stream(ANN)).status).toBe(200);
+  });
 
-test('an entity that cannot be read is unavailable, and its stream ends soon', async () => {
-  const shop = await Shop.open();
-  shop.sim.store.cut('n1');
-  const frames = await shop.watch(ANN);
-  await shop.sim.advance(15_000);
-  expect(statesIn(frames)).toEqual([{ status: 'unavailable' }]);
-  expect(frames.at(-1)).toEqual({ type: 'bye' });
-  shop.sim.restore();
-});
+  test('streams are limited per caller and in total, and one that ends frees its slot', async () => {
+    const shop = await Shop.open({ engine, limits: { streamsPerCaller: 2, streams: 3 } });
+    const statusOf = async (user: string) => (await shop.stream({ user })).status;
+    const cancelled = await shop.stream(ANN);
+    const leaving = new AbortController();
+    const aborted = new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal });
+    await shop.api()(aborted);
+    expect(await (await shop.stream(ANN)).json()).toEqual({
+      error: { reason: 'too_many_streams', delivered: 'no' },
+    });
+    expect([await statusOf('bob'), await statusOf('eve')]).toEqual([200, 429]);
+    expect(shop.errors.map(({ error }) => String(error))).toEqual([
+      expect.stringMatching(/"ann" exceeds limits.streamsPerCaller \(2\).* Behind a proxy/),
+      expect.stringContaining('"eve" exceeds limits.streams (3)'),
+    ]);
+    await cancelled.body?.cancel();
+    leaving.abort();
+    expect(aborted.signal.aborted).toBe(true);
+    expect([await statusOf('ann'), await statusOf('ann')]).toEqual([200, 200]);
+  });
 
-test('a reader with several pending reads gets each frame once', async () => {
-  const shop = await Shop.open();
-  const reader = (await shop.stream(ANN)).body?.getReader();
-  const reads = Promise.all(Array.from({ length: 5 }, () => reader?.read()));
-  await shop.sim.advance(500);
-  shop.api().close();
-  expect((await reads).map((read) => read?.done)).toEqual([false, false, false, true, true]);
-});
+  test('a stream has at most 100 entities, and a bad key does not affect the others', async () => {
+    const shop = await Shop.open({ engine });
+    const keys = ['o-1', '', '\0', ...Array.from({ length: 97 }, (_, n) => `none-${n}`)];
+    const statuses = statesIn(await shop.watch(ANN, keys)).map(({ status }) => status);
+    expect(statuses.sort()).toEqual(['active', ...Array(99).fill('missing')]);
+    expect((await shop.stream(ANN, [...keys, 'more'])).status).toBe(413);
+  });
 
-test('`close` ends all streams, and responds to later requests with 503', async () => {
-  const shop = await Shop.open();
-  const frames = await shop.watch(ANN);
-  shop.api().close();
-  await shop.sim.advance(1);
-  expect(frames.at(-1)).toEqual({ type: 'bye' });
-  expect((await shop.stream(ANN)).status).toBe(503);
+  test('an entity that is named twice is watched once', async () => {
+    const shop = await Shop.open({ engine });
+    expect(statesIn(await shop.watch(ANN, ['o-1', 'o-1']))).toHaveLength(1);
+  });
+
+  test.each(['stateBytesPerCaller', 'stateBytes'])(
+    'beyond %s an entity is unavailable, until a stream frees its memory',
+    async (limit) => {
+      const shop = await Shop.open({ engine, limits: { [limit]: 30_000 } });
+      await shop.settle(shop.orders().create('o-2', { owner: 'ann', cents: 0 }));
+      for (const key of ['o-1', 'o-2'])
+        await shop.tell({ type: 'note', text: 'x'.repeat(1e4) }, key);
+      const statusOf = async (key: string, user = ANN) =>
+        statesIn(await shop.watch(user, [key]))[0]?.status;
+      expect([await statusOf('o-1'), await statusOf('o-1')]).toEqual(['active', 'active']);
+      expect([await statusOf('o-2'), await statusOf('o-2')]).toEqual([
+        'unavailable',
+        'unavailable',
+      ]);
+      expect(await statusOf('o-2', { user: 'bob' })).toBe('missing');
+      expect(shop.errors).toMatchObject([
+        {
+          error: { code: 'WEB_STREAM_LIMIT', message: expect.stringContaining(`${limit} (30000)`) },
+        },
+      ]);
+      await shop.sim.advance(60_000);
+      expect(await statusOf('o-2')).toBe('active');
+    },
+  );
+
+  test('a poll ends after the first states', async () => {
+    const shop = await Shop.open({ engine });
+    const entities = ['o-1', 'o-2'].map((key) => ({ kind: 'orders', key }));
+    const frames = framesOf(await shop.api()(requestOf('watch', { entities, poll: true })));
+    await shop.sim.advance(500);
+    expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'state', 'bye']);
+  });
+
+  test.runIf(engine === 'entities')(
+    'an entity that cannot be read is unavailable, and its stream ends soon',
+    async () => {
+      const shop = await Shop.open({ engine });
+      shop.sim.store.cut('n1');
+      const frames = await shop.watch(ANN);
+      await shop.sim.advance(15_000);
+      expect(statesIn(frames)).toEqual([{ status: 'unavailable' }]);
+      expect(frames.at(-1)).toEqual({ type: 'bye' });
+      shop.sim.restore();
+    },
+  );
+
+  test('a reader with several pending reads gets each frame once', async () => {
+    const shop = await Shop.open({ engine });
+    const reader = (await shop.stream(ANN)).body?.getReader();
+    const reads = Promise.all(Array.from({ length: 5 }, () => reader?.read()));
+    await shop.sim.advance(500);
+    shop.api().close();
+    expect((await reads).map((read) => read?.done)).toEqual([false, false, false, true, true]);
+  });
+
+  test('`close` ends all streams, and responds to later requests with 503', async () => {
+    const shop = await Shop.open({ engine });
+    const frames = await shop.watch(ANN);
+    shop.api().close();
+    await shop.sim.advance(1);
+    expect(frames.at(-1)).toEqual({ type: 'bye' });
+    expect((await shop.stream(ANN)).status).toBe(503);
+  });
 });

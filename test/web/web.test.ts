@@ -2,6 +2,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterNotStartedError } from '../../src/errors.ts';
 import { WEB_LIMITS } from '../../src/limits/web.ts';
+import { ENGINES } from './engines.ts';
 import { SECRET } from './orders.ts';
 import { requestOf, Shop } from './shop.ts';
 
@@ -11,382 +12,405 @@ const refusal = (status: number, reason: string, delivered = 'no') => ({
 });
 const ADD = { kind: 'orders', key: 'o-1', event: { type: 'add', cents: 5 }, once: 'a' };
 
-describe('an event', () => {
-  test('gets the listed part of its reply, and the view of its caller', async () => {
-    const shop = await Shop.open();
-    const outcome = await shop.ask('ann', { type: 'add', cents: 420 });
-    expect(outcome).toEqual({
-      status: 200,
-      caller: 'ann',
-      answer: 420,
-      state: {
-        status: 'active',
-        life: expect.any(String),
-        revision: expect.any(Number),
-        value: 'open',
-        context: { cents: 420, note: '' },
-        tags: ['editable'],
-        can: ['pay', 'crash', 'add', 'transfer', 'note'],
-        delays: { payWithin: expect.closeTo(shop.sim.clock.wallNow() + 900_000, -4) },
+describe.each(ENGINES)('with %s:', (engine) => {
+  describe('an event', () => {
+    test('gets the listed part of its reply, and the view of its caller', async () => {
+      const shop = await Shop.open({ engine });
+      const outcome = await shop.ask('ann', { type: 'add', cents: 420 });
+      expect(outcome).toEqual({
+        status: 200,
+        caller: 'ann',
+        answer: 420,
+        state: {
+          status: 'active',
+          life: expect.any(String),
+          revision: expect.any(Number),
+          value: 'open',
+          context: { cents: 420, note: '' },
+          tags: ['editable'],
+          can: ['pay', 'crash', 'add', 'transfer', 'note'],
+          delays: { payWithin: expect.closeTo(shop.sim.clock.wallNow() + 900_000, -4) },
+        },
+      });
+    });
+
+    test('reaches the machine with its caller, whatever the client claims', async () => {
+      const shop = await Shop.open({ engine });
+      await shop.ask('ann', { type: 'note', text: 'hi', by: 'clerk' });
+      expect(await shop.stored()).toMatchObject({ note: 'ann: hi' });
+    });
+
+    test('with a number in `by` is refused, since the caller would replace it', async () => {
+      const shop = await Shop.open({ engine });
+      const reply = await shop.ask('ann', { type: 'note', text: 'hi', by: 5 });
+      expect(JSON.stringify(reply)).toContain('The field `by` is kept for the caller');
+      expect(await shop.stored()).not.toMatchObject({ note: 'ann: hi' });
+    });
+
+    test.each(['review', 'xstate.after.payWithin.(machine).open', 'constructor', '*'])(
+      'of the type %s, which is not listed, is refused',
+      async (type) => {
+        const shop = await Shop.open({ engine });
+        expect(await shop.ask('ann', { type })).toMatchObject(refusal(422, 'invalid'));
       },
+    );
+
+    test('that its schema refuses gets the validation issues, and nothing else from the schema', async () => {
+      const shop = await Shop.open({ engine });
+      const { error } = await shop.ask('ann', { type: 'add', cents: -1 });
+      const issues = [{ message: 'Invalid value: Expected >=0 but received -1', path: ['cents'] }];
+      expect(error).toEqual({ reason: 'invalid', delivered: 'no', issues });
+    });
+
+    test('is refused by a guard, by the rule `send`, and by a finished entity', async () => {
+      const shop = await Shop.open({ engine });
+      expect(await shop.ask('ann', { type: 'pay' })).toMatchObject({
+        error: { reason: 'refused' },
+      });
+      await shop.ask('ann', { type: 'add', cents: 1 });
+      await shop.ask('ann', { type: 'pay' });
+      expect(await shop.ask('ann', { type: 'ship' })).toEqual(refusal(403, 'forbidden'));
+      const shipped = await shop.ask('clerk', { type: 'ship' });
+      expect(shipped).toMatchObject({ state: { status: 'done', can: [], delays: {} } });
+      const late = await shop.ask('clerk', { type: 'ship' });
+      expect(late).toEqual(refusal(409, 'refused'));
+      expect(JSON.stringify([shipped, late])).not.toContain(SECRET);
+    });
+
+    test('of an unauthorized caller gets the same response as one for an unknown key or kind', async () => {
+      const shop = await Shop.open({ engine });
+      for (const more of [{}, { key: 'o-2' }, { kind: 'invoices' }, { kind: '__proto__' }]) {
+        expect(await shop.ask('bob', { type: 'pay' }, more)).toEqual(refusal(404, 'missing'));
+      }
+      expect(await shop.stored('o-2')).toBeUndefined();
+    });
+
+    test('that throws gives the client an id, and the log the error under that id', async () => {
+      const shop = await Shop.open({ engine });
+      const { error } = await shop.ask('ann', { type: 'crash' });
+      expect(error).toEqual({ reason: 'failed', delivered: 'no', id: shop.errors[0]?.id });
+      expect(shop.errors).toMatchObject([{ error: { reason: 'threw' } }]);
+    });
+
+    test.runIf(engine === 'entities')('is unavailable during a store outage', async () => {
+      const shop = await Shop.open({ engine });
+      shop.sim.store.cut('n1');
+      expect(await shop.ask('ann', ADD.event)).toEqual(refusal(503, 'unavailable'));
+      expect(shop.errors).toEqual([]);
+      shop.sim.restore();
+    });
+
+    test('that was clicked under another login does not run', async () => {
+      const shop = await Shop.open({ engine });
+      expect(await shop.ask('ann', ADD.event, { as: 'bob' })).toEqual(refusal(409, 'other_caller'));
     });
   });
 
-  test('reaches the machine with its caller, whatever the client claims', async () => {
-    const shop = await Shop.open();
-    await shop.ask('ann', { type: 'note', text: 'hi', by: 'clerk' });
-    expect(await shop.stored()).toMatchObject({ note: 'ann: hi' });
+  describe('`once`', () => {
+    test('runs an event once, on whichever node it is retried', { tags: 'slow' }, async () => {
+      const shop = await Shop.open({ engine, nodes: 2 });
+      for (const node of ['n1', 'n2', 'n1']) {
+        expect(await shop.answerTo(requestOf('ask', ADD), node)).toMatchObject({ answer: 5 });
+      }
+      const other = await shop.ask('ann', { type: 'pay' }, { once: 'a' });
+      expect(other).toEqual(refusal(409, 'once_conflict'));
+      expect(await shop.stored()).toMatchObject({ cents: 5 });
+    });
+
+    test('is scoped to its caller', async () => {
+      const shop = await Shop.open({ engine });
+      await shop.ask('ann', ADD.event, { once: 'a' });
+      expect(await shop.ask('bob', ADD.event, { once: 'a' })).toEqual(refusal(404, 'missing'));
+      await shop.tell({ type: 'transfer', to: 'bob' });
+      expect(await shop.ask('bob', ADD.event, { once: 'a' })).toMatchObject({ answer: 10 });
+    });
+
+    test.runIf(engine === 'entities')(
+      'is stored with a hash of its caller, since it outlasts `forget`',
+      async () => {
+        const shop = await Shop.open({ engine });
+        await shop.ask('ann', ADD.event, { once: 'a' });
+        const once = 'web:SZFeDX1LQC4wF9AQvBwOg8rGx5fWwW5mNA_jJoaTpqE:a';
+        const repeated = shop.orders().get('o-1').ask({ type: 'pay' }, { once });
+        await expect(shop.settle(repeated)).rejects.toMatchObject({ reason: 'once_conflict' });
+      },
+    );
+
+    test('reports the success of an event that has revoked the permission of its caller', async () => {
+      const shop = await Shop.open({ engine });
+      const giveAway = () => shop.ask('ann', { type: 'transfer', to: 'bob' }, { once: 'a' });
+      const success = { status: 200, caller: 'ann', state: { status: 'missing' } };
+      expect([await giveAway(), await giveAway()]).toEqual([success, success]);
+    });
+
+    test.runIf(engine === 'entities')(
+      'does not run the event again in a later generation of the entity',
+      async () => {
+        const shop = await Shop.open({ engine });
+        await shop.answerTo(requestOf('ask', ADD));
+        await shop.settle(shop.orders().forget('o-1'));
+        await shop.settle(shop.orders().create('o-1', { owner: 'ann', cents: 0 }));
+        await shop.answerTo(requestOf('ask', ADD));
+        expect(await shop.stored()).toMatchObject({ cents: 0 });
+      },
+    );
   });
 
-  test('with a number in `by` is refused, since the caller would replace it', async () => {
-    const shop = await Shop.open();
-    const reply = await shop.ask('ann', { type: 'note', text: 'hi', by: 5 });
-    expect(JSON.stringify(reply)).toContain('The field `by` is kept for the caller');
-    expect(await shop.stored()).not.toMatchObject({ note: 'ann: hi' });
-  });
-
-  test.each(['review', 'xstate.after.payWithin.(machine).open', 'constructor', '*'])(
-    'of the type %s, which is not listed, is refused',
-    async (type) => {
-      const shop = await Shop.open();
-      expect(await shop.ask('ann', { type })).toMatchObject(refusal(422, 'invalid'));
-    },
-  );
-
-  test('that its schema refuses gets the validation issues, and nothing else from the schema', async () => {
-    const shop = await Shop.open();
-    const { error } = await shop.ask('ann', { type: 'add', cents: -1 });
-    const issues = [{ message: 'Invalid value: Expected >=0 but received -1', path: ['cents'] }];
-    expect(error).toEqual({ reason: 'invalid', delivered: 'no', issues });
-  });
-
-  test('is refused by a guard, by the rule `send`, and by a finished entity', async () => {
-    const shop = await Shop.open();
-    expect(await shop.ask('ann', { type: 'pay' })).toMatchObject({ error: { reason: 'refused' } });
-    await shop.ask('ann', { type: 'add', cents: 1 });
-    await shop.ask('ann', { type: 'pay' });
-    expect(await shop.ask('ann', { type: 'ship' })).toEqual(refusal(403, 'forbidden'));
-    const shipped = await shop.ask('clerk', { type: 'ship' });
-    expect(shipped).toMatchObject({ state: { status: 'done', can: [], delays: {} } });
-    const late = await shop.ask('clerk', { type: 'ship' });
-    expect(late).toEqual(refusal(409, 'refused'));
-    expect(JSON.stringify([shipped, late])).not.toContain(SECRET);
-  });
-
-  test('of an unauthorized caller gets the same response as one for an unknown key or kind', async () => {
-    const shop = await Shop.open();
-    for (const more of [{}, { key: 'o-2' }, { kind: 'invoices' }, { kind: '__proto__' }]) {
-      expect(await shop.ask('bob', { type: 'pay' }, more)).toEqual(refusal(404, 'missing'));
+  describe('a permission', () => {
+    /** Ann adds 60 cents, one every few milliseconds, while the server sends events, too. */
+    async function race(
+      other: (n: number) => { type: 'review' } | { type: 'transfer'; to: string },
+    ) {
+      const shop = await Shop.open({ engine, nodes: 2 });
+      const asks: Promise<Response>[] = [];
+      for (let n = 0; n < 60; n += 1) {
+        const body = { ...ADD, event: { type: 'add', cents: 1 }, once: `e-${n}` };
+        asks.push(shop.api(n % 3 === 0 ? 'n1' : 'n2')(requestOf('ask', body)));
+        await shop.sim.advance(n % 3);
+        void shop.orders().get('o-1').ask(other(n));
+        await shop.sim.advance(n % 5);
+      }
+      const responses = await shop.settle(Promise.all(asks));
+      return { done: responses.filter(({ ok }) => ok).length, stored: await shop.stored() };
     }
-    expect(await shop.stored('o-2')).toBeUndefined();
+
+    test('still holds when its event is processed, while the order changes owner', {
+      tags: 'slow',
+    }, async () => {
+      const { done, stored } = await race((n) => ({ type: 'transfer', to: n % 2 ? 'ann' : 'bob' }));
+      expect(done).toBeGreaterThan(5);
+      expect(stored).toMatchObject({ intrusions: 0, cents: done });
+    });
+
+    test('is not affected by changes that no rule has read', { tags: 'slow' }, async () => {
+      expect(await race(() => ({ type: 'review' }))).toMatchObject({ done: 60 });
+    });
   });
 
-  test('that throws gives the client an id, and the log the error under that id', async () => {
-    const shop = await Shop.open();
-    const { error } = await shop.ask('ann', { type: 'crash' });
-    expect(error).toEqual({ reason: 'failed', delivered: 'no', id: shop.errors[0]?.id });
-    expect(shop.errors).toMatchObject([{ error: { reason: 'threw' } }]);
+  describe('a creation', () => {
+    const create = (shop: Shop, user: string, key: string, data: unknown) =>
+      shop.answerTo(requestOf('create', { kind: 'orders', key, data }, { user }));
+
+    test('takes its input from the rule, and may be retried', async () => {
+      const shop = await Shop.open({ engine });
+      const created = { status: 200, state: { value: 'open', context: { cents: 7 } } };
+      expect(await create(shop, 'bob', 'o-2', { cents: 7, owner: 'ann' })).toMatchObject(created);
+      expect(await create(shop, 'bob', 'o-2', { cents: 7 })).toMatchObject(created);
+      expect(await shop.stored('o-2')).toMatchObject({ owner: 'bob' });
+    });
+
+    test.runIf(engine === 'entities')(
+      'has its caller in the history, as each event has',
+      async () => {
+        const shop = await Shop.open({ engine });
+        await create(shop, 'bob', 'o-2', { cents: 7 });
+        await shop.ask('bob', { type: 'pay' }, { key: 'o-2' });
+        await shop.ask('clerk', { type: 'ship' }, { key: 'o-2' });
+        const history = await shop.settle(shop.orders().get('o-2').history());
+        expect(history.map(({ by }) => by)).toEqual(['bob', 'bob', 'clerk']);
+      },
+    );
+
+    test('needs a free key, its schema and its rule', async () => {
+      const shop = await Shop.open({ engine });
+      expect(await create(shop, 'bob', 'o-1', { cents: 0 })).toEqual(refusal(409, 'exists'));
+      expect(await create(shop, 'bob', 'o-2', {})).toMatchObject(refusal(422, 'invalid'));
+      expect(await create(shop, 'bob', 'x', { cents: 0 })).toEqual(refusal(403, 'forbidden'));
+      expect([await shop.stored('o-2'), await shop.stored('x')]).toEqual([undefined, undefined]);
+    });
   });
 
-  test('is unavailable during a store outage', async () => {
-    const shop = await Shop.open();
-    shop.sim.store.cut('n1');
-    expect(await shop.ask('ann', ADD.event)).toEqual(refusal(503, 'unavailable'));
-    expect(shop.errors).toEqual([]);
-    shop.sim.restore();
-  });
+  describe('a cross-origin request', () => {
+    const from = (site: string, origin: string) => ({
+      user: 'ann',
+      'sec-fetch-site': site,
+      origin,
+    });
 
-  test('that was clicked under another login does not run', async () => {
-    const shop = await Shop.open();
-    expect(await shop.ask('ann', ADD.event, { as: 'bob' })).toEqual(refusal(409, 'other_caller'));
-  });
-});
-
-describe('`once`', () => {
-  test('runs an event once, on whichever node it is retried', { tags: 'slow' }, async () => {
-    const shop = await Shop.open({ nodes: 2 });
-    for (const node of ['n1', 'n2', 'n1']) {
-      expect(await shop.answerTo(requestOf('ask', ADD), node)).toMatchObject({ answer: 5 });
-    }
-    const other = await shop.ask('ann', { type: 'pay' }, { once: 'a' });
-    expect(other).toEqual(refusal(409, 'once_conflict'));
-    expect(await shop.stored()).toMatchObject({ cents: 5 });
-  });
-
-  test('is scoped to its caller', async () => {
-    const shop = await Shop.open();
-    await shop.ask('ann', ADD.event, { once: 'a' });
-    expect(await shop.ask('bob', ADD.event, { once: 'a' })).toEqual(refusal(404, 'missing'));
-    await shop.tell({ type: 'transfer', to: 'bob' });
-    expect(await shop.ask('bob', ADD.event, { once: 'a' })).toMatchObject({ answer: 10 });
-  });
-
-  test('is stored with a hash of its caller, since it outlasts `forget`', async () => {
-    const shop = await Shop.open();
-    await shop.ask('ann', ADD.event, { once: 'a' });
-    const once = 'web:SZFeDX1LQC4wF9AQvBwOg8rGx5fWwW5mNA_jJoaTpqE:a';
-    const repeated = shop.orders().get('o-1').ask({ type: 'pay' }, { once });
-    await expect(shop.settle(repeated)).rejects.toMatchObject({ reason: 'once_conflict' });
-  });
-
-  test('reports the success of an event that has revoked the permission of its caller', async () => {
-    const shop = await Shop.open();
-    const giveAway = () => shop.ask('ann', { type: 'transfer', to: 'bob' }, { once: 'a' });
-    const success = { status: 200, caller: 'ann', state: { status: 'missing' } };
-    expect([await giveAway(), await giveAway()]).toEqual([success, success]);
-  });
-
-  test('does not run the event again in a later generation of the entity', async () => {
-    const shop = await Shop.open();
-    await shop.answerTo(requestOf('ask', ADD));
-    await shop.settle(shop.orders().forget('o-1'));
-    await shop.settle(shop.orders().create('o-1', { owner: 'ann', cents: 0 }));
-    await shop.answerTo(requestOf('ask', ADD));
-    expect(await shop.stored()).toMatchObject({ cents: 0 });
-  });
-});
-
-describe('a permission', () => {
-  /** Ann adds 60 cents, one every few milliseconds, while the server sends events, too. */
-  async function race(other: (n: number) => { type: 'review' } | { type: 'transfer'; to: string }) {
-    const shop = await Shop.open({ nodes: 2 });
-    const asks: Promise<Response>[] = [];
-    for (let n = 0; n < 60; n += 1) {
-      const body = { ...ADD, event: { type: 'add', cents: 1 }, once: `e-${n}` };
-      asks.push(shop.api(n % 3 === 0 ? 'n1' : 'n2')(requestOf('ask', body)));
-      await shop.sim.advance(n % 3);
-      shop.orders().get('o-1').send(other(n));
-      await shop.sim.advance(n % 5);
-    }
-    const responses = await shop.settle(Promise.all(asks));
-    return { done: responses.filter(({ ok }) => ok).length, stored: await shop.stored() };
-  }
-
-  test('still holds when its event is processed, while the order changes owner', {
-    tags: 'slow',
-  }, async () => {
-    const { done, stored } = await race((n) => ({ type: 'transfer', to: n % 2 ? 'ann' : 'bob' }));
-    expect(done).toBeGreaterThan(5);
-    expect(stored).toMatchObject({ intrusions: 0, cents: done });
-  });
-
-  test('is not affected by changes that no rule has read', { tags: 'slow' }, async () => {
-    expect(await race(() => ({ type: 'review' }))).toMatchObject({ done: 60 });
-  });
-});
-
-describe('a creation', () => {
-  const create = (shop: Shop, user: string, key: string, data: unknown) =>
-    shop.answerTo(requestOf('create', { kind: 'orders', key, data }, { user }));
-
-  test('takes its input from the rule, and may be retried', async () => {
-    const shop = await Shop.open();
-    const created = { status: 200, state: { value: 'open', context: { cents: 7 } } };
-    expect(await create(shop, 'bob', 'o-2', { cents: 7, owner: 'ann' })).toMatchObject(created);
-    expect(await create(shop, 'bob', 'o-2', { cents: 7 })).toMatchObject(created);
-    expect(await shop.stored('o-2')).toMatchObject({ owner: 'bob' });
-  });
-
-  test('has its caller in the history, as each event has', async () => {
-    const shop = await Shop.open();
-    await create(shop, 'bob', 'o-2', { cents: 7 });
-    await shop.ask('bob', { type: 'pay' }, { key: 'o-2' });
-    await shop.ask('clerk', { type: 'ship' }, { key: 'o-2' });
-    const history = await shop.settle(shop.orders().get('o-2').history());
-    expect(history.map(({ by }) => by)).toEqual(['bob', 'bob', 'clerk']);
-  });
-
-  test('needs a free key, its schema and its rule', async () => {
-    const shop = await Shop.open();
-    expect(await create(shop, 'bob', 'o-1', { cents: 0 })).toEqual(refusal(409, 'exists'));
-    expect(await create(shop, 'bob', 'o-2', {})).toMatchObject(refusal(422, 'invalid'));
-    expect(await create(shop, 'bob', 'x', { cents: 0 })).toEqual(refusal(403, 'forbidden'));
-    expect([await shop.stored('o-2'), await shop.stored('x')]).toEqual([undefined, undefined]);
-  });
-});
-
-describe('a cross-origin request', () => {
-  const from = (site: string, origin: string) => ({ user: 'ann', 'sec-fetch-site': site, origin });
-
-  test.each(['cross-site', 'same-site', 'none'])('is refused when it is %s', async (site) => {
-    const shop = await Shop.open({ origins: ['https://app.test'] });
-    const response = await shop.api()(requestOf('ask', ADD, from(site, 'https://other.test')));
-    expect([response.status, await response.json()]).toEqual([
-      403,
-      { error: { reason: 'cross_origin', delivered: 'no' } },
-    ]);
-    expect(response.headers.has('access-control-allow-origin')).toBe(false);
-  });
-
-  test.each(['text/plain', 'text/plain; application/json', 'application/json-seq', ''])(
-    'is refused with the type "%s", also from a browser that names no site',
-    async (type) => {
-      const shop = await Shop.open();
-      const request = requestOf('ask', ADD, { user: 'ann', 'content-type': type });
-      expect(await shop.answerTo(request)).toEqual(refusal(415, 'bad_request'));
-    },
-  );
-
-  test('is accepted from a listed origin, like a same-origin or non-browser request', async () => {
-    const shop = await Shop.open({ origins: ['https://app.test'] });
-    const listed = from('cross-site', 'https://app.test');
-    for (const headers of [listed, from('same-origin', 'https://shop.test'), { user: 'ann' }]) {
-      const response = await shop.settle(shop.api()(requestOf('ask', ADD, headers)));
-      expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([
-        200,
-        headers === listed ? 'https://app.test' : null,
+    test.each(['cross-site', 'same-site', 'none'])('is refused when it is %s', async (site) => {
+      const shop = await Shop.open({ engine, origins: ['https://app.test'] });
+      const response = await shop.api()(requestOf('ask', ADD, from(site, 'https://other.test')));
+      expect([response.status, await response.json()]).toEqual([
+        403,
+        { error: { reason: 'cross_origin', delivered: 'no' } },
       ]);
-    }
+      expect(response.headers.has('access-control-allow-origin')).toBe(false);
+    });
+
+    test.each(['text/plain', 'text/plain; application/json', 'application/json-seq', ''])(
+      'is refused with the type "%s", also from a browser that names no site',
+      async (type) => {
+        const shop = await Shop.open({ engine });
+        const request = requestOf('ask', ADD, { user: 'ann', 'content-type': type });
+        expect(await shop.answerTo(request)).toEqual(refusal(415, 'bad_request'));
+      },
+    );
+
+    test('is accepted from a listed origin, like a same-origin or non-browser request', async () => {
+      const shop = await Shop.open({ engine, origins: ['https://app.test'] });
+      const listed = from('cross-site', 'https://app.test');
+      for (const headers of [listed, from('same-origin', 'https://shop.test'), { user: 'ann' }]) {
+        const response = await shop.settle(shop.api()(requestOf('ask', ADD, headers)));
+        expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([
+          200,
+          headers === listed ? 'https://app.test' : null,
+        ]);
+      }
+    });
+
+    test('gets a preflight only from a listed origin, and nothing by GET', async () => {
+      const shop = await Shop.open({ engine, origins: ['https://app.test'] });
+      const statusOf = async (method: string, origin: string) => {
+        const headers = { origin, user: 'ann' };
+        return (await shop.api()(new Request('http://shop.test/ask', { method, headers }))).status;
+      };
+      expect(await statusOf('OPTIONS', 'https://app.test')).toBe(204);
+      expect(await statusOf('OPTIONS', 'https://other.test')).toBe(405);
+      expect(await statusOf('GET', 'https://app.test')).toBe(405);
+    });
   });
 
-  test('gets a preflight only from a listed origin, and nothing by GET', async () => {
-    const shop = await Shop.open({ origins: ['https://app.test'] });
-    const statusOf = async (method: string, origin: string) => {
-      const headers = { origin, user: 'ann' };
-      return (await shop.api()(new Request('http://shop.test/ask', { method, headers }))).status;
-    };
-    expect(await statusOf('OPTIONS', 'https://app.test')).toBe(204);
-    expect(await statusOf('OPTIONS', 'https://other.test')).toBe(405);
-    expect(await statusOf('GET', 'https://app.test')).toBe(405);
-  });
-});
+  describe('a caller', () => {
+    test('is required, with a login that has not expired', async () => {
+      const shop = await Shop.open({ engine });
+      for (const headers of [{}, { user: 'ann', until: '0' }]) {
+        const outcome = await shop.answerTo(requestOf('ask', ADD, headers));
+        expect(outcome).toEqual(refusal(401, 'unauthenticated'));
+      }
+    });
 
-describe('a caller', () => {
-  test('is required, with a login that has not expired', async () => {
-    const shop = await Shop.open();
-    for (const headers of [{}, { user: 'ann', until: '0' }]) {
-      const outcome = await shop.answerTo(requestOf('ask', ADD, headers));
-      expect(outcome).toEqual(refusal(401, 'unauthenticated'));
-    }
+    test.each([
+      [{ user: 'a'.repeat(257) }, 'the id of a caller must be a string of 1 to 256 bytes'],
+      [{ user: 'ann', until: 'tomorrow' }, '`until` of a caller must be milliseconds since 1970'],
+    ])('that is malformed is a server error', async (headers, reason) => {
+      const shop = await Shop.open({ engine });
+      expect(await shop.answerTo(requestOf('ask', ADD, headers))).toMatchObject({ status: 500 });
+      expect(shop.errors).toMatchObject([{ error: { reason } }]);
+    });
+
+    test('gets its initial state for a server-rendered page', async () => {
+      const shop = await Shop.open({ engine });
+      const read = (headers: Record<string, string>) =>
+        shop.settle(
+          shop.api().read(new Request('http://shop.test/', { headers }), 'orders', 'o-1'),
+        );
+      const first = await read({ user: 'ann' });
+      expect(first).toMatchObject({ caller: 'ann', state: { context: { cents: 0 } } });
+      const missing = { kind: 'orders', key: 'o-1', state: { status: 'missing' } };
+      expect(await read({ user: 'bob' })).toEqual({ ...missing, caller: 'bob' });
+      expect(await read({})).toEqual(missing);
+    });
+  });
+
+  describe('the limit', () => {
+    const note = (more: unknown) => ({ ...ADD, event: { type: 'note', text: '', more } });
+    const streamed = (body: ReadableStream, until = '') =>
+      new Request(requestOf('ask', '', { user: 'ann', until }), { body, duplex: 'half' });
+
+    test('on bytes lets the largest body pass, and refuses one byte more', async () => {
+      const shop = await Shop.open({ engine });
+      const sized = (bytes: number) => requestOf('ask', JSON.stringify(ADD).padEnd(bytes));
+      expect(await shop.answerTo(sized(65_536))).toMatchObject({ status: 200 });
+      expect(await shop.answerTo(sized(65_537))).toEqual(refusal(413, 'too_large'));
+    });
+
+    test('on bytes stops the reading of an endless body', async () => {
+      const shop = await Shop.open({ engine });
+      let chunks = 0;
+      const endless = streamed(
+        new ReadableStream({
+          pull(controller) {
+            chunks += 1;
+            controller.enqueue(new Uint8Array(16_384).fill(32));
+          },
+        }),
+      );
+      expect(await shop.answerTo(endless)).toEqual(refusal(413, 'too_large'));
+      expect(chunks).toBeLessThan(8);
+    });
+
+    test('on time refuses a body that never ends', async () => {
+      const shop = await Shop.open({ engine });
+      const began = shop.sim.clock.now();
+      expect(await shop.answerTo(streamed(new ReadableStream()))).toEqual(refusal(408, 'timeout'));
+      expect(shop.sim.clock.now() - began).toBe(10_000);
+    });
+
+    test('on the lifetime of a login applies to a body that arrives after it expires', async () => {
+      const shop = await Shop.open({ engine });
+      const { clock } = shop.sim;
+      const { readable, writable } = new TransformStream();
+      clock.setTimeout(() => void new Response(JSON.stringify(ADD)).body?.pipeTo(writable), 2_000);
+      const late = streamed(readable, `${clock.wallNow() + 1_000}`);
+      expect(await shop.answerTo(late)).toEqual(refusal(401, 'unauthenticated'));
+    });
+
+    test('on nesting lets 32 levels pass, and refuses more', async () => {
+      const shop = await Shop.open({ engine });
+      const nested = (levels: number) => {
+        const arrays = '['.repeat(levels - 2) + ']'.repeat(levels - 2);
+        return shop.answerTo(requestOf('ask', JSON.stringify(note(null)).replace('null', arrays)));
+      };
+      expect(await nested(32)).toMatchObject({ status: 200 });
+      expect(await nested(33)).toEqual(refusal(413, 'too_large'));
+      expect(await nested(30_000)).toEqual(refusal(413, 'too_large'));
+    });
+
+    test.each(['1e999', '{"__proto__":{"owner":"bob"}}'])('on values refuses %s', async (value) => {
+      const shop = await Shop.open({ engine });
+      const body = JSON.stringify(note(null)).replace('null', value);
+      expect(await shop.answerTo(requestOf('ask', body))).toEqual(refusal(400, 'bad_request'));
+    });
+
+    test('on the rate refuses one caller immediately, and admits it again later', async () => {
+      const shop = await Shop.open({ engine });
+      const passing = async (user: string, count: number) => {
+        const request = () => shop.api()(requestOf('watch', {}, { user }));
+        const responses = await Promise.all(Array.from({ length: count }, request));
+        return responses.filter(({ status }) => status !== 429).length;
+      };
+      expect(await passing('ann', 210)).toBe(WEB_LIMITS.requestBurst);
+      expect(await shop.ask('ann', ADD.event)).toEqual(refusal(429, 'too_many_requests'));
+      expect(await passing('bob', 1)).toBe(1);
+      await shop.sim.advance(1_000);
+      expect(await passing('ann', 60)).toBe(WEB_LIMITS.requestsPerSecond);
+    });
   });
 
   test.each([
-    [{ user: 'a'.repeat(257) }, 'the id of a caller must be a string of 1 to 256 bytes'],
-    [{ user: 'ann', until: 'tomorrow' }, '`until` of a caller must be milliseconds since 1970'],
-  ])('that is malformed is a server error', async (headers, reason) => {
-    const shop = await Shop.open();
-    expect(await shop.answerTo(requestOf('ask', ADD, headers))).toMatchObject({ status: 500 });
-    expect(shop.errors).toMatchObject([{ error: { reason } }]);
+    ['no `onError`', undefined],
+    ['an `onError` that throws', () => Promise.reject(new Error('no log'))],
+  ])('with %s an error is logged as a one-line warning', async (_, onError) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const caller = () => Promise.reject(new Error('first\nsecond'));
+    const shop = await Shop.open(Object.assign({ engine, caller }, { onError: onError as never }));
+    expect(await shop.ask('ann', ADD.event)).toMatchObject(refusal(500, 'failed'));
+    const line = /^A web request failed \(\w{16}\): ".*first\\n *second.*"$/;
+    expect(warn.mock.calls).toEqual([
+      [expect.stringMatching(line), { code: 'CHARTMESH_WEB_FAILED' }],
+    ]);
   });
 
-  test('gets its initial state for a server-rendered page', async () => {
-    const shop = await Shop.open();
-    const read = (headers: Record<string, string>) =>
-      shop.settle(shop.api().read(new Request('http://shop.test/', { headers }), 'orders', 'o-1'));
-    const first = await read({ user: 'ann' });
-    expect(first).toMatchObject({ caller: 'ann', state: { context: { cents: 0 } } });
-    const missing = { kind: 'orders', key: 'o-1', state: { status: 'missing' } };
-    expect(await read({ user: 'bob' })).toEqual({ ...missing, caller: 'bob' });
-    expect(await read({})).toEqual(missing);
-  });
-});
-
-describe('the limit', () => {
-  const note = (more: unknown) => ({ ...ADD, event: { type: 'note', text: '', more } });
-  const streamed = (body: ReadableStream, until = '') =>
-    new Request(requestOf('ask', '', { user: 'ann', until }), { body, duplex: 'half' });
-
-  test('on bytes lets the largest body pass, and refuses one byte more', async () => {
-    const shop = await Shop.open();
-    const sized = (bytes: number) => requestOf('ask', JSON.stringify(ADD).padEnd(bytes));
-    expect(await shop.answerTo(sized(65_536))).toMatchObject({ status: 200 });
-    expect(await shop.answerTo(sized(65_537))).toEqual(refusal(413, 'too_large'));
-  });
-
-  test('on bytes stops the reading of an endless body', async () => {
-    const shop = await Shop.open();
-    let chunks = 0;
-    const endless = streamed(
-      new ReadableStream({
-        pull(controller) {
-          chunks += 1;
-          controller.enqueue(new Uint8Array(16_384).fill(32));
-        },
-      }),
+  test('an error of this package is logged with its code and hint, and without a stack', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const caller = () => Promise.reject(new ClusterNotStartedError());
+    const shop = await Shop.open(
+      Object.assign({ engine, caller }, { onError: undefined as never }),
     );
-    expect(await shop.answerTo(endless)).toEqual(refusal(413, 'too_large'));
-    expect(chunks).toBeLessThan(8);
+    await shop.ask('ann', ADD.event);
+    expect(warn.mock.calls[0]?.[0]).toMatch(
+      /: "CLUSTER_NOT_STARTED: [^\\]+\. Call Cluster\.start\(\) and await it first\."$/,
+    );
   });
 
-  test('on time refuses a body that never ends', async () => {
-    const shop = await Shop.open();
-    const began = shop.sim.clock.now();
-    expect(await shop.answerTo(streamed(new ReadableStream()))).toEqual(refusal(408, 'timeout'));
-    expect(shop.sim.clock.now() - began).toBe(10_000);
-  });
-
-  test('on the lifetime of a login applies to a body that arrives after it expires', async () => {
-    const shop = await Shop.open();
-    const { clock } = shop.sim;
-    const { readable, writable } = new TransformStream();
-    clock.setTimeout(() => void new Response(JSON.stringify(ADD)).body?.pipeTo(writable), 2_000);
-    const late = streamed(readable, `${clock.wallNow() + 1_000}`);
-    expect(await shop.answerTo(late)).toEqual(refusal(401, 'unauthenticated'));
-  });
-
-  test('on nesting lets 32 levels pass, and refuses more', async () => {
-    const shop = await Shop.open();
-    const nested = (levels: number) => {
-      const arrays = '['.repeat(levels - 2) + ']'.repeat(levels - 2);
-      return shop.answerTo(requestOf('ask', JSON.stringify(note(null)).replace('null', arrays)));
-    };
-    expect(await nested(32)).toMatchObject({ status: 200 });
-    expect(await nested(33)).toEqual(refusal(413, 'too_large'));
-    expect(await nested(30_000)).toEqual(refusal(413, 'too_large'));
-  });
-
-  test.each(['1e999', '{"__proto__":{"owner":"bob"}}'])('on values refuses %s', async (value) => {
-    const shop = await Shop.open();
-    const body = JSON.stringify(note(null)).replace('null', value);
-    expect(await shop.answerTo(requestOf('ask', body))).toEqual(refusal(400, 'bad_request'));
-  });
-
-  test('on the rate refuses one caller immediately, and admits it again later', async () => {
-    const shop = await Shop.open();
-    const passing = async (user: string, count: number) => {
-      const request = () => shop.api()(requestOf('watch', {}, { user }));
-      const responses = await Promise.all(Array.from({ length: count }, request));
-      return responses.filter(({ status }) => status !== 429).length;
-    };
-    expect(await passing('ann', 210)).toBe(WEB_LIMITS.requestBurst);
-    expect(await shop.ask('ann', ADD.event)).toEqual(refusal(429, 'too_many_requests'));
-    expect(await passing('bob', 1)).toBe(1);
-    await shop.sim.advance(1_000);
-    expect(await passing('ann', 60)).toBe(WEB_LIMITS.requestsPerSecond);
-  });
-});
-
-test.each([
-  ['no `onError`', undefined],
-  ['an `onError` that throws', () => Promise.reject(new Error('no log'))],
-])('with %s an error is logged as a one-line warning', async (_, onError) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const caller = () => Promise.reject(new Error('first\nsecond'));
-  const shop = await Shop.open(Object.assign({ caller }, { onError: onError as never }));
-  expect(await shop.ask('ann', ADD.event)).toMatchObject(refusal(500, 'failed'));
-  const line = /^A web request failed \(\w{16}\): ".*first\\n *second.*"$/;
-  expect(warn.mock.calls).toEqual([
-    [expect.stringMatching(line), { code: 'CHARTMESH_WEB_FAILED' }],
-  ]);
-});
-
-test('an error of this package is logged with its code and hint, and without a stack', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const caller = () => Promise.reject(new ClusterNotStartedError());
-  const shop = await Shop.open(Object.assign({ caller }, { onError: undefined as never }));
-  await shop.ask('ann', ADD.event);
-  expect(warn.mock.calls[0]?.[0]).toMatch(
-    /: "CLUSTER_NOT_STARTED: [^\\]+\. Call Cluster\.start\(\) and await it first\."$/,
+  test.each(['list', 'count'])(
+    'a browser cannot call `%s`, so no filter of it arrives',
+    async (call) => {
+      const shop = await Shop.open({ engine });
+      const request = requestOf(call, { kind: 'orders', internal: { countUpTo: 1 } });
+      expect(await shop.answerTo(request)).toEqual(refusal(404, 'missing'));
+    },
   );
 });
-
-test.each(['list', 'count'])(
-  'a browser cannot call `%s`, so no filter of it arrives',
-  async (call) => {
-    const shop = await Shop.open();
-    const request = requestOf(call, { kind: 'orders', internal: { countUpTo: 1 } });
-    expect(await shop.answerTo(request)).toEqual(refusal(404, 'missing'));
-  },
-);

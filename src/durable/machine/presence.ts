@@ -55,6 +55,9 @@ const DELAY = 'chartmesh.presence';
  * | its handler dies, and it does not reconnect   | at most 45 s             |
  * | its network fails silently                    | at most `streamMs` + 5 s |
  *
+ * Each poll counts for these 25 s, even if the page is shown and closed meanwhile. A ban reaches a
+ * hidden page with its next poll.
+ *
  * A handler's lease lasts 30 s. When the machine finds it expired, its callers get 15 s more from
  * that moment. So open pages have time to return after a database outage or a stalled node.
  *

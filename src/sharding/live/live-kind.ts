@@ -106,5 +106,5 @@ export function eventWithDefaults(type: string, schema?: StandardSchema | null):
 
 /** Also true if the node is not running. */
 export function isStopping({ openLife }: Live['actors']): boolean {
-  return openLife?.isLeaving() !== false;
+  return !openLife || openLife.node.drain.hasBegun || openLife.isLeaving();
 }

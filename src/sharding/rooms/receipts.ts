@@ -66,15 +66,16 @@ export class Receipts {
     }
   }
 
-  /** The newest receipts that fit into `maxBytes`. Outcomes get only the space that is left. */
+  /** The newest receipts that fit into `maxBytes`. Longer outcomes get the space that is left. */
   save(maxBytes: number, now: number): MovedReceipt[] {
     this.expire(now);
     const count = Math.max(0, Math.floor(maxBytes / ROOMS.receiptBytes));
     const newest = [...this.#all].reverse().slice(0, count);
     let freeBytes = maxBytes - newest.length * ROOMS.receiptBytes;
     const moved = newest.map(({ caller, once, event, until, outcome }): MovedReceipt => {
-      const kept = outcome && outcome.length <= freeBytes ? outcome : null;
-      freeBytes -= kept?.length ?? 0;
+      const extraBytes = Math.max(0, (outcome?.length ?? 0) - ROOMS.reservedOutcomeBytes);
+      const kept = extraBytes <= freeBytes ? outcome : null;
+      if (kept) freeBytes -= extraBytes;
       return [caller, once, event, until - now, kept];
     });
     return moved.reverse();

@@ -246,6 +246,11 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   #saveReceipts(maxBytes: number, savedAt: number): Uint8Array | null {
     if (!this.#receipts) return null;
     const saved = this.#receipts.save(maxBytes, savedAt);
+    if (saved.length < this.#receipts.size) {
+      const problem =
+        'has moved without its oldest receipts, so a retried event of a page may run twice. Make its state smaller';
+      this.carrier.warn(this.key, 'CHARTMESH_RECEIPTS_DROPPED', problem);
+    }
     return saved.length > 0 ? this.host.moveCodec.write(saved) : null;
   }
 

@@ -39,7 +39,7 @@ const byCluster = new WeakMap<
  * next node's machine, or if one of its delays or invocations ends in an unhandled error. Except
  * after a crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can
  * create the same key. Afterwards the room whose state has changed more often stays, or on a tie
- * that of the key's owner. The other is reported as lost.
+ * that of the key's owner. The other is reported as lost. Changes by `trackPresence` do not count.
  *
  * A broken link is a partition if it is not restored within 2 s. Until then, no room is lost, also
  * during a move, and calls wait even if they time out. The stop of a node must outlast that wait:

@@ -1,0 +1,168 @@
+/** Who is present, as the machine learns it through `present` and `trackPresence`. */
+import * as v from 'valibot';
+import { describe, expect, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { trackPresence } from '../../src/machine.ts';
+import { openClub } from './club.ts';
+import { ENGINES } from './engines.ts';
+
+describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
+  test('counts a caller once through tabs, renewed streams and a reload', async () => {
+    const { page, doorAfter, errors } = await openClub(engine, { nodes: 2 });
+    const [closeFirst, closeSecond] = [page('ann', 'n1'), page('ann', 'n2')];
+    for (const user of ['eve', 'spectator']) page(user);
+    expect(await doorAfter(500)).toBe('ann in');
+    closeFirst();
+    expect(await doorAfter(70_000)).toBe('ann in');
+    closeSecond();
+    await doorAfter(4_000);
+    const closeReloaded = page('ann', 'n1');
+    expect(await doorAfter(10_000)).toBe('ann in');
+    closeReloaded();
+    expect(await doorAfter(8_000)).toBe('ann in, ann out');
+    expect(errors).toEqual([]);
+  });
+
+  test('lasts between the polls of a hidden page', async () => {
+    const { watch, doorAfter } = await openClub(engine);
+    for (let polls = 0; polls < 3; polls += 1) {
+      await watch('ann', { poll: true });
+      expect(await doorAfter(15_000)).toBe('ann in');
+    }
+    expect(await doorAfter(10_000)).toBe('ann in, ann out');
+  });
+
+  test('ends with a ban, even if the page does not read its stream', async () => {
+    const { stream, tell, doorAfter } = await openClub(engine);
+    await stream('ann');
+    await doorAfter(1_000);
+    await tell({ type: 'ban', id: 'ann' });
+    expect(await doorAfter(6_000)).toBe('ann in, ann out');
+  });
+
+  test('lasts through a deploy, after which a closed tab is noticed as soon as before', async () => {
+    const { page, deploy, doorAfter, errors, warnings } = await openClub(engine, { nodes: 2 });
+    const close = page('ann');
+    await doorAfter(1_000);
+    await deploy();
+    expect(await doorAfter(0)).toBe('ann in');
+    close();
+    expect(await doorAfter(8_000)).toBe('ann in, ann out');
+    expect([errors, warnings]).toEqual([[], []]);
+  });
+
+  test('gives the pages of a closed handler 20 s to return', async () => {
+    const { watch, on, doorAfter } = await openClub(engine);
+    await watch('ann');
+    on().api.close();
+    expect(await doorAfter(19_000)).toBe('ann in');
+    expect(await doorAfter(2_000)).toBe('ann in, ann out');
+  });
+
+  test('ends after a killed process only for the pages that do not reconnect', async () => {
+    const { page, watch, kill, doorAfter } = await openClub(engine, { nodes: 2 });
+    page('ann', 'n1');
+    await doorAfter(1_000);
+    await watch('bob', { node: 'n1' });
+    kill('n1');
+    expect(await doorAfter(46_000)).toBe('ann in, bob in, bob out');
+  });
+
+  test('does not disturb the stop of the last node', async () => {
+    const { watch, sim, settle, errors, warnings } = await openClub(engine);
+    await watch('ann', { keys: ['t', 'none'] });
+    await watch('bob', { poll: true });
+    const began = sim.clock.now();
+    await settle(sim.node('n1').cluster.stop());
+    expect(sim.clock.now() - began).toBeLessThan(1_000);
+    await sim.advance(30_000);
+    expect([errors, warnings.filter((code) => code !== 'CHARTMESH_STATE_LOST')]).toEqual([[], []]);
+  });
+
+  test("bypasses the kind's schema, which neither a page nor an ask can do", async () => {
+    const kind = () => ({ schema: v.object({ type: v.literal('play') }) });
+    const { watch, ask, tell, doorAfter } = await openClub(engine, { kind });
+    await watch('ann');
+    const forged = { type: 'presence', from: 'x', callers: ['bob'] } as const;
+    await expect(tell(forged)).rejects.toMatchObject({ reason: 'invalid' });
+    expect(await ask('ann', forged, 'a')).toBe('invalid, no');
+    expect(await ask('ann', { type: 'viewer.left' }, 'b')).toBe('invalid, no');
+    expect(await doorAfter(0)).toBe('ann in');
+  });
+
+  test.each([{ by: 'ann' }, { callers: 'bob' }, { callers: [1] }])(
+    'refuses a report with %o',
+    async (fields) => {
+      const { tell, doorAfter } = await openClub(engine);
+      const event = { type: 'presence', from: 'x', callers: ['bob'], ...fields };
+      await expect(tell(event as never)).rejects.toMatchObject({ reason: 'threw' });
+      expect(await doorAfter(0)).toBe('');
+    },
+  );
+
+  test('does not create a deleted key again', async () => {
+    const { watch, on, settle, doorAfter, errors } = await openClub(engine, {
+      kind: () => ({ input: () => undefined }),
+    });
+    await watch('ann', { poll: true });
+    await settle(on().tables.forget('t'));
+    expect([await doorAfter(30_000), errors]).toEqual([undefined, []]);
+  });
+
+  test('refuses the caller after the first 1,000 of a handler', async () => {
+    const { stream, watch, sim, context, errors } = await openClub(engine);
+    for (let n = 0; n < 1_000; n += 1) await stream(`user ${n}`, { poll: true });
+    await sim.advance(2_000);
+    expect((await watch('late'))()).toEqual(['unavailable']);
+    expect([(await watch('user 0'))(), (await watch('spectator'))()]).toEqual([[0], [0]]);
+    expect((await context())?.online).toHaveLength(1_000);
+    expect(errors).toEqual([expect.stringContaining('1000 callers of one key')]);
+  });
+});
+
+test.each([12_000, 28_000, 70_000])(
+  'a database outage of %i ms removes nobody',
+  { tags: 'slow' },
+  async (ms) => {
+    const { page, sim, doorAfter } = await openClub('entities', { nodes: 2 });
+    page('ann');
+    // The page's stream ends during the outage.
+    await sim.advance(47_000);
+    sim.store.cut();
+    await sim.advance(ms);
+    sim.store.heal();
+    expect(await doorAfter(50_000)).toBe('ann in');
+  },
+);
+
+test('a room that stalls during a grace period extends it once', async () => {
+  const { tell, sim, doorAfter } = await openClub('rooms');
+  for (const callers of [['ann'], []]) await tell({ type: 'presence', from: 'x', callers });
+  sim.freeze('n1');
+  await sim.advance(8_000);
+  sim.thaw('n1');
+  expect([await doorAfter(14_000), await doorAfter(2_000)]).toEqual(['ann in', 'ann in, ann out']);
+});
+
+describe('`expose` refuses', () => {
+  const presence = { actions: trackPresence() };
+  const tracking = { context: { online: [] }, on: { presence } };
+
+  test.each<[string, object, object]>([
+    ['at the root', { on: { presence: {} } }, {}],
+    ['without a guard', { on: { presence: { ...presence, guard: () => true } } }, {}],
+    ['`online: []`', { context: {} }, {}],
+    ['"(machine).a" would take', { initial: 'a', states: { a: { on: { '*': {} } } } }, {}],
+    ['"presence" cannot be exposed', {}, { events: { presence: null } }],
+    [
+      '"viewer.left" cannot be exposed',
+      {},
+      { events: { 'viewer.left': null }, present: undefined },
+    ],
+    ['a room has no `progress`', {}, { progress: {} }],
+    ['no event creates a room', {}, { create: () => true }],
+  ])('with the words: %s', async (words, config, rules) => {
+    const machine = createMachine({ ...tracking, ...config } as object);
+    await expect(openClub('rooms', { kind: () => ({ machine }), rules })).rejects.toThrow(words);
+  });
+});

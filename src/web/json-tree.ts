@@ -63,8 +63,12 @@ function isLiteral(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) {
     return typeof value !== 'bigint' && typeof value !== 'function' && typeof value !== 'symbol';
   }
-  if (depth >= WEB.treeDepth || typeof fieldsOf(value).toJSON === 'function') return false;
-  return Array.isArray(value) || (value.constructor === Object && !(Symbol.toStringTag in value));
+  const fields = value as Readonly<Record<PropertyKey, unknown>>;
+  if (depth >= WEB.treeDepth || typeof fields.toJSON === 'function') return false;
+  return (
+    Array.isArray(value) ||
+    (value.constructor === Object && fields[Symbol.toStringTag] === undefined)
+  );
 }
 
 function throughJson(value: unknown, name: string | number): unknown {
@@ -85,14 +89,15 @@ function leafOf(type: 'string' | 'json', value: string, peer: Like, own: Like): 
 function arrayOf(items: readonly unknown[], peer: Like, own: Like, depth: number): Tree {
   const peers = partsOf(peer);
   const owns = partsOf(own);
-  const parts: Part[] = [];
-  for (let at = 0; at < items.length; at += 1) {
-    parts.push(partOf(items[at], at, peers[at], owns[at], depth + 1) ?? null);
+  const parts = new Array<Part>(items.length);
+  for (let at = 0; at < parts.length; at += 1) {
+    parts[at] = partOf(items[at], at, peers[at], owns[at], depth + 1) ?? null;
   }
   return reused('array', NONE, parts, peer, own) ?? created('array', NONE, parts);
 }
 
 function objectOf(value: object, peer: Like, own: Like, depth: number): Tree {
+  if (isTree(peer) && isFlatCopy(fieldsOf(value), peer)) return peer;
   const keys = Object.keys(value);
   const peers = partsNamed(keys, peer);
   const owns = own === peer ? peers : partsNamed(keys, own);
@@ -105,6 +110,21 @@ function objectOf(value: object, peer: Like, own: Like, depth: number): Tree {
   // Splices count fields, and a proxy may list them in an order that no object in a page can have.
   if (types.isProxy(value)) return objectOf({ ...value }, peer, own, depth);
   return created('object', names, parts);
+}
+
+/** Most objects of a long view are unchanged rows of primitives. This test allocates nothing. */
+function isFlatCopy(
+  fields: Readonly<Record<string, unknown>>,
+  { type, names, parts }: Tree,
+): boolean {
+  let at = 0;
+  for (const name in fields) {
+    if (name !== names[at] || isTree(parts[at]) || fields[name] !== parts[at]) return false;
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this form from `for in`.
+    if (!Object.prototype.hasOwnProperty.call(fields, name)) return false;
+    at += 1;
+  }
+  return type === 'object' && at === names.length;
 }
 
 function isPresent(part: Like): part is Part {

@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { patched } from '../../src/codec/patch.ts';
+import { changeOf } from '../../src/web/changes.ts';
+import { serialized, treeOf } from '../../src/web/json-tree.ts';
+import { RandomJson } from './random-json.ts';
+
+const lines = Array.from({ length: 200 }, (_, at) => `line ${at}`);
+const named = (names: string[]) => Object.fromEntries(names.map((name) => [name, 1]));
+
+test.each([
+  ['an edit', lines, ['new', ...lines.slice(1)], '{"0":["new"]}'],
+  ['a sliding window', lines, [...lines.slice(1), 'new'], '[0,1,[],[199,0,["new"],{}]]'],
+  ['a new first item', lines, ['new', ...lines.slice(0, -1)], '[0,0,["new"],[200,1,[],{}]]'],
+  ['a long removal', lines, lines.slice(100), '[0,100,[],{}]'],
+  ['sliding keys', named(lines), named([...lines.slice(1), 'k']), '[0,1,[],[199,0,[["k",1]],{}]]'],
+  ['a growing string', lines.join(), `${lines.join()}!`, '"!"'],
+  ['a patch longer than its value', [1, 2, 3], [4, 5, 6], '[[4,5,6]]'],
+])('the change for %s is short', (_, before, after, patch) => {
+  expect(changeOf(treeOf({ v: before }), treeOf({ v: after }))).toBe(`{"v":${patch}}`);
+});
+
+test('a change gives the next view, whatever another viewer sees', { tags: 'slow' }, () => {
+  for (let seed = 1; seed <= 100; seed += 1) {
+    const random = new RandomJson(seed);
+    let view = { v: random.value(2) };
+    let tree = treeOf(view);
+    for (let round = 0; round < 20; round += 1) {
+      const next = { v: random.edited(view.v) };
+      const peer = treeOf({ v: random.edited(next.v) }, tree);
+      const nextTree = treeOf(next, peer, tree);
+      // Fills the cache with changes from another base.
+      changeOf(treeOf({ v: random.edited(view.v) }), nextTree);
+      const change = changeOf(tree, nextTree);
+      const page = patched(view, JSON.parse(change || '{}'));
+      expect(JSON.stringify(page), `seed ${seed}`).toBe(JSON.stringify(next));
+      expect(change, `seed ${seed}`).toBe(changeOf(treeOf(view), treeOf(next)));
+      [view, tree] = [next, nextTree];
+    }
+  }
+});
+
+test('a tree has what JSON makes of a view', () => {
+  const view = {
+    lost: [undefined, () => 1, Symbol(), Number.NaN, -0, new Array(2), { gone: undefined }],
+    converted: [new Date(0), Buffer.of(1), Uint8Array.of(2), { toJSON: (name: string) => name }],
+    bare: Object.assign(Object.create(null), { a: 1 }),
+    deep: JSON.parse(`${'['.repeat(200)}1${']'.repeat(200)}`),
+  };
+  expect(serialized(treeOf(view))).toBe(JSON.stringify(view));
+  expect(changeOf(treeOf(view), treeOf(view))).toBe('');
+});
+
+test('the fields of a proxy have the order that they get in a page', () => {
+  const v = new Proxy({ 1: 1, 2: 2 }, { ownKeys: () => ['2', '1'] });
+  expect(serialized(treeOf({ v }))).toBe('{"v":{"1":1,"2":2}}');
+});
+
+test('a view that JSON cannot hold is refused', () => {
+  const cycle: unknown[] = [];
+  cycle.push(cycle, cycle);
+  expect(() => treeOf({ cycle })).toThrow('circular');
+  expect(() => treeOf({ seats: new Set() })).toThrow('is a Set, which JSON cannot hold');
+  expect(() => treeOf({ cents: 1n })).toThrow('BigInt');
+});

@@ -13,3 +13,11 @@ export async function inTurns(items, work) {
   };
   await Promise.all(Array.from({ length: AT_ONCE }, worker));
 }
+
+export async function until(isTrue, what) {
+  const deadline = nowMs() + 30_000;
+  while (!isTrue()) {
+    if (nowMs() > deadline) throw new Error(`timed out waiting until ${what}`);
+    await new Promise((resolve) => setTimeout(resolve, 5));
+  }
+}

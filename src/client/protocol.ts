@@ -136,7 +136,7 @@ export type Frame =
       readonly revision?: number;
       readonly patch: Patch;
     }
-  /** Changes the other fields of that state. Only a request with `changes: true` gets this frame. */
+  /** Patches the view in that state. Only a request with `changes: true` gets this frame. */
   | {
       readonly type: 'change';
       readonly at: number;

@@ -57,13 +57,13 @@ const STREAM_HEADERS = {
 };
 
 /**
- * Serves exposed kinds to `chartmesh/client`. The handler keeps no client state between requests,
- * so any node or guest can serve any request.
+ * Serves exposed kinds to `chartmesh/client`. Any node or guest can serve any request, without
+ * sticky sessions.
  *
  * The client makes three POST requests below the handler's path:
  *
- * - `/watch` takes `{ entities: [{ kind, key }], poll, client?, patches? }`, and returns lines of
- *   JSON.
+ * - `/watch` takes `{ entities: [{ kind, key }], poll, client?, patches?, changes? }`, and returns
+ *   lines of JSON.
  * - `/ask` takes `{ kind, key, event, once, as? }`, and returns `{ caller, answer?, state }`.
  * - `/create` takes `{ kind, key, data?, once?, as? }`, and returns `{ caller, state }`.
  *
@@ -73,6 +73,10 @@ const STREAM_HEADERS = {
  * before they are stored, and `patch` lines change that field. A request ends the caller's previous
  * stream with the same `client`. `as` is the caller that the client expects. A failure is `{ error:
  * { reason, delivered, issues?, id? } }`. `src/client/protocol.ts` has the types.
+ *
+ * With `changes: true`, `change` lines patch the last view of the stream. `/ask` and `/create` also
+ * take `has`, a list of the `tag` of earlier answers. A handler that has kept one of these views
+ * names it in `since`, and returns a `patch` in place of the view.
  *
  * @example
  * ```ts

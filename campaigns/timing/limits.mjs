@@ -38,5 +38,6 @@ export const LIMITS = {
   // An array that moves all waiting messages after each one takes many seconds.
   'server actor: handles a full mailbox': [5_000, 'ms'],
   'payload: refusing millions of values, against 130,000': [3, 'times'],
+  'presence: other pages notice a closed tab': [10_000, 'ms'],
   'demo: from start to exit': [20_000, 'ms'],
 };

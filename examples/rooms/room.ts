@@ -1,33 +1,41 @@
-import { type ReplyTo, reply } from 'chartmesh/machine';
+import { type PresenceEvent, trackPresence } from 'chartmesh/machine';
 import { assign, setup } from 'xstate';
 
-interface Line {
-  readonly user: string;
-  readonly text: string;
-}
+type Vote = { by: string; card: number };
 
 export const machine = setup({
   types: {
-    input: {} as { name: string },
-    context: {} as { name: string; count: number; recent: readonly Line[] },
-    events: {} as { type: 'say'; line: Line; replyTo?: ReplyTo<number> },
+    context: {} as { round: number; online: string[]; votes: Vote[] },
+    events: {} as PresenceEvent | ({ type: 'vote' } & Vote) | { type: 'reveal' } | { type: 'next' },
   },
-  delays: { silence: 30_000 },
+  delays: { countdown: 60_000 },
+  guards: {
+    allVoted: ({ context: { online, votes } }) =>
+      online.length > 1 && online.every((name) => votes.some(({ by }) => by === name)),
+  },
+  actions: {
+    // Playing the same card again takes it back.
+    play: assign(({ context: { votes }, event }) => {
+      if (event.type !== 'vote') return {};
+      const { by, card } = event;
+      const others = votes.filter((vote) => vote.by !== by);
+      const isSame = votes.some((vote) => vote.by === by && vote.card === card);
+      return { votes: isSame ? others : [...others, { by, card }] };
+    }),
+    clear: assign(({ context }) => ({ round: context.round + 1, votes: [] })),
+  },
 }).createMachine({
-  id: 'chat',
-  context: ({ input }) => ({ name: input.name, count: 0, recent: [] }),
-  initial: 'quiet',
-  states: { quiet: {}, chatting: { after: { silence: 'quiet' } } },
-  on: {
-    say: {
-      target: '.chatting',
-      actions: [
-        assign(({ context, event }) => ({
-          count: context.count + 1,
-          recent: [...context.recent, event.line].slice(-20),
-        })),
-        reply(({ context }) => context.count),
-      ],
+  id: 'poker',
+  context: { round: 1, online: [], votes: [] },
+  on: { presence: { actions: trackPresence() } },
+  initial: 'waiting',
+  states: {
+    waiting: { on: { vote: { target: 'voting', actions: 'play' } } },
+    voting: {
+      on: { vote: { actions: 'play' }, reveal: 'revealed' },
+      always: { guard: 'allVoted', target: 'revealed' },
+      after: { countdown: 'revealed' },
     },
+    revealed: { on: { next: { target: 'waiting', actions: 'clear' } } },
   },
 });

@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 import { createSimulation, type SimulationOptions } from '../../src/testing/index.ts';
 import { blockOf } from '../readme/blocks.ts';
-import { load, sourceOf } from './load-source.ts';
+import { load } from './load-source.ts';
 
 const CACHE = blockOf('docs/recipes/topics.md', '// cache.ts');
 const PRESENCE = blockOf('docs/recipes/topics.md', '// presence.ts');
@@ -94,10 +94,6 @@ describe('presence', () => {
         .sort();
     return { sim, advance, start, join, usersOn };
   }
-
-  test('is the module of examples/rooms', () => {
-    expect(PRESENCE).toBe(`// presence.ts\n${sourceOf('examples/rooms/presence.ts')}`);
-  });
 
   test('follows 20,000 visitors through a late join, pauses, a stop and a crash', async () => {
     const { sim, advance, start, join, usersOn } = await startPresence(['n1', 'n2', 'n3']);

@@ -11,6 +11,7 @@ const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md', 'docs/rec
 
 /** Modules of an example that its page imports without showing them. */
 const IMPORTED: Record<string, string> = {
+  'docs/cluster/rooms.md': 'examples/rooms/parts.tsx',
   'docs/entities/workers.md': 'examples/workers/media.ts',
 };
 

@@ -1,21 +1,30 @@
-/** examples/rooms as its guide starts it, with real processes. */
+/** examples/rooms as its guide starts it, with real processes, Chromium and nginx. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { WebSocket } from 'ws';
+import axe from 'axe-core';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { spawn } from '../../campaigns/support/child-process.mjs';
 import { ROOT } from '../package/packed.ts';
-import { blockOf, everyBlockOf } from '../readme/blocks.ts';
+import { blockOf, fileNameOf } from '../readme/blocks.ts';
+import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
+import { describeNginx, startNginx } from '../support/nginx.ts';
+import { measure } from '../support/timing.ts';
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const PATIENT = { timeout: 240_000 };
 
 test('the guide shows the files of the example', () => {
-  for (const block of everyBlockOf('docs/cluster/rooms.md', 'ts')) {
-    const [line = ''] = block.split('\n');
-    expect(block).toBe(`${line}\n${read(`examples/rooms/${line.slice(3)}`)}`);
+  for (const block of [
+    blockOf('docs/cluster/rooms.md', '// room.ts'),
+    blockOf('docs/cluster/rooms.md', '// api.ts'),
+    blockOf('docs/cluster/rooms.md', '// table.tsx'),
+  ]) {
+    const name = fileNameOf(block);
+    expect(block).toBe(`// ${name}\n${read(`examples/rooms/${name}`)}`);
   }
 });
 
@@ -28,45 +37,8 @@ test('its test in a simulation passes', PATIENT, async () => {
   expect(output).toContain('pass 1');
 });
 
-/** A client that moves to the next port when its socket closes. A speaker sends line after line. */
-function visit(ports: readonly number[], path: string, first: number, isSpeaking: boolean) {
-  const visitor = {
-    isSpeaking,
-    isOver: false,
-    said: [] as number[],
-    failed: [] as unknown[],
-    rounds: [] as number[],
-    lastLine: 0,
-    users: [],
-  };
-  function connect(turn: number) {
-    const socket = new WebSocket(`ws://127.0.0.1:${ports[turn % 3]}/${path}`);
-    let states = 0;
-    socket.on('error', () => {});
-    socket.on('close', () => visitor.isOver || connect(turn + 1));
-    socket.on('message', (data) => {
-      const message = JSON.parse(String(data));
-      const { type } = message;
-      if (type === 'said') visitor.said.push(message.number);
-      if (type === 'failed') visitor.failed.push(message);
-      if (type === 'round') visitor.rounds.push(message.round);
-      if (type === 'state') visitor.lastLine = message.count;
-      if (type === 'present') visitor.users = message.users;
-      if (visitor.isSpeaking && ((type === 'state' && ++states === 1) || type === 'said'))
-        setTimeout(() => socket.send('hello'), 50);
-    });
-  }
-  connect(first);
-  onTestFinished(() => {
-    visitor.isOver = true;
-  });
-  return visitor;
-}
-
-test('a deploy under load leaves every room and the scheduler exact', {
-  timeout: 480_000,
-}, async () => {
-  const ports = await Promise.all(Array.from({ length: 6 }, () => freePort()));
+async function startExample() {
+  const ports = await Promise.all(Array.from({ length: 7 }, () => freePort()));
   const [, script = ''] =
     /npm run (\w+)/.exec(blockOf('docs/cluster/rooms.md', 'npm install')) ?? [];
   const main = JSON.parse(read('package.json')).scripts[script].replace('tsx ', '');
@@ -77,36 +49,179 @@ test('a deploy under load leaves every room and the scheduler exact', {
     stdio: 'pipe',
   });
   const closed = once(child, 'close');
-  onTestFinished(async () => {
-    child.kill('SIGKILL');
-    await closed;
+  const example = { child, closed, ports, url: `http://127.0.0.1:${ports[0]}`, output: '' };
+  const ready = new Promise((resolve) => {
+    for (const stream of [child.stdout, child.stderr]) {
+      stream?.on('data', (text) => {
+        example.output += text;
+        if (example.output.includes('type deploy')) resolve(undefined);
+      });
+    }
   });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (output += text));
-  await expect.poll(() => output, PATIENT).toContain('type deploy');
-  expect(await (await fetch(`http://127.0.0.1:${ports[0]}/`)).text()).toContain('<title>Rooms');
+  await Promise.race([ready, closed]);
+  expect(example.output).toContain(`open ${example.url}/?table=sprint&user=ann`);
+  return example;
+}
 
-  const speakers = Array.from({ length: 30 }, (_, at) => visit(ports, `room-${at}/ann`, at, true));
-  const listener = visit(ports, 'room-0/bob', 1, false);
-  await expect.poll(() => listener.rounds.length).toBeGreaterThan(0);
-  child.stdin?.write('deploy\n');
-  await expect.poll(() => output, PATIENT).toContain('deployed');
-  const [lines, rounds] = [speakers.map(({ said }) => said.length), listener.rounds.length];
-  await expect.poll(() => listener.rounds.length).toBeGreaterThan(rounds);
-  expect(
-    speakers.flatMap(({ failed }) => failed),
-    output,
-  ).toEqual([]);
-  await expect
-    .poll(() => speakers.every(({ said }, at) => said.length > Number(lines[at])))
-    .toBe(true);
-  for (const speaker of speakers) speaker.isSpeaking = false;
+/** A player's network. Chromium's offline mode can neither cut a stream nor lose only answers. */
+async function networkTo(target: string) {
+  const sockets = new Set<Socket>();
+  let state: 'up' | 'losingAnswers' | 'down' = 'up';
+  const server = createServer((page) => {
+    if (state === 'down') return void page.destroy();
+    const proxy = connect(Number(new URL(target).port), '127.0.0.1');
+    page.on('close', () => proxy.destroy()).pipe(proxy);
+    proxy.on('close', () => page.end()).on('data', (data) => state === 'up' && page.write(data));
+    for (const socket of [page, proxy]) sockets.add(socket.on('error', () => {}));
+  });
+  function set(next: typeof state): void {
+    state = next;
+    if (state === 'down') for (const socket of sockets) socket.destroy();
+  }
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => {
+    set('down');
+    server.close();
+  });
+  return { set, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
 
-  for (const { said } of speakers) expect(said, output).toEqual(said.map((_, at) => at + 1));
-  expect(listener.rounds).toEqual([...new Set(listener.rounds)].sort((a, b) => a - b));
-  await expect.poll(() => listener.lastLine - Number(speakers[0]?.said.length)).toBe(0);
-  await expect.poll(() => listener.users).toEqual(['ann', 'bob']);
-  const lobby = await (await fetch(`http://127.0.0.1:${ports[0]}/lobby`)).json();
-  expect(lobby).toContainEqual({ key: 'room-0', count: listener.lastLine });
-  expect(output).not.toContain('CHARTMESH_STATE_LOST');
+const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+const sees = (page: Page, text: string) => page.getByText(text, { exact: true }).waitFor();
+
+async function expectCards(page: Page, cards: string): Promise<void> {
+  const shown = () =>
+    page.locator('.card').evaluateAll((all) => all.map((card) => card.getAttribute('aria-label')));
+  await expect.poll(shown).toEqual(cards.split(', '));
+}
+
+async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(axe.source);
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme });
+    expect(await page.evaluate('axe.run().then(({ violations }) => violations)')).toEqual([]);
+  }
+  expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+}
+
+/** Records each list of online players and each alert, however briefly the page shows it. */
+const RECORD = `
+  window.shown = new Set();
+  new MutationObserver(() => {
+    const all = document.querySelectorAll('[data-online=true] .name, [role=alert]');
+    shown.add([...all].map((each) => each.textContent).join());
+  }).observe(document.body, { subtree: true, childList: true, attributes: true });
+`;
+
+describeBrowser('planning poker', () => {
+  let browser: Browser;
+  let example: Awaited<ReturnType<typeof startExample>>;
+  beforeAll(async () => {
+    browser = await openBrowser();
+    example = await startExample();
+  }, PATIENT.timeout);
+  afterAll(async () => {
+    example?.child.kill('SIGKILL');
+    await Promise.all([browser?.close(), example?.closed]);
+  });
+
+  async function open(url: string): Promise<Page> {
+    const viewport = { width: 360, height: 680 };
+    const context = await browser.newContext({ viewport, reducedMotion: 'reduce' });
+    onTestFinished(() => context.close());
+    context.setDefaultTimeout(60_000);
+    const page = await context.newPage();
+    await page.goto(url);
+    return page;
+  }
+
+  test(
+    'players meet through the lobby, and each screen passes axe on a phone',
+    PATIENT,
+    async () => {
+      const ann = await open(example.url);
+      await ann.getByLabel('Your name').fill('ann');
+      await click(ann, 'Take a seat');
+      const bob = await open(`${example.url}/?user=bob`);
+      await sees(bob, 'sprint 1 online');
+      await expectAccessible(bob);
+      await bob.getByRole('link', { name: 'sprint' }).click();
+      await click(ann, '8');
+      await expectCards(ann, 'ann: 8, bob: thinking');
+      await expectCards(bob, 'ann: hidden, bob: thinking');
+      await expect.poll(() => bob.getByRole('timer').textContent()).toMatch(/^\d+ s left$/);
+      await expectAccessible(bob);
+      await click(bob, 'Reveal cards');
+      await expectCards(bob, 'ann: 8, bob: thinking');
+      await expectAccessible(bob);
+    },
+  );
+
+  describeNginx('behind nginx', () => {
+    test('four play through a deploy and a lost network, until a tab closes', PATIENT, async () => {
+      const servers = example.ports
+        .slice(1, 4)
+        .map((port) => `server 127.0.0.1:${port} max_fails=0;`);
+      const url = await startNginx(`
+        upstream poker { ${servers.join(' ')} }
+        server { listen 80; location / { proxy_pass http://poker; } }`);
+      const network = await networkTo(url);
+      const seat = (base: string, user: string) => open(`${base}/?table=deploy&user=${user}`);
+      const players = await Promise.all([
+        seat(url, 'ann'),
+        seat(url, 'bob'),
+        seat(network.url, 'cy'),
+        seat(network.url, 'di'),
+      ]);
+      const [ann, bob, cy, di] = players;
+      // A second tab uses the example's own balancer.
+      const pages = [...players, await seat(example.url, 'ann')];
+      const onAll = <T>(act: (page: Page) => Promise<T>) => Promise.all(pages.map(act));
+      const settled = () =>
+        onAll((page) => page.locator('[role=status]:empty').waitFor({ state: 'attached' }));
+      await onAll((page) => sees(page, '4 online'));
+      await onAll((page) => page.evaluate(RECORD));
+
+      // A click that ran twice would take its card back, or fail in the next state.
+      let round = 1;
+      async function finishRound(): Promise<void> {
+        await Promise.all([click(ann, '2'), click(bob, '3')]);
+        await onAll((page) => expectCards(page, 'ann: 2, bob: 3, cy: 5, di: 8'));
+        await click(ann, 'Next round');
+        round += 1;
+        await onAll((page) => sees(page, `Round ${round}`));
+      }
+
+      example.child.stdin?.write('deploy\n');
+      while (!example.output.includes('deployed') && round < 1_000) {
+        await Promise.all([click(cy, '5'), click(di, '8'), finishRound()]);
+      }
+      expect(example.output.match(/ended \(0\)/g)).toHaveLength(3);
+      await settled();
+
+      network.set('losingAnswers');
+      await click(cy, '5');
+      await sees(ann, '1 of 4 voted');
+      network.set('down');
+      const failed = di.waitForEvent('requestfailed', (request) => request.url().endsWith('/ask'));
+      await di.locator('button:text-is("8")').dispatchEvent('click');
+      await failed;
+      network.set('up');
+      await settled();
+      await finishRound();
+
+      await Promise.all([click(ann, '1'), click(cy, '1'), click(di, '1')]);
+      await sees(ann, '3 of 4 voted');
+      expect(await bob.evaluate('[...shown]')).toEqual(['ann,bob,cy,di']);
+      const closedAt = performance.now();
+      await bob.close();
+      await sees(ann, '3 online');
+      measure('presence: other pages notice a closed tab', performance.now() - closedAt);
+      for (const page of pages.filter((each) => each !== bob)) {
+        await expectCards(page, 'ann: 1, cy: 1, di: 1');
+        expect(await page.evaluate('[...shown]')).toEqual(['ann,bob,cy,di', 'ann,cy,di']);
+      }
+      expect(example.output).not.toContain('CHARTMESH_');
+    });
+  });
 });

@@ -48,6 +48,28 @@ const byCluster = new WeakMap<
  * The inspector, `chartmesh ls`, `show` and the console name a room by kind and key, as
  * `lots/vase`.
  *
+ * Subscribers get neither `emit` nor the states of children, so keep what they need in the context.
+ * As in plain XState, an `always` that never settles blocks the process, unless the machine sets
+ * `options: { maxIterations: 1000 }`.
+ *
+ * A room differs from an entity in these ways:
+ *
+ * - A crash, an incompatible machine, or an unhandled error of a delay or invocation ends it. Its
+ *   subscribers get `not_found`.
+ * - It gains a new field of the context by itself, where an entity needs a migration.
+ * - If an action throws, the node warns, and the new state stands.
+ * - It is deleted after `forgetAfterMs` without a call, subscriber, delay or promise, by default an
+ *   hour. No room is evicted: at `limits.maxActors`, `create` fails.
+ * - A subscription may start after an ask of the same tick, and so skip the state before it.
+ * - An ask that awaits a later reply fails in a move.
+ * - A copy of a whole event keeps its ask open until the room replies, and its `replyTo` shows the
+ *   node's address in snapshots. Store only the fields that you need.
+ * - After a move, `onSnapshot` runs once more, as after any restore in XState, and parallel regions
+ *   may take an event in another order.
+ * - It drops a finished child of `spawnChild` without an id. Other finished children move whole, so
+ *   their output must be data.
+ * - It cannot use what needs a store, such as `meta.defer`, `startEntity` and `once`.
+ *
  * @example
  * ```ts
  * import { Cluster } from 'chartmesh';

@@ -1,0 +1,46 @@
+import { Cluster } from 'chartmesh';
+import { rooms } from 'chartmesh/sharding';
+import { expose, web } from 'chartmesh/web';
+import * as v from 'valibot';
+import { machine } from './room.ts';
+
+const DECK = [1, 2, 3, 5, 8, 13, 21, 34];
+const NAME = /^[\w-]{1,20}$/;
+
+await Cluster.start({
+  nodeName: process.env.NODE_NAME ?? 'rooms',
+  host: '127.0.0.1',
+  port: Number(process.env.NODE_PORT),
+  seeds: process.env.SEEDS,
+  clusterSecret: process.env.CHARTMESH_SECRET,
+  stopOnSignals: true,
+});
+
+// Call this late: it takes over live rooms, which a later error at startup would lose.
+export const tables = rooms(Cluster, { name: 'tables', machine });
+
+export const api = web({
+  caller({ headers }) {
+    const id = headers.get('x-user') ?? ''; // Replace this with your login.
+    return NAME.test(id) ? { id } : null;
+  },
+  kinds: {
+    tables: expose(tables, {
+      create: { schema: null, allow: ({ key }) => NAME.test(key), input: () => undefined },
+      read: () => true,
+      present: () => true,
+      send: () => true,
+      events: { vote: v.object({ card: v.picklist(DECK) }), reveal: null, next: null },
+      delays: ['countdown'],
+      view: ({ caller, value, context: { round, online, votes } }) => ({
+        deck: DECK,
+        round,
+        online,
+        votes: votes.map(({ by, card }) => ({
+          by,
+          card: value === 'revealed' || by === caller.id ? card : null,
+        })),
+      }),
+    }),
+  },
+});

@@ -19,6 +19,7 @@ export async function deliver(
 ): Promise<Outcome> {
   let delivered: Failure['delivered'] = 'no';
   let cause: unknown;
+  let omitted: { readonly has: undefined } | undefined;
   const timeout = () => new AskError({ reason: 'timeout', delivered }, { cause });
   const checkedBody = () => {
     // Without a caller id, the handler could not detect that another user has logged in since.
@@ -27,7 +28,7 @@ export async function deliver(
     }
     // Timers stop while a computer sleeps, so the idempotency key may have expired by now.
     if (server.clock.wallNow() > endsAt) throw timeout();
-    return { ...body, as: login.id };
+    return { ...body, ...omitted, as: login.id };
   };
   for (let failures = 0; !signal.aborted; failures += 1) {
     // Check before each attempt, so that the call also fails while offline or while `headers`
@@ -46,6 +47,11 @@ export async function deliver(
       const failure = error instanceof AskError ? error : undefined;
       if (delivered !== 'yes' && failure?.delivered !== 'no') {
         delivered = failure?.delivered ?? 'maybe';
+      }
+      // The tags of earlier answers must not push an event beyond the handler's `bodyBytes`.
+      if (failure?.reason === 'too_large' && !omitted) {
+        omitted = { has: undefined };
+        continue;
       }
       // Retry `too_many_requests` too, since queued events can leave faster than the rate limit
       // allows.

@@ -32,4 +32,25 @@ describeRelease(OLD, 'large views with release', () => {
     }
     expect(bob.line.received.split(TEXT).length - 1).toBe(wholeViews);
   });
+
+  test('the tags of answers do not lower the size of the largest event', async () => {
+    const { sim, settle, page } = await openBoard({ bodyBytes: 256 });
+    const largest = [];
+    for (const build of [OLD, 'today'] as const) {
+      const { actor } = page('ann', (await load(build, 'client')).connect);
+      await sim.advance(500);
+      let length = 1;
+      const fits = () =>
+        actor
+          .ask({ type: 'set', json: '1'.padEnd(length) }, { once: `${largest.length}-${length}` })
+          .then(
+            () => true,
+            () => false,
+          );
+      while (length < 256 && (await settle(fits()))) length += 1;
+      largest.push(length);
+    }
+    expect(largest[0]).toSatisfy((length: number) => length > 50 && length < 256);
+    expect(largest[1]).toBe(largest[0]);
+  });
 });

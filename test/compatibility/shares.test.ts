@@ -13,6 +13,8 @@ import { createSimulation } from 'chartmesh/testing';
 const [ran, on] = [[], {}];
 const call = ({ input }) => {
   ran.push(input.tenant);
+  if (input.tenant === 'outer') return new Promise((done) => (on.inner = done));
+  if (input.tenant === 'inner') on.inner();
   return new Promise((done) => sim.clock.setTimeout(done, 400));
 };
 const onStart = ({ name, cluster }) => {
@@ -51,6 +53,18 @@ describeRelease(OLD, 'shares of a limit and release', () => {
         await sim.advance(3_000);
         const result = { hasYielded: ran.includes('single'), during: ran.length - before };`);
       expect(result).toEqual({ hasYielded: true, during: 0 });
+    });
+
+    test('a backlog yields to a step that a holder of the limit waits for', () => {
+      const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
+        await add(on.n2, 'outer', 1);
+        await sim.advance(100);
+        await add(on.n1, 'bulk', 40);
+        await sim.advance(1_000);
+        await add(on.n2, 'inner', 1);
+        await sim.advance(8_000);
+        const result = ran.includes('inner');`);
+      expect(result).toBe(true);
     });
 
     test('a tenant at its cap drains one job at a time', () => {

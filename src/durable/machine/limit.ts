@@ -112,9 +112,12 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * While its steps wait, a node keeps its share of the permits: `concurrency` divided by the number
  * of nodes that hold or want any, rounded down, or all under `perNode` alone. It reuses them for
  * 250 ms after each read of the row, and writes the row once a second. So busy nodes get equal
- * numbers of permits, however long their attempts take. While a node waits below its share, the
- * others request no more than theirs. If no permit is free, they also keep at most one more than it
- * has, and none if it has none.
+ * numbers of permits. While a node waits below its share, the others request no more than theirs.
+ * If no permit is free, they also keep at most one more than it has, and none if it has none.
+ *
+ * If steps wait on a node whose attempts have all run for 5 s, shares are suspended until it gets
+ * another permit. So long attempts do not block the steps behind them, and their node may exceed
+ * its share.
  *
  * Shares require a limit without `rate` and `pauseOnRetryAfter`, whose steps have no `group` or
  * `priority` on any node. A limit with only `perNode` may have both. Other limits write the row for

@@ -45,7 +45,7 @@ export interface Report {
   readonly urgent?: readonly Lane[];
   /** The length of the node's queue, for operators. Release 0.2.0 does not write it. */
   readonly queued?: number;
-  /** Set if no step of the node forbids turns (`turns.ts`). Releases up to 0.5.0 never set it. */
+  /** Set while the node allows turns (`turns.ts`). Releases up to 0.5.0 never set it. */
   readonly takesTurns?: true;
 }
 

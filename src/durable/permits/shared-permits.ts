@@ -31,6 +31,7 @@ import { type LedgerHost, type Sight, StoredLedger } from './stored-ledger.ts';
 import {
   allowsTurns,
   hasOnlyPerNode,
+  hasRivals,
   mostWantedBy,
   nodesHoldingBack,
   type Turn,
@@ -75,6 +76,8 @@ type PermitPhase = 'granted' | 'revoked' | 'starting' | 'running';
 interface Permit {
   phase: PermitPhase;
   timer: Timer;
+  /** On the monotonic clock. */
+  readonly grantedAt: number;
 }
 
 /**
@@ -305,6 +308,18 @@ export class SharedPermits extends Permits {
     return this.#takesTurns && this.#rules.size === 1;
   }
 
+  /**
+   * Whether attempts wait while long ones hold all of this node's permits. Those may be waiting for
+   * the queued ones, so the node suspends the turns of all nodes until it gets another permit.
+   */
+  #isStalled(ledger: Ledger): boolean {
+    const { size } = this.#held;
+    if (this.queue.size === 0 || size === 0 || size >= this.#perNode) return false;
+    const since = this.#host.clock.now() - PERMITS.stalledMs;
+    for (const { grantedAt } of this.#held.values()) if (grantedAt > since) return false;
+    return hasRivals(this.#id, ledger);
+  }
+
   get #unstarted(): number {
     let count = 0;
     for (const { phase } of this.#held.values()) if (phase === 'granted') count += 1;
@@ -490,7 +505,7 @@ export class SharedPermits extends Permits {
   #give(group: string): void {
     const ticket = this.#held.size < this.#perNode ? this.queue.take(group) : undefined;
     if (ticket === undefined) return;
-    this.#held.set(ticket, { phase: 'granted', timer: null });
+    this.#held.set(ticket, { phase: 'granted', timer: null, grantedAt: this.#host.clock.now() });
     ticket.holder.granted();
     this.announceHead(this.#held.size, this.#host.clock.now());
   }
@@ -506,6 +521,7 @@ export class SharedPermits extends Permits {
     const reserved = limitsRate(rules)
       ? permits.filter(([, { phase }]) => phase !== 'running')
       : [];
+    const takesTurns = this.#offersTurns && !(ledger && this.#isStalled(ledger));
     const report: Report = {
       id: this.#id,
       node: this.#host.node,
@@ -518,10 +534,11 @@ export class SharedPermits extends Permits {
       starts: this.#starts,
       wants: [],
       queued: this.queue.size,
-      ...(this.#offersTurns && { takesTurns: true }),
+      ...(takesTurns && { takesTurns: true }),
     };
     if (ledger === null || room <= 0 || this.#held.size >= this.#perNode) return report;
-    const most = this.#mayTakeTurns ? Math.min(room, mostWantedBy(report, ledger)) : room;
+    const most =
+      takesTurns && this.#mayTakeTurns ? Math.min(room, mostWantedBy(report, ledger)) : room;
     const lanes = this.#wantedLanes(ledger, report, most, now);
     const urgent = lanes.filter(([, priority]) => priority > 0);
     const wants = [...merged(lanes.map(([group, , count]) => [group, count]))];

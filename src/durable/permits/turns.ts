@@ -40,6 +40,11 @@ export function allowsTurns({ members, pausedUntil }: Ledger): boolean {
   return freeOf(members) >= 0;
 }
 
+/** Whether other members compete with the member `id` for permits. */
+export function hasRivals(id: number, { members }: Ledger): boolean {
+  return Number.isFinite(capacityOf(members)) && members.some((each) => each.id !== id);
+}
+
 function freeOf(members: readonly Member[]): number {
   return capacityOf(members) - sum(members.map(heldBy));
 }

@@ -108,6 +108,18 @@ describe('a node with a backlog', () => {
     expect(late.starts).toHaveLength(1);
   });
 
+  test.each([2, 3])('yields to a node whose %i of 4 permits stay in use', async (count) => {
+    const { sim, join } = aroundRow({ concurrency: 4 });
+    const [stalled, busy] = [join(), join()];
+    stalled.add(count, 600_000);
+    await sim.advance(100);
+    busy.add(200, 400);
+    await sim.advance(1_000);
+    stalled.add(5, 300);
+    await sim.advance(19_000);
+    expect(stalled.starts).toHaveLength(count + 5);
+  });
+
   test('leaves its surplus to a newcomer, and is notified when that has finished', async () => {
     const { sim, join, notified } = aroundRow({ concurrency: 2 });
     const [busy, late] = [join('busy'), join('late')];

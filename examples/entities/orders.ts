@@ -7,19 +7,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createCluster, type MessageOf, type Ref } from 'chartmesh';
-import {
-  defineKind,
-  entities,
-  invocationKey,
-  MissingPackageError,
-  sqliteStore,
-} from 'chartmesh/durable';
+import { defineKind, entities, MissingPackageError, sqliteStore } from 'chartmesh/durable';
+import { step } from 'chartmesh/machine';
 import { firstValueFrom, lastValueFrom, map, ReplaySubject, Subject, tap } from 'rxjs';
-import { fromPromise, setup } from 'xstate';
+import { setup } from 'xstate';
 import { freePort } from '../support/free-port.ts';
 
 interface Payment {
-  readonly key: string | undefined;
+  readonly key: string;
   readonly cents: number;
 }
 
@@ -44,8 +39,8 @@ const order = setup({
   delays: { delivery: DELIVERY_MS },
   actors: {
     // After a crash this starts again with the same key, so that the bank takes the money once.
-    charge: fromPromise<unknown, Bill>(async ({ input: { bank, cents }, self }) =>
-      bank.ask({ key: invocationKey(self), cents }),
+    charge: step<unknown, Bill>(async ({ input: { bank, cents }, key, signal }) =>
+      bank.ask({ key, cents }, { signal }),
     ),
   },
 }).createMachine({
@@ -119,7 +114,7 @@ async function useIt(): Promise<void> {
 
   const asked$ = new Subject<void>();
   const open$ = new ReplaySubject<void>(1);
-  const payments = new Map<string | undefined, number>();
+  const payments = new Map<string, number>();
   cluster.actors.behaviors.register('bank', async ({ key, cents }: Payment) => {
     console.log(`the bank is asked for ${cents} cents, with the key ${key}`);
     asked$.next();

@@ -205,7 +205,8 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
     payment(await machineIn(blockOf('docs/guides/nestjs.md', '// src/order.kind.ts')), options),
   'examples/entities/orders.ts': async (options) => {
     const program = sourceOf('examples/entities/orders.ts');
-    const imports = "import { fromPromise, setup } from 'xstate';\nconst DELIVERY_MS = 2_500;\n";
+    const imports =
+      "import { step } from 'chartmesh/machine';\nimport { setup } from 'xstate';\nconst DELIVERY_MS = 2_500;\n";
     const machine = await machineIn(
       imports + program.slice(program.indexOf('const order =')),
       'order',

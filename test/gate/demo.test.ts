@@ -64,7 +64,9 @@ const DURABLE = 'with %s an order outlives its service, on what `npm install` ha
 test.each(['--durable'])(DURABLE, async (option) => {
   const demo = run(['scripts/demo.mjs', option], ONLY_LIBSQL);
   expect(await demo.exit(), demo.log).toBe(0);
-  expect(demo.stderr).toMatch(/^chartmesh \[NODE_DOWN] node down: service@[^\n]*\n$/);
+  expect(demo.stderr).toMatch(
+    /^chartmesh \[NODE_DOWN] node down: service@[^\n]*\nchartmesh \[STEP_FAILED_INTERRUPTED] entity orders\/o-17: [^\n]*\n$/,
+  );
   const { stdout } = demo;
   expect(stdout.split('\n')[0]).toBe(
     'chartmesh demo: an order outlives the process of its service.',

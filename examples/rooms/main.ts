@@ -10,8 +10,7 @@ const ports = (process.env.PORTS ?? '8000,8001,8002,8003,4001,4002,4003').split(
 const [httpPorts, nodePorts] = [ports.slice(1, 4), ports.slice(4)];
 const shared = {
   SEEDS: nodePorts.map((port) => `127.0.0.1:${port}`).join(),
-  CHARTMESH_SECRET:
-    process.env.CLUSTER_SECRET ?? process.env.CHARTMESH_SECRET ?? randomBytes(32).toString('hex'),
+  CHARTMESH_SECRET: process.env.CHARTMESH_SECRET ?? randomBytes(32).toString('hex'),
 };
 const instances: Instance[] = [];
 const ready = new Set<number>();

@@ -18,8 +18,7 @@ const NAMES = [...GATEWAYS, ...REPLICAS];
 const portOf = (name: string) => nodePorts[NAMES.indexOf(name)];
 const shared = {
   SEEDS: REPLICAS.map((name) => `127.0.0.1:${portOf(name)}`).join(),
-  CHARTMESH_SECRET:
-    process.env.CLUSTER_SECRET ?? process.env.CHARTMESH_SECRET ?? randomBytes(32).toString('hex'),
+  CHARTMESH_SECRET: process.env.CHARTMESH_SECRET ?? randomBytes(32).toString('hex'),
 };
 const instances = new Map<string, Instance>();
 let version = 1;

@@ -10,7 +10,7 @@ export async function startNode(role: string): Promise<void> {
     host: '127.0.0.1',
     port: Number(NODE_PORT),
     seeds: SEEDS,
-    clusterSecret: process.env.CLUSTER_SECRET ?? CHARTMESH_SECRET,
+    clusterSecret: CHARTMESH_SECRET,
     metadata: { role, version: VERSION },
     stopOnSignals: true,
     inspect: INSPECTOR_URL ? createWebSocketInspector({ url: INSPECTOR_URL }).inspect : undefined,

@@ -30,7 +30,7 @@ export const videoKind = defineKind({
           report(scene + 1);
         }
       },
-      { limit: heavy, timeoutMs: 3_600_000, mayFail: 'always' },
+      { limit: heavy, mayFail: 'always' },
     )
     .done(),
 });

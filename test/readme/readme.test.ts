@@ -81,8 +81,8 @@ test('the page on installing lists what can be imported', () => {
   expect(listed.sort()).toEqual(modules.map((path) => path.replace('.', 'chartmesh')).sort());
 });
 
-test('the limits that the overview names are the limits', () => {
-  const text = read('docs/start/overview.md').replace(/\s+/g, ' ');
+test('the limits that the page on scaling names are the limits', () => {
+  const text = read('docs/production/scaling.md').replace(/\s+/g, ' ');
   expect(text).toContain(
     `${LIMITS.maxNodes.toLocaleString('en')} known nodes, ` +
       `${FIXED.maxRecordBytes / 1_024} KiB in each chunk of a message, ` +

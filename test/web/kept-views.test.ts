@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { run } from '../../campaigns/support/child-process.mjs';
 import { freePort } from '../support/free-port.ts';
 import { openBoard, TEXT } from './board.ts';
 import { RandomJson } from './random-json.ts';
@@ -138,6 +137,7 @@ test('a kept answer does not delay the exit', { tags: 'slow', timeout: 60_000 },
     console.log(await response.text());
     await Cluster.stop();`;
   const args = ['--input-type=module', '--eval', program];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 50_000 });
+  const { status, stdout } = await run(process.execPath, args, { timeout: 50_000 });
+  expect(status).toBe(0);
   expect(JSON.parse(stdout)).toHaveProperty('tag');
 });

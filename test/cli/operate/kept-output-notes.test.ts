@@ -10,13 +10,23 @@ import { LocalNode } from '../../support/local-node.ts';
 async function haltedBill(name = 'charge', atMostOnce = false) {
   const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
   const world = { charges: 0, isFixed: false };
+  // A call ends after the command, which would fail if the bill halted again before its reply.
+  let command: ReturnType<typeof callProgram> | undefined;
+  const charge = async () => {
+    const receipt = `receipt-${++world.charges}`;
+    await command;
+    return receipt;
+  };
   const machine = sequence()
-    .step(name as 'charge', async () => `receipt-${++world.charges}`, { atMostOnce })
+    .step(name as 'charge', charge, { atMostOnce })
     .sleep('grace', () => (world.isFixed ? 0 : JSON.parse('')))
     .done();
   const bill = await entities(node.cluster, defineKind({ name: 'bills', machine })).create('b');
   await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
-  const cli = (line: string) => callProgram([...line.split(' '), '--seed', node.id]);
+  const cli = (line: string) => {
+    command = callProgram([...line.split(' '), '--seed', node.id]);
+    return command;
+  };
   return { world, bill, cli };
 }
 

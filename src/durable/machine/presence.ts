@@ -45,7 +45,10 @@ const DELAY = 'chartmesh.presence';
  * id as `by`. A caller with several tabs counts once.
  *
  * The context must begin with `online: []`. The action keeps its leases in `context.presence`,
- * which the machine must not modify, and a `view` should not show.
+ * which a `view` should not show. The machine must modify neither field, even in a rematch.
+ *
+ * A delay raises `viewer.left`. So if its guard or `assign` throws, as for a caller who has no
+ * seat, that ends a room and halts an entity.
  *
  * | A caller leaves when                          | after                    |
  * | --------------------------------------------- | ------------------------ |

@@ -78,6 +78,8 @@ export function connectionTo(server: Server): Connection {
   /** The number of consecutive requests that were restarted before their initial states arrived. */
   let unfinished = 0;
   let isRefreshDue = false;
+  /** Whether the last request is a stream that has delivered its initial states. */
+  let isUpToDate = false;
   /**
    * A random id, by which the handler ends this client's previous stream if a proxy kept it open.
    */
@@ -108,6 +110,7 @@ export function connectionTo(server: Server): Connection {
   }
 
   function restart(firstPauseMs: number = CLIENT.gatherMs): void {
+    isUpToDate = false;
     running?.abort();
     running = new AbortController();
     if (watchers.size === 0) {
@@ -118,8 +121,9 @@ export function connectionTo(server: Server): Connection {
     void keepWatching(running.signal, firstPauseMs);
     if (state.getSnapshot().status !== 'idle') return;
     listening = new AbortController();
+    // A page that waits for a state must not pause, or its queued events could time out.
     page?.onChange(
-      () => restart(page.isHidden() ? CLIENT.firstHiddenPollMs : undefined),
+      () => restart(isUpToDate && page.isHidden() ? CLIENT.firstHiddenPollMs : undefined),
       listening.signal,
     );
     report('connecting');
@@ -143,6 +147,7 @@ export function connectionTo(server: Server): Connection {
         pauseMs = await watch(signal);
       } catch (error) {
         if (signal.aborted) return;
+        isUpToDate = false;
         const reason = error instanceof AskError ? error.reason : undefined;
         if (reason === 'unauthenticated') server.logOut();
         for (const watcher of [...watchers.keys()]) watcher.markStale();
@@ -198,6 +203,7 @@ export function connectionTo(server: Server): Connection {
             if (watcher.kind !== frame.kind || watcher.key !== frame.key) continue;
             if (awaited.delete(watcher)) moveToEnd(watcher);
             if (awaited.size === 0) unfinished = 0;
+            isUpToDate = !poll && awaited.size === 0 && !signal.aborted;
             watcher.take(frame.state);
           }
           if (isRefreshDue) refresh();

@@ -172,8 +172,8 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
    * `trackPresence`. The rule runs for each state of a stream, and for each poll of a hidden page.
    *
    * Each handler reports its callers of a key as the event `presence`: within 500 ms of a change,
-   * and every 10 s. For an entity, each report is a write. A report bypasses the kind's `schema`,
-   * and never creates a key.
+   * and every 10 s. For an entity, each report is a write, which its history and feeds get with
+   * the callers' ids. A report bypasses the kind's `schema`, and never creates a key.
    *
    * `expose` throws if the machine's root lacks `trackPresence`, if a state would take `presence`
    * first, as with `'*'`, or if `events` lists `presence` or `viewer.*`.

@@ -71,7 +71,8 @@ export class Views {
   readonly #report: Report;
   /** One for each state and type of event, however many callers watch it. */
   readonly #snapshots = new WeakMap<Seen, Map<string | undefined, AnyMachineSnapshot>>();
-  #reportedAt = Number.NEGATIVE_INFINITY;
+  /** Overloads have their own rate, so that they hide no other error. */
+  readonly #reportedAt = { overload: Number.NEGATIVE_INFINITY, other: Number.NEGATIVE_INFINITY };
   #isExplaining = false;
 
   constructor(exposure: Exposure, report: Report) {
@@ -125,8 +126,9 @@ export class Views {
   /** The state of an entity that could not be read or shown. */
   failed(error: unknown): Shown {
     const now = this.exposure.live.clock.now();
-    if ((isForLog(error) || isOverload(error)) && now - this.#reportedAt >= WEB.reportMs) {
-      this.#reportedAt = now;
+    const type = isOverload(error) ? 'overload' : 'other';
+    if ((type === 'overload' || isForLog(error)) && now - this.#reportedAt[type] >= WEB.reportMs) {
+      this.#reportedAt[type] = now;
       this.#report(error);
     }
     return UNAVAILABLE;

@@ -68,7 +68,7 @@ test('each recipe requires names, and has no cast beside the `types` of XState',
   // The agent's page shows parts of examples/agent, which has its own tests.
   const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent)/.test(page)).flatMap(fencesOf);
   const programs = blocks.filter(({ language }) => language !== 'text');
-  expect(programs).toHaveLength(19);
+  expect(programs).toHaveLength(20);
   for (const { code } of programs) {
     expect(code.match(/requireNames: true/g)?.length, code).toBe(
       code.match(/defineKind\(/g)?.length,

@@ -25,8 +25,6 @@ const EXEMPTIONS: Record<string, string> = {
     'the list of all observables lacks `availableNodes$`',
   'test/api/config/config.test.ts > refuses, naming option, value and rule lists the options when none is near':
     'the list of all options lacks `lastPort`',
-  'test/sharding/rooms/rooms.test.ts > a later state that cannot move fails its readers, and is reported in the move':
-    'one room that cannot be sent fails the whole list',
 };
 
 describeRelease(PREVIOUS, 'the tests of release', () => {

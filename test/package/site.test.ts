@@ -86,7 +86,7 @@ describeBrowser('the site', () => {
     }
 
     await page.goto(`${url}internals/state-charts.html`);
-    await expect.poll(() => page.locator('.diagram > svg').count()).toBe(4);
+    await expect.poll(() => page.locator('.diagram > svg').count()).toBe(6);
     const sections = await page.locator('.VPSidebar h2').allTextContents();
     expect(sections.slice(0, 4)).toEqual(['Start', 'Entities', 'Cluster', 'Production']);
 

@@ -215,22 +215,29 @@ describe.each(ENGINES)('with %s:', (engine) => {
     expect(page.getSnapshot().failure?.reason ?? 'runs').toBe(outcome);
   });
 
-  test.runIf(engine === 'entities').each([
-    ['toggle', false, 'refused'],
-    ['visit', true, 'runs'],
-  ])(
-    '`can` agrees with the entity on whether its state defers `%s`',
-    async (type, can, outcome) => {
-      const held = { meta: { defer: ['toggle', 'visit'] }, on: { visit: { actions: () => {} } } };
-      const machine = createMachine({ initial: 'held', on: { toggle: '.held' }, states: { held } });
-      const kind = defineKind({ name: 'rooms', machine });
-      const { watched, settle } = await open({ view: () => ({}) }, kind as never);
-      const page = await watched('ann');
-      expect(page.getSnapshot().can({ type } as never)).toBe(can);
-      await settle(page.ask({ type } as never).catch(() => {}));
-      expect(page.getSnapshot().failure?.reason ?? 'runs').toBe(outcome);
-    },
-  );
+  // Rooms cannot defer events.
+  if (engine === 'entities') {
+    test.each([
+      ['toggle', false, 'refused'],
+      ['visit', true, 'runs'],
+    ])(
+      '`can` agrees with the entity on whether its state defers `%s`',
+      async (type, can, outcome) => {
+        const held = { meta: { defer: ['toggle', 'visit'] }, on: { visit: { actions: () => {} } } };
+        const machine = createMachine({
+          initial: 'held',
+          on: { toggle: '.held' },
+          states: { held },
+        });
+        const kind = defineKind({ name: 'rooms', machine });
+        const { watched, settle } = await open({ view: () => ({}) }, kind as never);
+        const page = await watched('ann');
+        expect(page.getSnapshot().can({ type } as never)).toBe(can);
+        await settle(page.ask({ type } as never).catch(() => {}));
+        expect(page.getSnapshot().failure?.reason ?? 'runs').toBe(outcome);
+      },
+    );
+  }
 
   const seats = v.object({ members: v.array(v.string()) });
   type Seats = v.InferOutput<typeof seats>;
@@ -385,22 +392,25 @@ describe.each(ENGINES)('with %s:', (engine) => {
     expect(page.getSnapshot()).toMatchObject({ status: 'active', stale: false });
   });
 
-  test.runIf(engine === 'entities').each([
-    ['has made its entity', false],
-    ['has found its entity', true],
-  ])('a creation that %s, and lost its response, does not undo `forget`', async (_, isThere) => {
-    const create = { schema: null, allow: () => true, input: () => undefined };
-    const { sim, entityOf, settle, hold, rooms, requests } = await open({ create });
-    if (!isThere) await settle(rooms.forget('r'));
-    const release = hold('create');
-    const created = entityOf(() => 'ann').create(undefined as never);
-    await sim.advance(500);
-    expect(await settle(rooms.get('r').snapshot())).toMatchObject({ status: 'active' });
-    await settle(rooms.forget('r'));
-    await sim.advance(16_000);
-    release();
-    await settle(created);
-    expect(requests).toEqual(['create', 'create']);
-    expect(await settle(rooms.get('r').snapshot())).toBeUndefined();
-  });
+  // A room loses its receipts with `forget`.
+  if (engine === 'entities') {
+    test.each([
+      ['has made its entity', false],
+      ['has found its entity', true],
+    ])('a creation that %s, and lost its response, does not undo `forget`', async (_, isThere) => {
+      const create = { schema: null, allow: () => true, input: () => undefined };
+      const { sim, entityOf, settle, hold, rooms, requests } = await open({ create });
+      if (!isThere) await settle(rooms.forget('r'));
+      const release = hold('create');
+      const created = entityOf(() => 'ann').create(undefined as never);
+      await sim.advance(500);
+      expect(await settle(rooms.get('r').snapshot())).toMatchObject({ status: 'active' });
+      await settle(rooms.forget('r'));
+      await sim.advance(16_000);
+      release();
+      await settle(created);
+      expect(requests).toEqual(['create', 'create']);
+      expect(await settle(rooms.get('r').snapshot())).toBeUndefined();
+    });
+  }
 });

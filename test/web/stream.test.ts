@@ -194,9 +194,9 @@ describe.each(ENGINES)('with %s:', (engine) => {
     expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'state', 'bye']);
   });
 
-  test.runIf(engine === 'entities')(
-    'an entity that cannot be read is unavailable, and its stream ends soon',
-    async () => {
+  // Rooms have no store.
+  if (engine === 'entities') {
+    test('an entity that cannot be read is unavailable, and its stream ends soon', async () => {
       const shop = await Shop.open({ engine });
       shop.sim.store.cut('n1');
       const frames = await shop.watch(ANN);
@@ -204,8 +204,8 @@ describe.each(ENGINES)('with %s:', (engine) => {
       expect(statesIn(frames)).toEqual([{ status: 'unavailable' }]);
       expect(frames.at(-1)).toEqual({ type: 'bye' });
       shop.sim.restore();
-    },
-  );
+    });
+  }
 
   test('a reader with several pending reads gets each frame once', async () => {
     const shop = await Shop.open({ engine });

@@ -92,13 +92,16 @@ describe.each(ENGINES)('with %s:', (engine) => {
       expect(shop.errors).toMatchObject([{ error: { reason: 'threw' } }]);
     });
 
-    test.runIf(engine === 'entities')('is unavailable during a store outage', async () => {
-      const shop = await Shop.open({ engine });
-      shop.sim.store.cut('n1');
-      expect(await shop.ask('ann', ADD.event)).toEqual(refusal(503, 'unavailable'));
-      expect(shop.errors).toEqual([]);
-      shop.sim.restore();
-    });
+    // Rooms have no store.
+    if (engine === 'entities') {
+      test('is unavailable during a store outage', async () => {
+        const shop = await Shop.open({ engine });
+        shop.sim.store.cut('n1');
+        expect(await shop.ask('ann', ADD.event)).toEqual(refusal(503, 'unavailable'));
+        expect(shop.errors).toEqual([]);
+        shop.sim.restore();
+      });
+    }
 
     test('that was clicked under another login does not run', async () => {
       const shop = await Shop.open({ engine });
@@ -125,16 +128,16 @@ describe.each(ENGINES)('with %s:', (engine) => {
       expect(await shop.ask('bob', ADD.event, { once: 'a' })).toMatchObject({ answer: 10 });
     });
 
-    test.runIf(engine === 'entities')(
-      'is stored with a hash of its caller, since it outlasts `forget`',
-      async () => {
+    // A room's `ask` has no option `once`.
+    if (engine === 'entities') {
+      test('is stored with a hash of its caller, since it outlasts `forget`', async () => {
         const shop = await Shop.open({ engine });
         await shop.ask('ann', ADD.event, { once: 'a' });
         const once = 'web:SZFeDX1LQC4wF9AQvBwOg8rGx5fWwW5mNA_jJoaTpqE:a';
         const repeated = shop.orders().get('o-1').ask({ type: 'pay' }, { once });
         await expect(shop.settle(repeated)).rejects.toMatchObject({ reason: 'once_conflict' });
-      },
-    );
+      });
+    }
 
     test('reports the success of an event that has revoked the permission of its caller', async () => {
       const shop = await Shop.open({ engine });
@@ -143,17 +146,17 @@ describe.each(ENGINES)('with %s:', (engine) => {
       expect([await giveAway(), await giveAway()]).toEqual([success, success]);
     });
 
-    test.runIf(engine === 'entities')(
-      'does not run the event again in a later generation of the entity',
-      async () => {
+    // A room loses its receipts with `forget`.
+    if (engine === 'entities') {
+      test('does not run the event again in a later generation of the entity', async () => {
         const shop = await Shop.open({ engine });
         await shop.answerTo(requestOf('ask', ADD));
         await shop.settle(shop.orders().forget('o-1'));
         await shop.settle(shop.orders().create('o-1', { owner: 'ann', cents: 0 }));
         await shop.answerTo(requestOf('ask', ADD));
         expect(await shop.stored()).toMatchObject({ cents: 0 });
-      },
-    );
+      });
+    }
   });
 
   describe('a permission', () => {
@@ -199,17 +202,17 @@ describe.each(ENGINES)('with %s:', (engine) => {
       expect(await shop.stored('o-2')).toMatchObject({ owner: 'bob' });
     });
 
-    test.runIf(engine === 'entities')(
-      'has its caller in the history, as each event has',
-      async () => {
+    // Rooms have no history.
+    if (engine === 'entities') {
+      test('has its caller in the history, as each event has', async () => {
         const shop = await Shop.open({ engine });
         await create(shop, 'bob', 'o-2', { cents: 7 });
         await shop.ask('bob', { type: 'pay' }, { key: 'o-2' });
         await shop.ask('clerk', { type: 'ship' }, { key: 'o-2' });
         const history = await shop.settle(shop.orders().get('o-2').history());
         expect(history.map(({ by }) => by)).toEqual(['bob', 'bob', 'clerk']);
-      },
-    );
+      });
+    }
 
     test('needs a free key, its schema and its rule', async () => {
       const shop = await Shop.open({ engine });

@@ -35,7 +35,7 @@ export function isSent(
   return fieldsOf(params).to !== undefined;
 }
 
-/** Of `raise`: the type of its event. */
+/** Returns the event type in the parameters of a `raise` action. */
 export function raisedType(params: unknown): string {
   return String(fieldsOf(fieldsOf(params).event).type);
 }

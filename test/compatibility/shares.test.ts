@@ -62,7 +62,23 @@ describeRelease(OLD, 'shares of a limit and release', () => {
         await add(on.n1, 'bulk', 40);
         await sim.advance(1_000);
         await add(on.n2, 'inner', 1);
-        await sim.advance(8_000);
+        await sim.advance(1_000);
+        const result = ran.includes('inner');`);
+      expect(result).toBe(true);
+    });
+
+    test.each([
+      [0, 1_000],
+      [2, 3_000],
+    ])('so it does for a step that is added at once, behind %i others', (others, withinMs) => {
+      const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
+        await add(on.n1, 'bulk', 60);
+        await sim.advance(900);
+        await add(on.n2, 'outer', 1);
+        await add(on.n2, 'other', ${others});
+        await sim.until(() => ran.includes('outer'));
+        await add(on.n2, 'inner', 1);
+        await sim.advance(${withinMs});
         const result = ran.includes('inner');`);
       expect(result).toBe(true);
     });

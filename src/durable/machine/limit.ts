@@ -116,8 +116,9 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * If no permit is free, they also keep at most one more than it has, and none if it has none.
  *
  * If steps wait on a node whose attempts have all run for 5 s, shares are suspended until it gets
- * another permit. So long attempts do not block the steps behind them, and their node may exceed
- * its share.
+ * another permit. That takes only 250 ms if a step was added after those attempts began, since one
+ * may be waiting for it. So long attempts do not block the steps behind them, and their node may
+ * exceed its share.
  *
  * Shares require a limit without `rate` and `pauseOnRetryAfter`, whose steps have no `group` or
  * `priority` on any node. A limit with only `perNode` may have both. Other limits write the row for

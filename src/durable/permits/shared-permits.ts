@@ -126,6 +126,8 @@ export class SharedPermits extends Permits {
   #groupCaps: GroupRoom | null = null;
   readonly #alarm: Alarm;
   #starts = 0;
+  /** When the last attempt entered the queue, on the monotonic clock. */
+  #enteredAt = Number.NEGATIVE_INFINITY;
   #entry: Entry = { phase: 'absent' };
   #heartbeatAt = 0;
   /**
@@ -228,6 +230,7 @@ export class SharedPermits extends Permits {
 
   enter(ticket: Ticket): boolean {
     this.queue.add(ticket);
+    this.#enteredAt = this.#host.clock.now();
     this.#changed();
     return false;
   }
@@ -309,15 +312,17 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * Whether attempts wait while long ones hold all of this node's permits. Those may be waiting for
-   * the queued ones, so the node suspends the turns of all nodes until it gets another permit.
+   * From when this node's queue counts as blocked by its running attempts. Those may be waiting for
+   * the queued ones, so the node then suspends the turns of all nodes until it gets another permit.
+   * That happens after one turn if a running attempt may have added the last step itself.
    */
-  #isStalled(ledger: Ledger): boolean {
+  #stalledAt(ledger: Ledger): number {
     const { size } = this.#held;
-    if (this.queue.size === 0 || size === 0 || size >= this.#perNode) return false;
-    const since = this.#host.clock.now() - PERMITS.stalledMs;
-    for (const { grantedAt } of this.#held.values()) if (grantedAt > since) return false;
-    return hasRivals(this.#id, ledger);
+    const competes = this.queue.size > 0 && size > 0 && size < this.#perNode;
+    if (!competes || !hasRivals(this.#id, ledger)) return Number.POSITIVE_INFINITY;
+    let latest = Number.NEGATIVE_INFINITY;
+    for (const { grantedAt } of this.#held.values()) latest = Math.max(latest, grantedAt);
+    return latest + (this.#enteredAt > latest ? PERMITS.turnMs : PERMITS.stalledMs);
   }
 
   get #unstarted(): number {
@@ -460,7 +465,8 @@ export class SharedPermits extends Permits {
     }
     if (this.#entry.phase === 'absent' || this.#isStopped) return this.#alarm.stop();
     const rateAt = report.wants.length > 0 ? now + rateWaitMs : Number.POSITIVE_INFINITY;
-    this.#alarm.set(Math.max(0, Math.min(this.#heartbeatAt, rateAt) - clock.now()));
+    const stalledAt = report.takesTurns ? this.#stalledAt(ledger) : Number.POSITIVE_INFINITY;
+    this.#alarm.set(Math.max(0, Math.min(this.#heartbeatAt, rateAt, stalledAt) - clock.now()));
   }
 
   /**
@@ -521,7 +527,8 @@ export class SharedPermits extends Permits {
     const reserved = limitsRate(rules)
       ? permits.filter(([, { phase }]) => phase !== 'running')
       : [];
-    const takesTurns = this.#offersTurns && !(ledger && this.#isStalled(ledger));
+    const isStalled = ledger !== null && this.#stalledAt(ledger) <= this.#host.clock.now();
+    const takesTurns = this.#offersTurns && !isStalled;
     const report: Report = {
       id: this.#id,
       node: this.#host.node,

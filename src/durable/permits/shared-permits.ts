@@ -544,8 +544,8 @@ export class SharedPermits extends Permits {
       ...(takesTurns && { takesTurns: true }),
     };
     if (ledger === null || room <= 0 || this.#held.size >= this.#perNode) return report;
-    const most =
-      takesTurns && this.#mayTakeTurns ? Math.min(room, mostWantedBy(report, ledger)) : room;
+    const sharesPermits = takesTurns && hasRivals(this.#id, ledger) && this.#mayTakeTurns;
+    const most = sharesPermits ? Math.min(room, mostWantedBy(report, ledger)) : room;
     const lanes = this.#wantedLanes(ledger, report, most, now);
     const urgent = lanes.filter(([, priority]) => priority > 0);
     const wants = [...merged(lanes.map(([group, , count]) => [group, count]))];

@@ -42,7 +42,7 @@ export function allowsTurns({ members, pausedUntil }: Ledger): boolean {
 
 /** Whether other members compete with the member `id` for permits. */
 export function hasRivals(id: number, { members }: Ledger): boolean {
-  return Number.isFinite(capacityOf(members)) && members.some((each) => each.id !== id);
+  return members.some((each) => each.id !== id) && Number.isFinite(capacityOf(members));
 }
 
 function freeOf(members: readonly Member[]): number {

@@ -42,6 +42,7 @@ export const COMMANDS = {
     'scale-50': 'campaigns/scale/run.mjs --nodes 50',
     'scale-100': 'campaigns/scale/run.mjs --nodes 100 --mesh-seconds 30 --freeze',
     singletons: 'campaigns/rooms/singletons.mjs',
+    soak: 'campaigns/soak/run.mjs',
     timing: 'campaigns/timing/run.mjs',
     'tls-join': 'campaigns/tls/join.mjs',
     topics: 'campaigns/topics/run.mjs',

@@ -1,0 +1,84 @@
+// Judges the soak by its samples, and by the table in which the workers note what they have done.
+import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
+import { lastShare, slope } from '../support/slope.mjs';
+import { scriptOf } from './jobs.mjs';
+
+/** Tombstones and expired receipts stay for an hour, so a shorter run cannot show a plateau. */
+export const FULL_MINUTES = 90;
+/** A retained job takes several kilobytes. Bounded caches still fill during the run. */
+const MAX_BYTES_PER_JOB = 500;
+
+export async function outcomeRows(pool, jobs) {
+  const noted = async (type) => {
+    const { rows } = await pool.query(
+      `select number, count(*)::int, string_agg(state, ' ' order by id) as states
+        from audit where type = $1 group by number`,
+      [type],
+    );
+    return new Map(rows.map((row) => [row.number, row]));
+  };
+  const [endings, effects, minutes] = await Promise.all(['ending', 'effect', 'minute'].map(noted));
+  const wrong = (field, measure) =>
+    jobs.filter((number) => {
+      const isWrong = measure(number) !== scriptOf(number)[field];
+      if (isWrong) console.error(`job ${number} has the ${field} ${measure(number)}`);
+      return isWrong;
+    }).length;
+  const due = Math.max(...minutes.keys()) - Math.min(...minutes.keys()) + 1;
+  const ranOnce = [...minutes.values()].filter(({ count }) => count === 1).length;
+  return [
+    atLeast('acknowledged jobs', 1, jobs.length),
+    exactly(
+      'jobs with a wrong ending',
+      0,
+      wrong('endings', (job) => endings.get(job)?.states),
+    ),
+    exactly(
+      'jobs with a lost or repeated effect',
+      0,
+      wrong('effects', (job) => effects.get(job)?.count ?? 0),
+    ),
+    exactly('scheduled runs that were missed or repeated', 0, due - ranOnce),
+  ];
+}
+
+/** `samples` were taken once a minute, under load. */
+export function growthRows(samples) {
+  const judged = (what, limit, value, unit) =>
+    samples.length >= FULL_MINUTES ? atMost(what, limit, value, unit) : unjudged(what, value, unit);
+  const perJob = (part, read) => slope(part.map((each) => ({ x: each.jobs, y: read(each) })));
+  const heaps = samples[0].nodes.map((_, at) =>
+    perJob(lastShare(samples, 0.5), ({ nodes }) => nodes[at].bytes),
+  );
+  const plateaus = ['tombstones', 'receipts'].map((name) => {
+    const [early, late] = [samples.slice(0, 60), samples.slice(-20)].map((part) =>
+      perJob(part, ({ rows }) => rows[name]),
+    );
+    const what = `growth of ${name} in the last 20 minutes, to that of the first hour`;
+    return judged(what, 10, (100 * late) / early, '%');
+  });
+  return [
+    judged(
+      'growth of a heap per job, in the second half',
+      MAX_BYTES_PER_JOB,
+      Math.max(...heaps),
+      'bytes',
+    ),
+    ...plateaus,
+  ];
+}
+
+/** Compares samples from before the load, and from after the retention of its last job. */
+export function remainderRows(before, after) {
+  const handles = after.nodes.map((node, at) => node.handles - before.nodes[at].handles);
+  const deaf = after.nodes.filter(({ announcements }) => announcements !== after.jobs);
+  return [
+    exactly('nodes with a lost or repeated message of the topic', 0, deaf.length),
+    // The connection pool has grown.
+    atMost('added handles of a process', 15, Math.max(...handles)),
+    // The schedule keeps running.
+    atMost('remaining inbox rows', 1, after.rows.inbox),
+    atMost('added history rows', 20, after.rows.history - before.rows.history),
+    atMost('remaining index rows', 20, after.rows.fields),
+  ];
+}

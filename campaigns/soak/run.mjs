@@ -1,0 +1,104 @@
+// Two workers and an API process run a light load on PostgreSQL for 90 minutes: jobs that end in
+// every way, a schedule, rooms, pages with presence, a topic and the console. Heaps, tombstones and
+// receipts must level off. A shorter run judges only the outcomes. The machine need not be idle.
+//   node campaigns/soak/run.mjs [--minutes 90] [--record]
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import pg from 'pg';
+import { timeNow, withProcesses } from '../support/fleet.mjs';
+import { freePort } from '../support/free-port.mjs';
+import { exactly } from '../support/goals.mjs';
+import { flag, readOptions, whole } from '../support/options.mjs';
+import { PostgresServer } from '../support/postgres-server.mjs';
+import { report } from '../support/report.mjs';
+import { FULL_MINUTES, growthRows, outcomeRows, remainderRows } from './audit.mjs';
+import { RETENTION_MS } from './jobs.mjs';
+import { Pages, pollConsole } from './pages.mjs';
+
+const COUNTS = `select
+  (select count(*)::int from chartmesh_entity where state = 'forgotten') as tombstones,
+  (select count(*)::int from chartmesh_once) as receipts,
+  (select count(*)::int from chartmesh_inbox) as inbox,
+  (select count(*)::int from chartmesh_history) as history,
+  (select count(*)::int from chartmesh_field) as fields`;
+/** The time for the last jobs to end, and later for their deletion. */
+const SETTLE_MS = 30_000;
+
+const { minutes } = readOptions({ minutes: whole(FULL_MINUTES), record: flag });
+const loadMs = minutes * 60_000;
+let failures = 0;
+
+const server = await PostgresServer.start();
+const pool = new pg.Pool(server.options);
+try {
+  await pool.query('create table audit (id serial, type text, number integer, state text)');
+  await withProcesses(run);
+} finally {
+  await pool.end();
+  await server.stop();
+}
+
+async function run(boot) {
+  const clusterSecret = randomBytes(32).toString('hex');
+  const [nodes, urls] = [[], []];
+  for (const [at, role] of ['api', 'worker', 'worker'].entries()) {
+    nodes.push(boot(`${role}-${at}`, new URL(`${role}.mjs`, import.meta.url)));
+    urls.push(await nodes[at].start({ port: await freePort(), clusterSecret }, server.options));
+  }
+  const [api] = nodes;
+  const pages = new Pages(urls.slice(1));
+  await pages.open();
+
+  const [jobs, samples] = [[], []];
+  async function sample() {
+    const usage = await Promise.all(nodes.map((node) => node.ask('sample')));
+    const taken = { jobs: jobs.length, rows: (await pool.query(COUNTS)).rows[0], nodes: usage };
+    console.log(JSON.stringify(taken));
+    return taken;
+  }
+  async function addJob(number) {
+    await api.ask('job', number);
+    jobs.push(number);
+    if (number % 5 === 0) await pages.watchJob(number);
+  }
+  await Promise.all([
+    repeat(60_000, async () => samples.push(await sample())),
+    repeat(1_000, addJob),
+    repeat(3_000, (turn) => api.ask('room', turn)),
+    repeat(3_000, (turn) => pages.visit(turn)),
+    repeat(3_000, (turn) => pollConsole(urls[0], turn, jobs.at(-1) ?? 0)),
+    repeat(10_000, (turn) => api.ask('repair', turn), loadMs + SETTLE_MS),
+  ]);
+  await pages.close().catch(fail);
+  await sleep(RETENTION_MS + SETTLE_MS);
+
+  const remains = Object.entries(await api.ask('remains'));
+  report({
+    name: 'soak',
+    title: `Jobs, rooms, pages and the console run on PostgreSQL for ${minutes} minutes`,
+    seeds: null,
+    rows: [
+      ...(await outcomeRows(pool, jobs)),
+      exactly('failed calls and stale pages', 0, failures),
+      ...growthRows(samples),
+      ...remains.map(([name, count]) => exactly(`remaining ${name}`, 0, count)),
+      ...remainderRows(samples[0], await sample()),
+    ],
+  });
+}
+
+/** A slow turn delays no other, so the load is constant. */
+async function repeat(everyMs, act, forMs = loadMs) {
+  const start = timeNow();
+  const turns = [];
+  for (let turn = 0; turn * everyMs < forMs; turn += 1) {
+    await sleep(Math.max(0, start + turn * everyMs - timeNow()));
+    turns.push(act(turn).catch(fail));
+  }
+  await Promise.all(turns);
+}
+
+function fail(error) {
+  failures += 1;
+  console.error(error);
+}

@@ -103,6 +103,10 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
   const figures = section(readme, 'Headline figures').split('\n\n').flatMap(tableRows);
   expect(figures.length).toBeGreaterThan(3);
   figures.push(['asks', 'moleculer', /(\d+) times the rate of moleculer/.exec(readme)?.[1] ?? '']);
+  const text = readme.replace(/\s+/g, ' ');
+  for (const queue of ['BullMQ on PostgreSQL', 'BullMQ on Redis', 'Graphile Worker']) {
+    figures.push(['backlog', queue, new RegExp(`([\\d.]+) to ${queue}`).exec(text)?.[1] ?? '']);
+  }
   // Both pages round their figures.
   const unfounded = figures.filter(
     ([, rival = '', ...ratios]) =>
@@ -111,4 +115,14 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
       ),
   );
   expect(unfounded).toEqual([]);
+});
+
+test('the figures of topics in the README are ratios of the published rates', () => {
+  const rateOf = (cell = '') => Number.parseInt(cell.replaceAll(',', ''), 10);
+  const [three, ten] = tableRows(section(read('docs/internals/performance.md'), 'Topics')).map(
+    ([, ours, redis]) => (rateOf(ours) / rateOf(redis)).toFixed(1),
+  );
+  expect(readme.replace(/\s+/g, ' ')).toContain(
+    `at ${three} times the rate of Redis pub/sub, and among ten at ${ten} times`,
+  );
 });

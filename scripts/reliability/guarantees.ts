@@ -260,6 +260,14 @@ entities cause no database traffic of their own.`,
         about: '50,000 overlapping jobs, with failures, timeouts, halts and cancellations',
         shown: [['heap growth per job', 'growth of the heap per job']],
       },
+      soak: {
+        about: 'Jobs, rooms, pages and the console run on PostgreSQL for 90 minutes',
+        shown: [
+          ['heap growth per job', 'growth of a heap per job'],
+          ['late growth of tombstones, to that of the first hour', 'growth of tombstones'],
+          ['the same for receipts', 'growth of receipts'],
+        ],
+      },
       'endurance-asks': {
         about: 'A million asks, some without a reply',
         shown: [['heap growth per 1,000 asks', 'growth of the heap of who asks']],

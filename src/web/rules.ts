@@ -141,7 +141,9 @@ type ProgressRules<TRules> = Readonly<Record<string, ProgressRule | CallableFunc
  * of the other version is `unavailable`, and the log shows `OTHER_VERSION`. Clients keep the last
  * state and retry their events. A new entity begins on whichever version serves its key, so each
  * version must accept the `input` and the first events of the other. A process that does not list a
- * kind yet answers `missing`, and one that does not list an event answers `invalid`.
+ * kind yet answers `missing`, and one that does not list an event answers `invalid`. If its
+ * machine lacks an entity's state, events still run, but pages stay `stale`, and the log shows
+ * `UNKNOWN_STATE`.
  */
 export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress = NoData> {
   /** Whether the caller may see the entity. For other callers it is `missing`. */

@@ -6,6 +6,7 @@ import type { Seen } from '../durable/live.ts';
 import { defers } from '../durable/machine/defer.ts';
 import { type LiveReport, withLiveReports } from '../durable/machine/live-reports.ts';
 import { withSteps } from '../durable/machine/no-attempt.ts';
+import { textOf as textOfError } from '../errors/short-text.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { WEB } from '../limits/web.ts';
 import { Audience } from './audience.ts';
@@ -62,6 +63,17 @@ class OtherVersionError extends ClusterError {
     const subject = terms.one.replace(/^a/, 'A');
     const fact = `${subject} of '${name}' has version ${preview(version)}, and the rules here are for ${preview(own)}`;
     super(`${fact}, so it is unavailable here. That is expected while a deploy lasts`);
+  }
+}
+
+class UnknownStateError extends ClusterError {
+  readonly code = 'UNKNOWN_STATE';
+  readonly hint =
+    'Finish the deploy. To keep pages current, deploy a new state before the transitions to it.';
+
+  constructor({ name, terms }: Exposure['live'], cause: unknown) {
+    const subject = terms.one.replace(/^a/, 'A');
+    super(`${subject} of '${name}' is unavailable in this process: ${textOfError(cause)}`);
   }
 }
 
@@ -203,10 +215,17 @@ export class Views {
     const byType = this.#snapshots.get(seen) ?? new Map<string | undefined, AnyMachineSnapshot>();
     const { context, steps = [] } = seen.state;
     const snapshot =
-      byType.get(type) ??
-      withSteps(this.exposure.machine.resolveState({ value, context: ownContext(context) }), steps);
+      byType.get(type) ?? withSteps(this.#resolve(value, ownContext(context)), steps);
     this.#snapshots.set(seen, byType.set(type, snapshot));
     return snapshot;
+  }
+
+  #resolve(value: StateValue, context: unknown): AnyMachineSnapshot {
+    try {
+      return this.exposure.machine.resolveState({ value, context });
+    } catch (cause) {
+      throw new UnknownStateError(this.exposure.live, cause);
+    }
   }
 }
 

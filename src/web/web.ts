@@ -5,6 +5,7 @@ import type { Exposed } from '../client/shape.ts';
 import { shortened } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
 import { withoutRequests } from '../inventory/http-requests.ts';
+import { redactedText } from '../inventory/redacted-text.ts';
 import { isSecretName } from '../inventory/redaction.ts';
 import { Answers } from './answers.ts';
 import { bodyOf } from './body.ts';
@@ -221,11 +222,15 @@ function refused({ failure, status }: Refusal): Response {
 
 /** Warns on a single line, since the error may quote a key or an event from the caller. */
 function warn(error: unknown, id: string): void {
-  // The stack of an error of this package shows none of the application's code.
-  const isOwn = ClusterError.is(error) && error.cause === undefined;
-  const described = isOwn
-    ? `${error.code}: ${error.message}. ${error.hint}`
-    : inspect(withoutRequests(error, isSecretName));
-  const text = JSON.stringify(shortened(described));
+  const text = JSON.stringify(shortened(describe(error)));
   process.emitWarning(`A web request failed (${id}): ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
+}
+
+/** The stack of a `ClusterError` shows no application code, and would displace the cause. */
+function describe(error: unknown): string {
+  const inspected = (thrown: unknown) => inspect(withoutRequests(thrown, isSecretName));
+  if (!ClusterError.is(error)) return inspected(error);
+  const summary = `${error.code}: ${error.message}. ${error.hint}`;
+  if (error.cause === undefined) return summary;
+  return `${redactedText(summary, isSecretName)} Cause: ${inspected(error.cause)}`;
 }

@@ -176,6 +176,44 @@ describe('a watched room', { tags: 'slow' }, () => {
     expect(errors).toEqual([expect.stringContaining(`A room of 'tables' has version "n2"`)]);
   });
 
+  test('in a state that only newer nodes have is reported with a remedy', async () => {
+    const older = createMachine({ initial: 'open', states: { open: {} } });
+    const newer = createMachine({ initial: 'overtime', states: { overtime: {} } });
+    const { sim, settle } = await openClub('rooms', { nodes: 2 });
+    const games = rooms(sim.node('n1').cluster, { name: 'games', machine: older });
+    await settle(rooms(sim.node('n2').cluster, { name: 'games', machine: newer }).list());
+    for (const key of 'abcdefgh') await settle(games.create(key));
+    const errors: unknown[] = [];
+    const api = web({
+      caller: () => ({ id: 'ann' }),
+      kinds: { games: expose(games, { read: () => true, view: () => ({}) }) },
+      onError: (error) => errors.push(error),
+    });
+    for (const key of 'abcdefgh') await settle(api.read(requestOf('watch', {}), 'games', key));
+    expect(errors[0]).toMatchObject({
+      message: expect.stringMatching(/^A room of 'games' is unavailable .*'overtime'/),
+      hint: expect.stringContaining('deploy a new state before the transitions'),
+    });
+  });
+
+  test('whose machine throws on a click has that error in the warning', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const score = () => {
+      throw new TypeError('scroe is undefined');
+    };
+    const machine = createMachine({ on: { hit: { guard: score } } });
+    const { sim, settle } = await openClub('rooms');
+    const games = rooms(sim.node('n1').cluster, { name: 'games', machine });
+    await settle(games.create('g'));
+    const rules = { read: () => true, send: () => true, view: () => ({}), events: { hit: null } };
+    const api = web({ caller: () => ({ id: 'ann' }), kinds: { games: expose(games, rules) } });
+    await settle(
+      api(requestOf('ask', { kind: 'games', key: 'g', event: { type: 'hit' }, once: 'a' })),
+    );
+    expect(warn.mock.calls.join('\n')).toMatch(/the machine threw.* Cause: .*scroe is undefined/);
+  });
+
   test.each([
     ['n1', 'n2'],
     ['n2', 'n1'],

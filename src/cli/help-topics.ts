@@ -458,7 +458,7 @@ minutes after the last attempt.
     commands: ['doctor', 'ls'],
     text: `
 \`doctor\` and \`ls\` count the problems of each kind. These change the exit code only with
---strict, and the last two never do. With --json, \`trouble\` is:
+--strict, and the last three never do. With --json, \`trouble\` is:
 
   unserved          no node serves the kind of these entities or messages
   retention         a shorter forgetAfterMs or history.keepMs will delete older data
@@ -470,6 +470,7 @@ minutes after the last attempt.
   stuck             in a state for longer than its meta.stuckAfterMs
   feed              the oldest entry of a feed has waited for over a minute
   long_pause        a retryAfterMs has paused a limit for over 15 minutes; only in \`doctor\`
+  failed_jobs       a kind with mayFail: 'always' has failed jobs in the store
   long_states       the state value is too long to be counted
   old_versions      records that are yet to be migrated
 

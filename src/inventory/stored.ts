@@ -144,6 +144,7 @@ export interface StoredState {
 /** Reads a kind's entities. Each method rejects if the store does not answer in time. */
 export interface StoredInstances {
   readonly storeId?: string;
+  readonly mayAlwaysFail?: boolean;
   /** The kind's `version` on this node. */
   readonly version: number;
   /** The pattern and the zone of the kind's `schedule` on this node. */

@@ -125,6 +125,8 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
 
 /** A step's error fails its job or halts it, and each filter selects only one of the two. */
 function otherCategory({ filter }: Call): string {
+  if (filter.isFailed && filter.cause !== undefined)
+    return ' Leave out --cause to see all errors, or try --halted in place of --failed.';
   if (filter.isFailed)
     return ' Without `mayFail`, a job halts: select those with --halted in place of --failed.';
   return filter.isHalted

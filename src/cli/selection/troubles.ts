@@ -184,10 +184,12 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       return one(attempts, `${what}; ${latest}`, remedy);
     }
     case 'failed_jobs': {
-      const { step, at, key, error } = finding.latest;
-      const latest = `the latest, ${durationText(now - at)} ago in ${step}: ${error} (${kind}/${key})`;
+      const { latest } = finding;
+      const detail = latest
+        ? `; the latest, ${durationText(now - latest.at)} ago in ${latest.step}: ${latest.error} (${kind}/${latest.key})`
+        : '';
       const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. Fix the cause, then run: chartmesh retry ${name} --failed`;
-      return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}failed; ${latest}`, remedy);
+      return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}failed${detail}`, remedy);
     }
     case 'late':
       return one(

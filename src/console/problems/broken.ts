@@ -160,8 +160,10 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       return { kind: 'failing', title, detail, since, place: { machine, key } };
     }
     case 'failed_jobs': {
-      const { step, error } = finding.latest;
-      const detail = `The latest, in ${step}: ${shortened(error, MAX_CAUSE_LENGTH)}`;
+      const { latest } = finding;
+      const detail = latest
+        ? `The latest, in ${latest.step}: ${shortened(latest.error, MAX_CAUSE_LENGTH)}`
+        : 'Fix the cause and retry them, or delete them';
       const title = `${atLeast(finding)} failed`;
       return { kind: 'failed', title, detail, since: null, place: failedIn(machine) };
     }

@@ -31,12 +31,12 @@ export type MachineFinding = { readonly machine: string } & (
   | ({ readonly type: 'retention' } & PendingShortening)
   | { readonly type: 'dead_letters'; readonly count: number }
   | ({ readonly type: 'failed_attempts' } & FailingStep)
-  /** Jobs have failed lately. `count` has all stored ones, and `latest` the latest error. */
+  /** `count` has all stored failed jobs. A running node remembers `latest` for an hour. */
   | {
       readonly type: 'failed_jobs';
       readonly count: number;
       readonly isAtLeast: boolean;
-      readonly latest: FailingStep;
+      readonly latest: FailingStep | undefined;
     }
   | {
       readonly type: 'late';
@@ -114,15 +114,20 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
   return all.filter((finding) => !('count' in finding) || finding.count > 0);
 }
 
-/** The count comes from the store, so the finding ends when the jobs are retried or deleted. */
+/**
+ * The count comes from the store, so the finding lasts until the jobs are retried or deleted.
+ * Without `mayFail: 'always'`, a failure is a definite outcome, such as a declined card.
+ */
 function failedJobsIn({
   machine,
   states,
   failedJobs = [],
+  serving = [],
 }: MachineTotal): readonly MachineFinding[] {
+  if (!serving.some(({ mayAlwaysFail }) => mayAlwaysFail)) return [];
   const [latest] = failedJobs.toSorted((a, b) => b.at - a.at);
   const { count = 0, isCapped = false } = states[FAILED_STATE] ?? {};
-  return latest ? [{ type: 'failed_jobs', machine, count, isAtLeast: isCapped, latest }] : [];
+  return [{ type: 'failed_jobs', machine, count, isAtLeast: isCapped, latest }];
 }
 
 /** Entities with an old version or a long state work as they should. */

@@ -64,6 +64,8 @@ test('`ls` prints the errors without their secrets', SLOW, async () => {
 
 test('`retry` takes a cause or one job, and names what it refuses', SLOW, async () => {
   const { cli, keys, done } = await failedFaxes();
+  const typo = await cli('retry', 'faxes', '--failed', '--cause', '530', '--yes');
+  expect(typo.stderr).toContain('Leave out --cause');
   await cli('retry', 'faxes', '--failed', '--cause', '503', '--yes');
   await expect.poll(done).toEqual(['f1', 'f2']);
   expect((await cli('retry', 'faxes/f3')).stderr).toContain('add --failed');
@@ -85,6 +87,28 @@ test('the finding passes --strict, and ends with the jobs', SLOW, async () => {
   await cli('forget', 'faxes', '--failed', '--yes');
   await expect.poll(async () => (await cli('doctor')).stdout).not.toContain('faxes');
 });
+
+test(
+  'the finding outlasts a deploy, and omits kinds with only definite failures',
+  SLOW,
+  async () => {
+    const store = memoryStore();
+    const decline = () => Promise.reject(Object.assign(new Error('no'), { retryable: false }));
+    const kinds = Object.entries({ faxes: 'always', cards: true } as const).map(([name, mayFail]) =>
+      defineKind({ name, machine: sequence().step('call', decline, { mayFail }).done() }),
+    );
+    const before = await LocalNode.start({ store });
+    for (const kind of kinds) await (await entities(before.cluster, kind).create('a')).result();
+    await before.cluster.stop();
+
+    const after = await LocalNode.start({ store });
+    for (const kind of kinds) await entities(after.cluster, kind).started;
+    const { code, stdout } = await callProgram(['doctor', '--strict', '--seed', after.id]);
+    expect([code, stdout.match(/^\w+: .*/gm)]).toEqual([0, ['faxes: 1 failed']]);
+    const { problems } = await consoleOf(after.cluster).view<Overview>('overview');
+    expect(problems).toMatchObject([{ kind: 'failed', place: FAILED }]);
+  },
+);
 
 test.for(['--halted', '--status=done', '--state=done', '--restart', '--event=cancel'])(
   '--failed with %s is a usage error',

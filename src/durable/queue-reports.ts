@@ -9,7 +9,7 @@ import type { EntityCluster } from './entity-types.ts';
 /** These pages have 100,000 messages. */
 const MAX_PAGES = 500;
 
-export interface KeyRange {
+interface KeyRange {
   readonly kind: string;
   readonly keyPrefix: string | undefined;
 }

@@ -18,6 +18,7 @@ import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { counted } from '../terminal/progress.ts';
 import { DiscardedOutputsError, viewOf } from './interventions.ts';
+import { noteWaitingCreation } from './waiting-creations.ts';
 
 /** A `RepairError` with a hint that names commands and flags. */
 class NotRepairedError extends ClusterError {
@@ -59,6 +60,7 @@ export const repair: Command = {
       );
     }
     const { ref, handle } = await findEntity(guest, target);
+    await noteWaitingCreation(call, 'repair', ref);
     const discarding: string[] = [];
     const request = { ...options, [DISCARDING]: discarding };
     const { applied, plan } = await handle

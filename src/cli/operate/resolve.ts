@@ -46,7 +46,8 @@ async function resolveStep(call: Call): Promise<void> {
   const resolution = call.event as Resolution;
   const { ref, handle } = await findEntity(guest, target);
   const { lines, idempotencyKey } = await planOf(call, ref, resolution);
-  if (resolution.error !== undefined) await noteWaitingCreation(call, 'resolve --error', ref);
+  const flag = resolution.error === undefined ? '--output' : '--error';
+  await noteWaitingCreation(call, `resolve ${flag}`, ref);
   await confirm(call, lines);
   // The entity cannot compare a call that was absent or ambiguous, since no key was shown.
   if (idempotencyKey === undefined && (await planOf(call, ref, resolution)).idempotencyKey) {

@@ -1,39 +1,59 @@
-/** Tells an operator that a command lets the creations run that wait behind halted entities. */
-import { blockedKeys, type KeyRange } from '../../durable/queue-reports.ts';
+/** Tells an operator what a command does to the creations that wait behind halted entities. */
+import { blockedKeys } from '../../durable/queue-reports.ts';
 import { ClusterError } from '../../errors.ts';
 import type { Call } from '../call/call.ts';
 import { counted } from '../terminal/progress.ts';
 
-type GivingUp = 'forget' | 'resolve --error' | 'retry --event';
-
-const PURGE = '--purge erases waiting creations together with their entities.';
-const NO_NEW_RUN =
-  'To give a job up without a new run, erase it and its waiting creation with `chartmesh forget ENTITY --purge`.';
-
 /** Whether a new run starts depends on `ifExists`, and on whether the machine then finishes. */
-const MAY_RUN = 'may start a new run under new idempotency keys';
+const GIVES_UP = {
+  effect: 'may start a new run under new idempotency keys',
+  hint: 'To give a job up without a new run, erase it and its waiting creation with `chartmesh forget ENTITY --purge`.',
+};
+
+const RESUMES = {
+  effect: 'may be dropped as a duplicate',
+  hint: 'If you need another run, create the entity again when this run has finished.',
+};
+
+const NOTES = {
+  forget: {
+    effect: 'will run',
+    hint: '--purge erases waiting creations together with their entities.',
+  },
+  'resolve --error': GIVES_UP,
+  'retry --event': GIVES_UP,
+  'resolve --output': RESUMES,
+  retry: RESUMES,
+  repair: RESUMES,
+};
+
+type CommandName = keyof typeof NOTES;
 
 class WaitingCreationError extends ClusterError {
   readonly code = 'CREATION_WAITS';
   readonly hint: string;
 
-  constructor(subject: string, command: GivingUp) {
-    const effect = command === 'forget' ? 'will run' : MAY_RUN;
+  constructor(subject: string, command: CommandName) {
+    const { effect, hint } = NOTES[command];
     super(`${subject} a waiting creation, which ${effect} after \`${command}\``);
-    this.hint = command === 'forget' ? PURGE : NO_NEW_RUN;
+    this.hint = hint;
   }
 }
 
 /** Call it before the question. `ids` has each selected entity, as `kind/key`. */
 export async function noteWaitingCreations(
   { guest, options, flags, note }: Call,
-  command: GivingUp,
-  range: KeyRange,
+  command: CommandName,
+  keyPrefix: string | undefined,
   ids: ReadonlySet<string>,
 ): Promise<void> {
   if (flags.purge) return;
-  const { keys, isWhole } = await blockedKeys(guest, range, options);
-  const count = keys.filter((key) => ids.has(`${range.kind}/${key}`)).length;
+  let [count, isWhole] = [0, true];
+  for (const kind of new Set([...ids].map((id) => id.slice(0, id.indexOf('/'))))) {
+    const found = await blockedKeys(guest, { kind, keyPrefix }, options);
+    count += found.keys.filter((key) => ids.has(`${kind}/${key}`)).length;
+    isWhole &&= found.isWhole;
+  }
   if (count === 0) return;
   const bound = !isWhole && count < ids.size ? 'at least ' : '';
   const subject = counted(count, 'halted entity has', 'halted entities have');
@@ -43,8 +63,8 @@ export async function noteWaitingCreations(
 /** `noteWaitingCreations` for one entity. */
 export function noteWaitingCreation(
   call: Call,
-  command: GivingUp,
+  command: CommandName,
   { kind, key }: { readonly kind: string; readonly key: string },
 ): Promise<void> {
-  return noteWaitingCreations(call, command, { kind, keyPrefix: key }, new Set([`${kind}/${key}`]));
+  return noteWaitingCreations(call, command, key, new Set([`${kind}/${key}`]));
 }

@@ -173,6 +173,19 @@ describeSqlite('a queue', () => {
     },
   );
 
+  test.for<[string, boolean]>([
+    ['retry scans/torn', true],
+    ['retry --halted', true],
+    ['resolve scans/torn scan --output null', true],
+    ['repair scans/torn {"end":1}', true],
+    ['retry scans/a', false],
+  ])('`%s` says whether it may drop a waiting creation', async ([line, isNamed]) => {
+    const { scans, cli } = await queue();
+    await scans.create('torn', { fails: true }, { wait: false, ifExists: 'replaceFinished' });
+    const { stderr } = await cli(...line.split(' '));
+    expect(stderr.includes('a waiting creation, which may be dropped')).toBe(isNamed);
+  });
+
   test('a repeated resolve does not advise starting over', async () => {
     const { scans, cli } = await queue();
     const resolve = () => scans.resolve('torn', 'scan', { output: undefined });

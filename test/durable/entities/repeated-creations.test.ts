@@ -37,6 +37,22 @@ test.for([1, 256, 257, 600])('resolve settles %i of them', { tags: 'slow' }, asy
   expect(calls).toEqual(['a', 'a']);
 });
 
+test.for([
+  [256, 'replaceFinished', 1],
+  [300, 'replaceFinished', 2],
+  [300, 'keep', 1],
+] as const)(
+  'after forget, %i with %s start %i runs',
+  { tags: 'slow' },
+  async ([length, ifExists, runs]) => {
+    const { site, calls, refunds } = await halted();
+    const add = () => refunds().create('r', { order: 'b' }, { wait: false, ifExists });
+    await site.run(Promise.all(Array.from({ length }, add)));
+    await site.run(refunds().forget('r'));
+    expect(calls.slice(1)).toHaveLength(runs);
+  },
+);
+
 test('a creation with another input runs', async () => {
   const { site, calls, add, resolve } = await halted();
   await add('a', 2);

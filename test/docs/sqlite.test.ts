@@ -136,6 +136,36 @@ describeSqlite('docs/production/databases.md', () => {
     await expect.poll(() => after.charges).toEqual(before.charges);
   });
 
+  test('an entity that is created again after a restore has new keys', SLOW, async () => {
+    const file = newFile();
+    const before = await shop(file);
+    const backup = await backUp(file);
+    await before.order.ask({ type: 'pay' });
+    await expect.poll(() => before.charges).toHaveLength(1);
+    await before.node.cluster.stop();
+    const after = await shop(backup);
+    await after.order.ask({ type: 'pay' }, { timeoutMs: 30_000 });
+    await expect.poll(() => after.charges).toHaveLength(1);
+    expect(after.charges).not.toEqual(before.charges);
+  });
+
+  test('a post to a wrong cluster runs once its column is corrected', SLOW, async () => {
+    const file = newFile();
+    const { order } = await shop(file);
+    await execute(
+      file,
+      `pragma busy_timeout = 30000;
+       insert into chartmesh_inbox (cluster, kind, key, at, event)
+       values ('typo', 'orders', 'o-17', 1, '{"type":"add"}')`,
+    );
+    expect(await order.ask(ADD)).toBe(1);
+    await execute(
+      file,
+      "pragma busy_timeout = 30000; update chartmesh_inbox set cluster = 'default'",
+    );
+    await expect.poll(() => order.snapshot()).toMatchObject({ context: { n: 2 } });
+  });
+
   test('a log that is left behind is applied to the restored file', async () => {
     const [file, restored] = [newFile(), newFile()];
     const session = await ownerOf(sqliteStore(file));

@@ -410,7 +410,7 @@ describeBrowser('entities in a browser', () => {
     test('the site of docs/guides/web-servers.md streams, and passes clicks and refusals', async () => {
       const [a, b] = site.servers;
       const recipe = blockOf('docs/guides/web-servers.md', 'proxy_pass')
-        .replace(/:300([01]);/g, (_, last) => `:${(last === '0' ? a : b).port};`)
+        .replace(/:300([01]) /g, (_, last) => `:${(last === '0' ? a : b).port} `)
         .replace('location /', `location /blank { proxy_pass ${site.gateway.url}; } location /`);
       const key = await site.place();
       const page = await watching(key, { origin: await startNginx(recipe) });

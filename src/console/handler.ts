@@ -56,6 +56,14 @@ export type ConsoleHandler<TExtra = unknown> = (
  *
  * **Views.**
  *
+ * - The overview lists the kinds with halted entities first, then those with other problems.
+ *   Without kinds or actors, it shows the cluster.
+ * - A state is orange if its entities are stuck or wait for halted children, and red if they are
+ *   halted themselves.
+ * - Counts of a large kind, or of many kinds, may be up to 45 seconds old. While no node serves a
+ *   kind, the console counts its waiting work in the store of its own process.
+ * - An action on all that match applies only to the entities that it has counted and that still
+ *   match, and reports failures by cause. A deletion first says how many are unfinished.
  * - While a store is slow, a view has its last answer with its age, or says that there is none.
  * - A kind with steps has counts by status, each up to 10,000. If no node serves it, its running
  *   jobs are called interrupted. Its plot counts the latest 100,000 stored entities of each final

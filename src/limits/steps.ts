@@ -94,7 +94,7 @@ export const PERMITS = {
   /** How long a node may reuse permits without a read. Other nodes and `pause` wait for that. */
   turnMs: 250,
   /** A node whose permits are all this old competes for more, whatever its share. */
-  stalledMs: 5_000,
+  stalledMs: 1_500,
   /** At least this many entities at the head of a queue are loaded ahead, in shared reads. */
   loadedAhead: 64,
   /** An entity sleeps at once behind this many steps. A shorter queue is not worth the reloads. */

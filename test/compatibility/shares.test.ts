@@ -83,6 +83,19 @@ describeRelease(OLD, 'shares of a limit and release', () => {
       expect(result).toBe(true);
     });
 
+    test('so it does for a step that was queued before the holder started', () => {
+      const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
+        await add(on.n1, 'bulk', 60);
+        await sim.advance(900);
+        await add(on.n2, 'outer', 1);
+        await add(on.n2, 'inner', 1);
+        const result = [ran.includes('outer')];
+        await sim.until(() => ran.includes('outer'));
+        await sim.advance(2_500);
+        result.push(ran.includes('inner'));`);
+      expect(result).toEqual([false, true]);
+    });
+
     test('a tenant at its cap drains one job at a time', () => {
       const options = "{ limit: limit('cpu', { perNode: 1, perGroup: 1 }), group: () => 'big' }";
       const result = resultOf(`${simulation("'jobs'", options)}

@@ -87,7 +87,7 @@ describe('a node with a backlog', () => {
 
   test('gets as many permits as nodes with much longer attempts', async () => {
     const { sim, join } = aroundRow({ concurrency: 6 });
-    const nodes = [3_000, 170, 130].map((ms) => {
+    const nodes = [1_400, 170, 130].map((ms) => {
       const node = join();
       node.add(600, ms);
       return node;

@@ -20,6 +20,7 @@ import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
 import { PER_NODE_MUTANTS } from './sim/per-node-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
 import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
+import { SWARM_MUTANTS } from './sim/swarm-mutants.mjs';
 import { TOPIC_MUTANTS } from './sim/topic-mutants.mjs';
 import { runSeeds } from './sim/workers.mjs';
 
@@ -46,6 +47,7 @@ for (const { edits } of [
   ...ONCE_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...PER_NODE_MUTANTS,
+  ...SWARM_MUTANTS,
   ...TOPIC_MUTANTS,
 ]) {
   check(edits);

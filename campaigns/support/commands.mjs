@@ -43,6 +43,8 @@ export const COMMANDS = {
     'scale-100': 'campaigns/scale/run.mjs --nodes 100 --mesh-seconds 30 --freeze',
     singletons: 'campaigns/rooms/singletons.mjs',
     soak: 'campaigns/soak/run.mjs',
+    swarm: '--expose-gc campaigns/swarm/run.mjs',
+    'swarm-mutants': 'campaigns/swarm/mutants.mjs',
     timing: 'campaigns/timing/run.mjs',
     'tls-join': 'campaigns/tls/join.mjs',
     topics: 'campaigns/topics/run.mjs',

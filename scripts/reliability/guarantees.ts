@@ -64,6 +64,15 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
       },
       model: { about: 'Simulated: generated machines and faults, checked by a reference model' },
       'model-mutants': { about: 'Planted bugs, which that model or a test must find' },
+      swarm: {
+        about:
+          'Simulated: random applications with jobs, limits, rooms, pages and topics, through faults',
+        shown: [
+          ['applications', 'applications played'],
+          ['with a broken rule', 'applications that broke a rule'],
+        ],
+      },
+      'swarm-mutants': { about: 'Planted bugs, which those applications must find' },
     },
   },
   {
@@ -165,6 +174,10 @@ afresh on another. These campaigns have no partitions or pauses, in which a mach
           ['p99 of requests', 'deploy: p99'],
         ],
       },
+      moves: {
+        about: 'Simulated: generated machines move after each event, as rooms and as entities',
+        shown: [['differences from plain XState', 'differences']],
+      },
       singletons: {
         about: 'A singleton takes asks through two rolling restarts, and then two nodes are killed',
         shown: [
@@ -190,6 +203,10 @@ start at once and saturate its cores, live nodes may be reported as down and the
       },
       'simulation-large': { about: 'The same with 20 nodes', shown: [SEEDS] },
       'simulation-mutants': { about: 'Planted bugs, which the simulation or a test must find' },
+      topics: {
+        about: 'Simulated: topics deliver in order or report a gap, and planted bugs are found',
+        shown: [['broken rules', 'broken rules']],
+      },
       races: {
         about: 'Two nodes dial each other simultaneously, 10,000 times',
         shown: [['races without exactly one session', 'races that did not end in one session']],

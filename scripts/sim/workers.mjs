@@ -24,9 +24,19 @@ export const EXEC_ARGV = [
  * @param {number} options.processes
  * @param {object} options.task Other options for the processes: nodes, shrinkRuns, tail.
  * @param {number} [options.hangMs] A process without a report for this time counts as hanging.
+ * @param {string[]} [options.execArgv] Further options of Node.js.
  * @param {(result: object) => boolean} options.seen Called for each seed. False ends the run.
  */
-export function runSeeds({ file, from, to, processes, task, hangMs = 300_000, seen }) {
+export function runSeeds({
+  file,
+  from,
+  to,
+  processes,
+  task,
+  hangMs = 300_000,
+  execArgv = [],
+  seen,
+}) {
   // Few seeds at a time, so at the end no core waits long for another core.
   const share = Math.max(1, Math.min(4, Math.ceil((to - from + 1) / processes / 4)));
   let next = from;
@@ -35,7 +45,7 @@ export function runSeeds({ file, from, to, processes, task, hangMs = 300_000, se
     new Promise((resolve, reject) => {
       const child = fork(file, {
         stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-        execArgv: EXEC_ARGV,
+        execArgv: [...EXEC_ARGV, ...execArgv],
       });
       let at = next;
       let isEnding = false;

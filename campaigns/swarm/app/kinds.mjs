@@ -1,0 +1,87 @@
+// Serves the planned kinds on a worker. The API process only gets their handles.
+import { groupOf, idOf, partsOf, SCHEDULES } from '../plan/jobs.mjs';
+import { chartOf } from './chart.mjs';
+import { sequenceOf } from './sequence.mjs';
+
+export function serveKinds(world, node) {
+  const { plan, sim, chartmesh } = world;
+  const handles = {};
+  const serve = (name, define) => {
+    handles[name] = node.isWorker
+      ? chartmesh.entities(node.cluster, chartmesh.defineKind({ name, ...define() }))
+      : chartmesh.entities(node.cluster, { name }, { store: sim.store });
+  };
+  for (const kind of plan.kinds) {
+    serve(kind.name, () => definitionOf({ world, node, kind }));
+    if (node.isWorker && kind.options.feed) consumeFeed(world, handles[kind.name], kind);
+  }
+  if (partsOf(plan).some(({ type }) => type === 'tally'))
+    serve('tally', () => ({ machine: tallyOf(chartmesh), input: () => ({}) }));
+  return handles;
+}
+
+function definitionOf(site) {
+  const { world, node, kind } = site;
+  const {
+    chart,
+    schedule,
+    nextCronTime: _,
+    feed,
+    history,
+    index,
+    migration,
+    ...plain
+  } = kind.options;
+  const change = node.release === 2 && migration;
+  const renamed = change === 'rename' && !chart && kind.parts.find(({ type }) => type === 'step');
+  const renames = renamed ? { [renamed.name]: `${renamed.name}New` } : {};
+  const group = ({ context }) => groupOf(world.plan, idOf(kind.name, context.input));
+  return {
+    ...plain,
+    machine: chart ? chartOf(site) : sequenceOf(site, renames),
+    ...(schedule && { schedule: world.chartmesh.cron(...SCHEDULES[schedule].cron) }),
+    ...(feed && { feeds: ['log'] }),
+    ...(history && { history: { keepMs: 3_600_000 } }),
+    ...(index && { index: { group } }),
+    ...(change && {
+      version: 2,
+      migrate: { 1: renamed ? renaming(renames) : migrationOf(change) },
+    }),
+  };
+}
+
+function migrationOf(change) {
+  if (change !== 'context') return {};
+  return { context: (old) => ({ ...old, input: { ...old.input, isMigrated: true } }) };
+}
+
+function renaming(renames) {
+  const context = (old) => {
+    const results = Object.entries(old.results).map(([name, value]) => [
+      renames[name] ?? name,
+      value,
+    ]);
+    return { ...old, results: Object.fromEntries(results) };
+  };
+  return { states: renames, actors: renames, context };
+}
+
+/** One entity that all jobs ask, and that lists their messages. */
+function tallyOf({ xstate: { assign, createMachine }, reply }) {
+  const add = assign({ ids: ({ context, event }) => [...context.ids, event.id] });
+  return createMachine({
+    context: { ids: [] },
+    on: { add: { actions: [add, reply(({ context }) => context.ids.length)] } },
+  });
+}
+
+function consumeFeed(world, handle, { name, options: { feed } }) {
+  let calls = 0;
+  const write = async (entries, tx) => {
+    for (const { key, seq, event, to } of [entries].flat())
+      await tx.query('insert', [`${name}/${key}`, seq, event.type, JSON.stringify(to)]);
+    calls += 1;
+    if (feed === 'failing' && !world.isProviderWell && calls % 7 === 0) throw new Error('planned');
+  };
+  handle.feed('log', write, feed === 'batch' ? { batch: 20 } : {});
+}

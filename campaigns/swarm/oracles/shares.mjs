@@ -1,0 +1,76 @@
+// A node with a backlog holds its share of a limit's permits, however fast the others are.
+import { groupBy, total } from '../lists.mjs';
+import { limitOf, partsOf } from '../plan/jobs.mjs';
+import { endOf, faultsIn } from './excuses.mjs';
+import { timeOf } from './names.mjs';
+
+/** Shares are equal among nodes whose calls end within this time. */
+const SHORT_MS = 5_000;
+/** A permit is unused while the store is read and written between two calls. */
+const CHANGE_MS = 150;
+const MIN_USE = 0.75;
+
+export function judgeShares(world) {
+  const { plan, diary } = world;
+  // The steps of a halted job are listed as queued, but do not ask for permits.
+  const halted = diary.polls.flatMap(({ jobs }) => jobs.filter((job) => job.halted));
+  const everHalted = new Set(halted.flatMap(({ steps = [] }) => steps.map(({ key }) => key)));
+  for (const limit of plan.limits.filter((each) => keepsShares(plan, each))) {
+    const calls = diary.calls.filter(({ part }) => limitOf(plan, part) === limit);
+    if (calls.some((call) => endOf(call) - call.at > SHORT_MS)) continue;
+    for (const { at, jobs } of diary.polls) {
+      const steps = jobs.flatMap((job) => job.steps ?? []);
+      const queued = new Set(
+        steps
+          .filter(({ key, status }) => status === 'queued' && !everHalted.has(key))
+          .map(({ key }) => key),
+      );
+      for (const own of groupBy(calls, ({ node }) => node).values()) {
+        const last = own.findLast(({ key, attempt }) => attempt === 1 && queued.has(key));
+        if (last) judgeBacklog(world, limit, own, at + SHORT_MS, last.at);
+      }
+    }
+  }
+}
+
+/** docs/production/scaling.md, "More nodes", lists the limits that keep no shares. */
+function keepsShares(plan, limit) {
+  const isRanked = ({ options }) =>
+    (options.limit === limit.name || options.chosenLimit) && (options.group || options.priority);
+  return (
+    plan.options.keptShares &&
+    Object.keys(limit.options).join() === 'concurrency' &&
+    !partsOf(plan).some(isRanked) &&
+    !plan.kinds.some(({ options }) => options.maxAwake)
+  );
+}
+
+/** The node of these calls had a queued step throughout the period. */
+function judgeBacklog(world, limit, calls, from, to) {
+  const { requests, nodes } = world.diary;
+  const isPaused = requests.some(
+    ({ type, at, resumedAt }) => type === 'pause' && at <= to && from <= resumedAt + SHORT_MS,
+  );
+  if (to - from < SHORT_MS || isPaused || faultsIn(world, from, to).length > 0) return;
+  if (hasArrivals(world, from - SHORT_MS, to)) return;
+  const workers = nodes.filter(
+    (node) => node.isWorker && node.startedAt < to && from < node.leftAt,
+  );
+  const share = Math.floor(limit.options.concurrency / workers.length);
+  const heldMs = (call) =>
+    Math.max(0, Math.min(endOf(call) + CHANGE_MS, to) - Math.max(call.at, from));
+  const held = total(calls, heldMs) / (to - from);
+  world.count('limits: backlogs whose share was checked');
+  if (held < MIN_USE * share)
+    world.find(
+      'a busy node does not get its share',
+      `${calls[0].node.name} held ${held} of ${share} from ${timeOf(from)} to ${timeOf(to)}`,
+    );
+}
+
+/** A step added to a busy node suspends shares (`limit` in docs/reference/machines.md). */
+function hasArrivals({ diary, epoch }, from, to) {
+  const creations = diary.requests.filter(({ type }) => type === 'create').map(({ at }) => at);
+  const retries = diary.events.flatMap(({ retryAt }) => (retryAt ? retryAt - epoch : []));
+  return [...creations, ...retries].some((at) => from <= at && at <= to);
+}

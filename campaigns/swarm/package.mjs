@@ -1,0 +1,20 @@
+// Loads the public entries of a built chartmesh, and tells which features it lacks.
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { SINCE_0_7 } from './plan/features.mjs';
+
+const ENTRIES = ['client', 'console', 'web', 'sharding', 'testing', 'durable', 'machine'];
+
+export async function loadPackage(folder) {
+  const require = createRequire(resolve(folder, 'package.json'));
+  const chartmesh = { xstate: require('xstate') };
+  for (const entry of ENTRIES)
+    Object.assign(
+      chartmesh,
+      await import(pathToFileURL(require.resolve(`chartmesh/${entry}`)).href),
+    );
+  if (!chartmesh.rooms) throw new Error('--package needs chartmesh 0.6.0 or later');
+  // Most features of 0.7.0 have no export of their own.
+  return { ...chartmesh, lacks: chartmesh.nextCronTime ? [] : SINCE_0_7 };
+}

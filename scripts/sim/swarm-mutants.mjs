@@ -1,0 +1,113 @@
+// Planted bugs that the campaign `swarm` has to find, each by the rule that is meant for it. The
+// search for a bug begins at its `seed`.
+import { edit } from './bundle.mjs';
+
+const ATTEMPT = 'src/durable/executor/logic/step-attempt.ts';
+const ABOUT = 'src/node/view/about.ts';
+const FAILED = 'failed: (error, isOfInnerCall) => {';
+const RELEASE = 'this.admission.releasePermit(pauseMs);';
+
+export const SWARM_MUTANTS = [
+  {
+    name: 'a failed attempt stays in memory',
+    rule: 'ended jobs stay in the heap',
+    seed: 109,
+    edits: [edit(ATTEMPT, FAILED, `${FAILED} (globalThis.leaked ??= []).push(input);`)],
+  },
+  {
+    name: 'a retry keeps its permit',
+    rule: 'a step waits beside a free permit',
+    seed: 39,
+    edits: [edit(ATTEMPT, RELEASE, `if (attempt === 1) ${RELEASE}`)],
+  },
+  {
+    name: 'a failed job continues under a new key',
+    rule: 'a step runs under two keys',
+    seed: 79,
+    edits: [
+      edit('src/durable/entity/commands/retry-failed.ts', 'hostOf(root).retriedStep = step;', ''),
+    ],
+  },
+  {
+    name: 'the first node keeps all permits',
+    rule: 'a busy node does not get its share',
+    seed: 231,
+    edits: [
+      edit('src/durable/permits/turns.ts', 'mostKeptBy(own, ledger, granted)', 'heldBy(own)'),
+    ],
+  },
+  {
+    name: 'a new peer gets no count of messages',
+    rule: 'a message is lost without a gap',
+    seed: 3,
+    edits: [edit('src/actors/topics/publisher.ts', 'this.sendCount(association);', ';')],
+  },
+  {
+    name: 'only the first change of metadata is sent',
+    rule: 'metadata is stale',
+    seed: 7,
+    edits: [edit(ABOUT, 'this.#isPlanned = false;', '')],
+  },
+  {
+    name: 'a stopping node does not tell its peers',
+    rule: 'a leaving node is available',
+    seed: 41,
+    edits: [edit(ABOUT, 'this.#isLeaving = true;', '')],
+  },
+  {
+    name: 'a rematch replaces a running room',
+    rule: 'a room is lost',
+    seed: 6,
+    edits: [
+      edit(
+        'src/sharding/rooms/room-server.ts',
+        "'replace' && room?.state?.status === 'done'",
+        "'replace' && room",
+      ),
+    ],
+  },
+  {
+    name: 'a child without an id does not move',
+    rule: 'a room loses a child',
+    seed: 35,
+    edits: [
+      edit(
+        'src/sharding/rooms/room-children.ts',
+        'else unnamed.add(child);',
+        'else delete children[child.id];',
+      ),
+    ],
+  },
+  {
+    name: 'a room ignores its receipts',
+    rule: 'a click runs twice',
+    seed: 32,
+    edits: [
+      edit('src/sharding/rooms/conditional-ask.ts', 'earlier?.find(caller, once)', 'undefined'),
+    ],
+  },
+  {
+    name: 'a closed page stays online',
+    rule: 'presence is wrong',
+    seed: 32,
+    edits: [edit('src/web/audience.ts', 'reports.leave(key, caller.id, visit, stayMs);', '')],
+  },
+  {
+    name: 'a change of a view removes nothing',
+    rule: 'a page has a wrong view',
+    seed: 32,
+    edits: [edit('src/codec/patch.ts', 'parts.slice(at + removed)', 'parts.slice(at)')],
+  },
+  {
+    name: 'nextCronTime ignores the zone',
+    rule: 'nextCronTime differs from the schedule',
+    seed: 37,
+    edits: [
+      edit(
+        'src/durable/machine/cron.ts',
+        'matcherOf(pattern, timeZone)(time)',
+        "matcherOf(pattern, 'UTC')(time)",
+      ),
+    ],
+  },
+];

@@ -31,7 +31,7 @@ export const SWARM_MUTANTS = [
   {
     name: 'the first node keeps all permits',
     rule: 'a busy node does not get its share',
-    seed: 231,
+    seed: 180,
     edits: [
       edit('src/durable/permits/turns.ts', 'mostKeptBy(own, ledger, granted)', 'heldBy(own)'),
     ],

@@ -17,7 +17,8 @@ export function judgeShares(world) {
   const everHalted = new Set(halted.flatMap(({ steps = [] }) => steps.map(({ key }) => key)));
   for (const limit of plan.limits.filter((each) => keepsShares(plan, each))) {
     const calls = diary.calls.filter(({ part }) => limitOf(plan, part) === limit);
-    if (calls.some((call) => endOf(call) - call.at > SHORT_MS)) continue;
+    const longestMs = Math.max(...calls.map((call) => endOf(call) - call.at));
+    if (longestMs > SHORT_MS) continue;
     for (const { at, jobs } of diary.polls) {
       const steps = jobs.flatMap((job) => job.steps ?? []);
       const queued = new Set(
@@ -27,7 +28,10 @@ export function judgeShares(world) {
       );
       for (const own of groupBy(calls, ({ node }) => node).values()) {
         const last = own.findLast(({ key, attempt }) => attempt === 1 && queued.has(key));
-        if (last) judgeBacklog(world, limit, own, at + SHORT_MS, last.at);
+        if (!last) continue;
+        // Another node returns its surplus as its calls end.
+        const from = Math.max(at, lastArrival(world, last.at)) + longestMs;
+        judgeBacklog(world, limit, own, from, last.at);
       }
     }
   }
@@ -52,7 +56,6 @@ function judgeBacklog(world, limit, calls, from, to) {
     ({ type, at, resumedAt }) => type === 'pause' && at <= to && from <= resumedAt + SHORT_MS,
   );
   if (to - from < SHORT_MS || isPaused || faultsIn(world, from, to).length > 0) return;
-  if (hasArrivals(world, from - SHORT_MS, to)) return;
   const workers = nodes.filter(
     (node) => node.isWorker && node.startedAt < to && from < node.leftAt,
   );
@@ -69,8 +72,8 @@ function judgeBacklog(world, limit, calls, from, to) {
 }
 
 /** A step added to a busy node suspends shares (`limit` in docs/reference/machines.md). */
-function hasArrivals({ diary, epoch }, from, to) {
+function lastArrival({ diary, epoch }, before) {
   const creations = diary.requests.filter(({ type }) => type === 'create').map(({ at }) => at);
   const retries = diary.events.flatMap(({ retryAt }) => (retryAt ? retryAt - epoch : []));
-  return [...creations, ...retries].some((at) => from <= at && at <= to);
+  return Math.max(...[...creations, ...retries].filter((at) => at <= before));
 }

@@ -70,6 +70,19 @@ const room = await sim.settle(rooms(a, { name: 'games', machine }).create('g'));
 for (const type of ['add', 'go']) await sim.settle(room.ask({ type }));
 `;
 
+const FOUND_BY_LOGIC = `
+const bot = createMachine({});
+const machine = setup({ actors: { bot } }).createMachine({
+  on: {
+    add: { actions: assign({ first: ({ spawn }) => spawn(bot) }) },
+    look: { actions: ({ context }) => result.push(context.first.src === bot) },
+  },
+});
+const result = [];
+const room = await sim.settle(rooms(a, { name: 'games', machine }).create('g'));
+for (const type of ['add', 'look']) await sim.settle(room.ask({ type }));
+`;
+
 const CONSOLE = `
 const handler = consoleHandler(a, { basePath: '/ops', user: (_, kinds) => ({ id: 'ann', may: [], kinds }) });
 const overview = async (kinds) => {
@@ -108,6 +121,7 @@ describeRelease(OLD, 'a program of release', () => {
     ['notifies players from children without ids', UNNAMED_CHILDREN, ['ann', 'bob']],
     ['logs all inspection events as JSON', INSPECTOR, true],
     ['sends to all children of a room', SPAWNED_LOGIC, ['busy', 'busy']],
+    ['recognises a child by its logic', FOUND_BY_LOGIC, [true]],
     ['reads an empty overview, also as a user of one kind', EMPTY_OVERVIEW, [EMPTY, EMPTY]],
     ['reads all counts from its first overview', overviewOfKinds(50), [false, Array(6).fill(1)]],
     ['finds a silent store in the overview', overviewOfKinds(600_000), [true, Array(6).fill(null)]],

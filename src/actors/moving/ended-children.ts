@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { AnyActorRef, AnyStateMachine, StateValue } from 'xstate';
 import { type ActorId, isActorId, parentOf } from '../../xstate/actors.ts';
 import { endedMachineFields, resolvedAt, standIn } from '../../xstate/children.ts';
+import { sourceName } from './child-sources.ts';
 import type { ReferenceWriter } from './own-actors.ts';
 import type { StateCodec } from './state-codec.ts';
 
@@ -25,7 +26,7 @@ const sourcesOfStandIns = new WeakMap<AnyActorRef, string[]>();
 function sourcesOf(actor: AnyActorRef): string[] {
   const parent = parentOf(actor);
   if (!parent) return sourcesOfStandIns.get(actor) ?? [];
-  return [...sourcesOf(parent), typeof actor.src === 'string' ? actor.src : ''];
+  return [...sourcesOf(parent), sourceName(actor) ?? ''];
 }
 
 function describe(actor: AnyActorRef): Ended {

@@ -28,7 +28,14 @@ import { isMachine } from '../../xstate/machines.ts';
 import { type MachineTime, withClock } from '../../xstate/running-clock.ts';
 import { historyFor } from '../../xstate/snapshots.ts';
 import { isTarget, type System, sendTo } from '../../xstate/systems.ts';
-import { dropFinished, restoreMarks, sourceOf, withMarks, withUnnamed } from './room-children.ts';
+import {
+  dropFinished,
+  noteSource,
+  restoreMarks,
+  withMarks,
+  withSourceNames,
+  withUnnamed,
+} from './room-children.ts';
 
 export interface Guard {
   readonly clock: MachineTime;
@@ -70,7 +77,8 @@ function guardChildren(system: System, guard: Guard): void {
     const child = inspection.actorRef as AnyActorRef;
     const wrapped = hasOwnTransitions(logic) ? guarded(logic, guard) : logic;
     guard.created(child);
-    replaceLogic(child, wrapped, sourceOf(child, logic));
+    noteSource(child, logic);
+    replaceLogic(child, wrapped);
   });
 }
 
@@ -94,7 +102,7 @@ function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLo
   };
   if (isMachine(logic)) {
     wrapper.getPersistedSnapshot = (snapshot, options) =>
-      withMarks(logic.getPersistedSnapshot(snapshot, options), snapshot);
+      withMarks(logic.getPersistedSnapshot(withSourceNames(snapshot), options), snapshot);
     wrapper.restoreSnapshot = (stored, scope) => {
       const whole = { ...stored, historyValue: historyFor(logic, stored) };
       const snapshot = logic.restoreSnapshot(whole, scope);

@@ -1,19 +1,37 @@
 /** Keeps the children of a room's machines in a form that can move. */
 import type { AnyActorLogic, AnyActorRef, AnyMachineSnapshot, EventObject, Snapshot } from 'xstate';
+import { nameSource, sourceName } from '../../actors/moving/child-sources.ts';
 import { pathsBelow } from '../../actors/moving/own-actors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { isActorId, logicOf, parentOf, phaseOf, rename } from '../../xstate/actors.ts';
+import {
+  isActorId,
+  logicOf,
+  parentOf,
+  phaseOf,
+  rename,
+  replaceLogic,
+} from '../../xstate/actors.ts';
 import { childrenWith } from '../../xstate/children.ts';
-import { isMachine, nameInSetup } from '../../xstate/machines.ts';
+import { isMachine, logicAt, nameInSetup } from '../../xstate/machines.ts';
 
 /** The children of `spawnChild` without an id. Those of `spawn` stay listed after their end. */
 const unnamed = new WeakSet<AnyActorRef>();
 
-/** The name in `setup` of a new child that was spawned by its logic. */
-export function sourceOf(child: AnyActorRef, logic: AnyActorLogic): string | undefined {
+/** Notes the name in `setup` of a new child that was spawned by its logic. */
+export function noteSource(child: AnyActorRef, logic: AnyActorLogic): void {
   const parent = typeof child.src === 'string' ? undefined : parentOf(child);
   const owner = parent && logicOf(parent);
-  return owner && isMachine(owner) ? nameInSetup(owner, logic) : undefined;
+  const name = owner && isMachine(owner) ? nameInSetup(owner, logic) : undefined;
+  if (name !== undefined) nameSource(child, name);
+}
+
+/** A copy for XState to persist, which needs a name as the `src` of each child. */
+export function withSourceNames(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
+  const children = Object.entries<AnyActorRef>(snapshot.children ?? {}).map(([key, child]) => {
+    const name = typeof child?.src === 'object' ? sourceName(child) : undefined;
+    return [key, name === undefined ? child : Object.create(child, { src: { value: name } })];
+  });
+  return Object.assign({}, snapshot, { children: Object.fromEntries(children) });
 }
 
 /** Lists the unnamed children of one transition, except those that it has also stopped. */
@@ -53,6 +71,7 @@ export function withMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot): 
   for (const [key, entry] of Object.entries(fieldsOf(fieldsOf(stored).children))) {
     const child = live.children[key];
     if (unnamed.has(child)) Object.assign(fieldsOf(entry), { isUnnamed: true });
+    if (typeof child?.src === 'object') Object.assign(fieldsOf(entry), { isByLogic: true });
     if (child?.id !== key && isActorId(child?.id)) Object.assign(fieldsOf(entry), { id: child.id });
   }
   return stored;
@@ -60,8 +79,17 @@ export function withMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot): 
 
 export function restoreMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot): void {
   for (const [key, child] of Object.entries<AnyActorRef>(live.children)) {
-    const { isUnnamed, id } = fieldsOf(fieldsOf(fieldsOf(stored).children)[key]);
+    const { isUnnamed, isByLogic, id } = fieldsOf(fieldsOf(fieldsOf(stored).children)[key]);
     if (isUnnamed === true) unnamed.add(child);
     if (isActorId(id) && String(id) === key) rename({ self: child }, id);
+    if (isByLogic === true) restoreSource(child, live);
   }
+}
+
+function restoreSource(child: AnyActorRef, { machine }: AnyMachineSnapshot): void {
+  const name = String(child.src);
+  const [guarded, source] = [logicOf(child), logicAt(machine, name)];
+  if (!guarded || !source) return;
+  nameSource(child, name);
+  replaceLogic(child, guarded, source);
 }

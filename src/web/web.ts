@@ -232,5 +232,5 @@ function describe(error: unknown): string {
   if (!ClusterError.is(error)) return inspected(error);
   const summary = `${error.code}: ${error.message}. ${error.hint}`;
   if (error.cause === undefined) return summary;
-  return `${redactedText(summary, isSecretName)} Cause: ${inspected(error.cause)}`;
+  return redactedText(`${summary} Cause: ${inspected(error.cause)}`, isSecretName);
 }

@@ -200,7 +200,7 @@ describe('a watched room', { tags: 'slow' }, () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const score = () => {
-      throw new TypeError('scroe is undefined');
+      throw new TypeError('scroe is undefined, token=abc');
     };
     const machine = createMachine({ on: { hit: { guard: score } } });
     const { sim, settle } = await openClub('rooms');
@@ -211,7 +211,9 @@ describe('a watched room', { tags: 'slow' }, () => {
     await settle(
       api(requestOf('ask', { kind: 'games', key: 'g', event: { type: 'hit' }, once: 'a' })),
     );
-    expect(warn.mock.calls.join('\n')).toMatch(/the machine threw.* Cause: .*scroe is undefined/);
+    expect(warn.mock.calls.join('\n')).toMatch(
+      /the machine threw.* Cause: .*scroe is undefined, token=\[hidden]/,
+    );
   });
 
   test.each([

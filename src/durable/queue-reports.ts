@@ -22,11 +22,12 @@ export async function blockedKeys(
   cluster: EntityCluster,
   { kind, keyPrefix }: KeyRange,
   options: AskOptions,
+  maxPages = MAX_PAGES,
 ) {
   const { router } = serviceOf(cluster);
   const keys: string[] = [];
   try {
-    for (let [pages, after] = [0, '']; pages < MAX_PAGES; pages += 1) {
+    for (let [pages, after] = [0, '']; pages < maxPages; pages += 1) {
       const page = await router.query(kind, 'blockedCreations', { keyPrefix, after }, options);
       keys.push(...page.keys);
       if (page.next === null) return { keys, isWhole: true };

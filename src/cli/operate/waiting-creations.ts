@@ -15,6 +15,9 @@ const RESUMES = {
   hint: 'If you need another run, create the entity again when this run has finished.',
 };
 
+/** A dropped duplicate is harmless, so a long search for one must not delay a recovery. */
+const PAGES_BEFORE_RESUMING = 5;
+
 const NOTES = {
   forget: {
     effect: 'will run',
@@ -48,9 +51,10 @@ export async function noteWaitingCreations(
   ids: ReadonlySet<string>,
 ): Promise<void> {
   if (flags.purge) return;
+  const maxPages = NOTES[command] === RESUMES ? PAGES_BEFORE_RESUMING : undefined;
   let [count, isWhole] = [0, true];
   for (const kind of new Set([...ids].map((id) => id.slice(0, id.indexOf('/'))))) {
-    const found = await blockedKeys(guest, { kind, keyPrefix }, options);
+    const found = await blockedKeys(guest, { kind, keyPrefix }, options, maxPages);
     count += found.keys.filter((key) => ids.has(`${kind}/${key}`)).length;
     isWhole &&= found.isWhole;
   }

@@ -194,7 +194,7 @@ starts afresh on another, and a room must be created again. These campaigns have
     title: 'Membership converges',
     text: `Nodes that can reach each other end up with exactly one session, and a failed node is
 [reported as down](../cluster/failures.md). All nodes of these campaigns share one machine. Each process
-needs about 0.65 s of CPU time to start and join, so 50 take about 17 s on two shared cores. When many
+needs CPU time to start and join, which determines how long 50 take on two shared cores. When many
 start at once and saturate its cores, live nodes may be reported as down and then up again.`,
     campaigns: {
       simulation: {
@@ -280,7 +280,7 @@ entities cause no database traffic of their own.`,
       soak: {
         about: 'Jobs, rooms, pages and the console run on PostgreSQL for 90 minutes',
         shown: [
-          ['heap growth per job', 'growth of a heap per job'],
+          ['heap growth per job, while bounded caches fill', 'growth of a heap per job'],
           ['late growth of tombstones, to that of the first hour', 'growth of tombstones'],
           ['the same for receipts', 'growth of receipts'],
         ],

@@ -35,6 +35,8 @@ const MOVING: ReadonlySet<ClusterEvent['type']> = new Set([
 
 export class Witness {
   readonly #scene: Scene;
+  /** The `nodeUp` of sessions that have ended while the node started. They wait until it runs. */
+  readonly #deferredUps = new WeakMap<Word, number>();
   readonly #verdicts: Verdicts;
   /**
    * Counts of `node.up` and `node.down`. All user callbacks follow from these, some of them later.
@@ -203,6 +205,8 @@ export class Witness {
   #down(watch: Watch, word: Word, reason: NodeDownReason): void {
     this.#demand(word.isUp, watch, 'I2', `down without up: ${word.id}`);
     this.downs += 1;
+    if (watch.status === 'starting' && word.heldUntilMs === null)
+      this.#deferredUps.set(word, (this.#deferredUps.get(word) ?? 0) + 1);
     word.hasLeft = reason === 'graceful_shutdown';
     if (!word.hasLeft) this.#flap(word);
     this.#verdicts.down(watch, word, reason);
@@ -224,6 +228,12 @@ export class Witness {
     const word = this.#word(watch, id);
     this.#demand(!word.isTold, watch, 'I2', `told nodeUp twice: ${id}`);
     const isEarly = word.heldUntilMs !== null && now < word.heldUntilMs - 0.001;
+    const deferred = now === watch.statusAtMs ? (this.#deferredUps.get(word) ?? 0) : 0;
+    this.#deferredUps.set(word, Math.max(0, deferred - 1));
+    if (isEarly && deferred > 0) {
+      word.isTold = true;
+      return;
+    }
     this.#demand(!isEarly, watch, 'D13', `told nodeUp of ${id} though it is held back`);
     const isHeld = word.heldUntilMs !== null || now === watch.statusAtMs;
     const isCalm = word.transitionsMs.length <= CALM_TRANSITIONS || isHeld || word.hasLeft;

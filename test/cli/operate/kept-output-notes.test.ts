@@ -86,6 +86,13 @@ test.for([
 ] as const)('`repair` with %s reports whether it repeats the step', async ([changes, calls]) => {
   const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
   let charges = 0;
+  // As in `haltedBill`, a call ends after the command.
+  let command: ReturnType<typeof callProgram> | undefined;
+  const charge = async () => {
+    const count = ++charges;
+    await command;
+    return count;
+  };
   const machine = createMachine(
     {
       context: { json: '', cents: 1, validOutput: 0 },
@@ -101,18 +108,12 @@ test.for([
         },
       },
     },
-    { actors: { charge: step(async () => ++charges) } },
+    { actors: { charge: step(charge) } },
   );
   const bill = await entities(node.cluster, defineKind({ name: 'bills', machine })).create('b');
   await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
-  const { code, stderr } = await callProgram([
-    'repair',
-    'bills/b',
-    changes,
-    '--yes',
-    '--seed',
-    node.id,
-  ]);
+  command = callProgram(['repair', 'bills/b', changes, '--yes', '--seed', node.id]);
+  const { code, stderr } = await command;
   expect([code, stderr.includes('was not used in bills/b')]).toEqual([0, calls === 2]);
   await expect.poll(() => charges).toBe(calls);
 });

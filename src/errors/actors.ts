@@ -115,10 +115,13 @@ export class OverloadedError extends ReasonError<OverloadedReason> {
  */
 const ASK_ADVICE = {
   hints: {
-    timeout: 'No answer came in time: raise `timeoutMs`, or check why the actor does not answer.',
-    node_down: 'The node of the actor is gone: find or spawn another one, and ask again.',
+    timeout:
+      'No answer came in time: raise `timeoutMs`, or check why the actor does not answer. Repeat only an idempotent message.',
+    node_down:
+      'The node of the actor is gone or unreachable: find or spawn another actor. Unless `delivered` is `no`, repeat only an idempotent message.',
     no_actor: 'There is no such actor any more: find or spawn another one.',
-    stopped: 'The actor ended before it answered: find or spawn another one.',
+    stopped:
+      'The actor ended before it answered: find or spawn another one. Unless `delivered` is `no`, repeat only an idempotent message.',
     stopping: 'The node of the actor is stopping, and takes no more asks: ask another actor.',
     failed: 'The actor threw: see `cause`.',
     busy: 'Too many messages wait for the actor, or the actor restarts: send fewer asks, or retry later.',

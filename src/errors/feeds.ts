@@ -10,7 +10,7 @@ const FEED_ADVICE = {
     timeout: `Do slow work in a step of a machine. On PostgreSQL \`timeoutMs\` raises the limit. ${AGAIN}`,
     swallowed: `Use \`on conflict\`, or a savepoint and \`rollback to\`. ${AGAIN}`,
     commit: `See \`cause\`, such as a deferred constraint. ${AGAIN}`,
-    unreadable: `Upgrade chartmesh on this node, or delete the row from chartmesh_inbox. ${AGAIN}`,
+    unreadable: `${AGAIN} Upgrade chartmesh on this node. If the entry is damaged, delete its row from chartmesh_inbox by its id: the handler then never gets it.`,
     store: 'See `cause`. No entry is lost, and the feed resumes automatically.',
     own_transaction: 'Return to commit, and throw to roll back. Savepoints are allowed.',
     late_query: 'Await each tx.query() before the handler returns. This statement was not run.',
@@ -21,9 +21,9 @@ const FEED_ADVICE = {
     undeclared: 'Name the feed in `feeds` and consume it, or remove it with dropFeed().',
     unconsumed: 'Call feed() on a node that serves the kind. If one does, it is too slow.',
     backlog:
-      'Start the consumer with feed(), or fix its handler. Then repeat the backfill, which continues.',
+      'Start the consumer with feed(), or fix its handler. Then repeat the backfill, which continues. With `restart`, it starts over and repeats its entries.',
     deploying:
-      'Deploy the feed and this release to all nodes of the kind. Then repeat the backfill, which continues.',
+      'Deploy the feed and this release to all nodes of the kind. Then repeat the backfill, which continues. With `restart`, it starts over and repeats its entries.',
   },
   retryable: ['threw', 'timeout', 'swallowed', 'commit', 'store', 'backlog', 'deploying'],
 } as const;

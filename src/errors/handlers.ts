@@ -7,7 +7,8 @@ import { isError } from './short-text.ts';
 /** The handler ran longer than `handlerTimeoutMs`. Its signal has been aborted. */
 export class HandlerTimeoutError extends ShardingError {
   readonly code = 'HANDLER_TIMEOUT';
-  readonly hint = 'Let the handler do less, or raise `handlerTimeoutMs` of its transport.';
+  readonly hint =
+    'Let the handler do less, or raise `handlerTimeoutMs` of its transport. Repeat only an idempotent request.';
   override readonly retryable = true;
   readonly shard: number;
   readonly timeoutMs: number;

@@ -234,7 +234,8 @@ export class ShardOverloadedError extends ShardingError {
 /** No reply came before the timeout. A handler may have seen the request. */
 export class RequestTimeoutError extends ShardingError {
   readonly code = 'REQUEST_TIMEOUT';
-  readonly hint = 'Raise `timeoutMs`, or check why the handler does not answer.';
+  readonly hint =
+    'Raise `timeoutMs`, or check why the handler does not answer. Repeat only an idempotent request.';
   override readonly retryable = true;
   readonly shard: number;
   readonly timeoutMs: number;

@@ -1,6 +1,11 @@
 /** Retry loops of applications depend on which reasons are retryable. */
 import { expect, test } from 'vitest';
 import { AskError, type AskReason, ConnectError, type ConnectReason } from '../../src/index.ts';
+import {
+  HandlerTimeoutError,
+  RequestTimeoutError,
+  ShardOwnerLostError,
+} from '../../src/sharding/index.ts';
 
 const entriesOf = <TReason extends string>(table: Record<TReason, boolean>) =>
   Object.entries(table) as [TReason, boolean][];
@@ -24,6 +29,17 @@ test.each(
   }),
 )('an ask that fails with %s has retryable: %s', (reason, retryable) => {
   expect(new AskError('a', reason, 'no').retryable).toBe(retryable);
+});
+
+test.each([
+  new AskError('a', 'timeout', 'maybe'),
+  new AskError('a', 'node_down', 'maybe'),
+  new AskError('a', 'stopped', 'yes'),
+  new RequestTimeoutError(1, 5_000),
+  new HandlerTimeoutError(1, 5_000),
+  new ShardOwnerLostError(1, 'a'),
+])('a retryable error whose work may be done warns of a repetition: $message', (error) => {
+  expect(error).toMatchObject({ retryable: true, hint: expect.stringContaining('idempotent') });
 });
 
 test.each(

@@ -267,6 +267,7 @@ describeBrowser('the console in a browser', () => {
     await page.getByText('3 matches').waitFor();
     await click(page, 'Delete all');
     await page.getByText('2 of them are unfinished').waitFor();
+    await page.getByText('any waiting creation starts a new run').waitFor();
     await confirm(page, 'Delete 3 entities');
     await page.getByText('3 of 3 done').waitFor();
     expect(await shop.orders.get(LONG_KEY).snapshot()).toBeDefined();

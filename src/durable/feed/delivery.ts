@@ -292,7 +292,8 @@ export class Delivery {
     parked();
     const attempt = failuresOf(waiting) + 1;
     if (attempt === 1 && isTransient(rest.cause)) return;
-    const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
+    const row = reason === 'unreadable' ? `, row id ${waiting.id}` : '';
+    const detail = `attempt ${attempt}${row}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
     const error = new FeedError(queue, reason, { ...rest, detail });
     const secrets = this.#secretsOf(waiting);
     withQuotable(error, secrets);

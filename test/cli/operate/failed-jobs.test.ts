@@ -77,6 +77,16 @@ test('`retry` takes a cause or one job, and names what it refuses', SLOW, async 
   expect([keys.length, new Set(keys).size]).toEqual([7, 4]);
 });
 
+test('`show` ends with the command that retries a failed job', SLOW, async () => {
+  const { cli, done } = await failedFaxes();
+  const advice = async (id: string) =>
+    /chartmesh (retry .*)\n$/.exec((await cli('show', id)).stdout)?.[1];
+  expect(await advice('faxes/f1')).toBe('retry faxes/f1 --failed');
+  await cli('retry', 'faxes/f1', '--failed');
+  await expect.poll(done).toEqual(['f1']);
+  expect([await advice('faxes/f1'), await advice('exams/e')]).toEqual([undefined, undefined]);
+});
+
 test('the finding passes --strict, and ends with the jobs', SLOW, async () => {
   const { cli } = await failedFaxes();
   for (const command of ['doctor', 'ls']) {

@@ -206,11 +206,15 @@ test('an entity with many slow transitions does not starve the others', {
 });
 
 test('transitions written by a later release block their entity, and are reported', async () => {
-  const { sim, session, told, lag } = await shop(record);
+  const { sim, session, told, error, lag } = await shop(record);
   const rows = [{ shard: 0, key: 'x', once: 'not a note', body: Buffer.of(0x91, 9), event: null }];
   await sim.settle(session.unpack('tills/sales', 'elsewhere', { number: 1, rows }));
   await sim.advance(5_700);
   expect(told()[0]).toBe('tills/x unreadable');
+  expect(error()).toMatchObject({
+    message: expect.stringContaining('row id 1)'),
+    hint: expect.stringContaining('the handler then never gets it'),
+  });
   expect(await lag()).toMatchObject([{ waiting: 1, heldUp: 1 }]);
 });
 

@@ -101,7 +101,14 @@ export const eventIn = (fields: Fields) => ({
 });
 
 export function ForgetFields() {
-  return <Checkbox name="purge">Also delete the messages that wait in the inbox</Checkbox>;
+  return (
+    <>
+      <Checkbox name="purge">Also delete the messages that wait in the inbox</Checkbox>
+      <p class="soft">
+        Otherwise any waiting creation starts a new run, under new idempotency keys.
+      </p>
+    </>
+  );
 }
 
 export const forgetOptions = (fields: Fields) => ({ purge: fields('purge') !== '' });

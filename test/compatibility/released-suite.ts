@@ -46,13 +46,16 @@ export class ReleasedSuite {
   }
 
   /** Runs the quick tests below these paths. */
-  async run(paths: readonly string[]): Promise<{ passed: number; failures: Failure[] }> {
+  async run(
+    paths: readonly string[],
+    variables: NodeJS.ProcessEnv = {},
+  ): Promise<{ passed: number; failures: Failure[] }> {
     const report = join(this.folder, 'report.json');
     rmSync(report, { force: true });
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^(VITEST|CHARTMESH_GATE$|CI$)/.test(name),
     );
-    const env = { ...Object.fromEntries(inherited), CHARTMESH_REPORT: report };
+    const env = { ...Object.fromEntries(inherited), ...variables, CHARTMESH_REPORT: report };
     const args = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit', ...paths];
     const vitest = new Program([...args, '--tagsFilter=!slow && !full'], { cwd: this.folder, env });
     await vitest.exit(RUN_LIMIT_MS).finally(() => vitest.dispose());

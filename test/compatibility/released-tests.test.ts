@@ -3,7 +3,7 @@
  * The previous release's tests of the public API pass, unchanged, on today's code. Today's tests
  * cannot show that, because they change together with the code. Empty the lists after a release.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { describeRelease, PREVIOUS } from './release.ts';
@@ -27,6 +27,12 @@ const EXEMPTIONS: Record<string, string> = {
     'the list of all options lacks `lastPort`',
 };
 
+/**
+ * Files that assume that a millisecond passes between two reads of the clock. On a fast machine
+ * they fail at random, also on their own release. So they run apart, on a clock that advances.
+ */
+const NEED_TICKS = ['test/cli/operate/kept-output-notes.test.ts'];
+
 describeRelease(PREVIOUS, 'the tests of release', () => {
   function open(): ReleasedSuite {
     const suite = new ReleasedSuite(PREVIOUS, ALIASES);
@@ -35,8 +41,10 @@ describeRelease(PREVIOUS, 'the tests of release', () => {
   }
 
   test.each(FOLDERS)('pass in test/%s', { timeout: RUN_LIMIT_MS }, async (folder) => {
+    const suite = open();
+    for (const file of NEED_TICKS) rmSync(join(suite.folder, file));
     const prefix = `test/${folder}/`;
-    const { passed, failures } = await open().run([prefix]);
+    const { passed, failures } = await suite.run([prefix]);
     const listed = Object.keys({ ...CHANGED_INTERNALS, ...EXEMPTIONS }).filter((id) =>
       id.startsWith(prefix),
     );
@@ -44,6 +52,13 @@ describeRelease(PREVIOUS, 'the tests of release', () => {
     const stale = listed.filter((id) => !failures.some((failure) => failure.id === id));
     expect(stale, 'these pass, so remove them from their list').toEqual([]);
     expect(passed).toBeGreaterThan(100);
+  });
+
+  test.each(NEED_TICKS)('pass in %s', { timeout: RUN_LIMIT_MS }, async (file) => {
+    const NODE_OPTIONS = `--import=${new URL('ticking-clock.mjs', import.meta.url)}`;
+    const { passed, failures } = await open().run([file], { NODE_OPTIONS });
+    expect(failures).toEqual([]);
+    expect(passed).toBeGreaterThan(0);
   });
 
   test('find a planted change of a reason', { timeout: RUN_LIMIT_MS }, async () => {

@@ -186,6 +186,24 @@ describeSqlite('a queue', () => {
     expect(stderr.includes('a waiting creation, which may be dropped')).toBe(isNamed);
   });
 
+  test('a retry searches only 1,000 messages for waiting creations, unlike forget', async () => {
+    const { cluster, cli } = await queue();
+    const failing = sequence()
+      .step('send', () => Promise.reject(new Error('bounced')), { retries: 0 })
+      .done();
+    const mails = entities(cluster, defineKind({ name: 'mails', machine: failing }));
+    const keys = Array.from({ length: 1_050 }, (_, at) => `m${at}`);
+    const options = { wait: false, ifExists: 'replaceFinished' } as const;
+    const add = () => Promise.all(keys.map((key) => mails.create(key, undefined, options)));
+    await add();
+    await expect.poll(() => mails.count({ status: 'halted' }), { timeout: 30_000 }).toBe(1_050);
+    await add();
+    const noteOf = async (command: string) =>
+      /(at least )?[\d,]+ halted entities/.exec((await cli(command, 'mails', '--halted')).stderr);
+    expect((await noteOf('retry'))?.[0]).toBe('at least 1,000 halted entities');
+    expect((await noteOf('forget'))?.[0]).toBe('1,050 halted entities');
+  }, 60_000);
+
   test('a repeated resolve does not advise starting over', async () => {
     const { scans, cli } = await queue();
     const resolve = () => scans.resolve('torn', 'scan', { output: undefined });

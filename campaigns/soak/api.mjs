@@ -18,7 +18,22 @@ function serve({ store }) {
   return consoleHandler(Cluster, { basePath: '/console', user: () => ({ id: 'ops', may: [] }) });
 }
 
+async function askMissing(kind, key) {
+  const error = await kind
+    .get(key)
+    .ask({ type: 'cancel' }, { timeoutMs: PATIENCE_MS })
+    .catch((thrown) => thrown);
+  if (error?.reason !== 'not_found') throw new Error(`${key} is not missing: ${error}`);
+}
+
 runNode(serve, {
+  /** Asks for 1,000 keys that do not exist, which stores nothing. */
+  async fillCaches(turn) {
+    const keys = Array.from({ length: 1_000 }, (_, at) => `x${turn * 1_000 + at}`);
+    for (const kind of [kinds.renders, tables])
+      await Promise.all(keys.map((key) => askMissing(kind, key)));
+  },
+
   async job(number) {
     const { kind, attempts, cancel, repair } = scriptOf(number);
     const wait = number % 2 === 1;
@@ -53,7 +68,7 @@ runNode(serve, {
       if (scriptOf(Number(key)).repair === 'retry') await invoices.retry(key);
       else await invoices.resolve(key, 'call', { error: 'written off' });
     }
-    for (const { key } of await renders.list({ in: 'failed' })) {
+    for (const { key } of await renders.list({ in: 'failed', limit: 1_000 })) {
       if (scriptOf(Number(key)).repair === 'retry') await renders.retry(key, { failed: true });
     }
   },

@@ -5,8 +5,8 @@ import { scriptOf } from './jobs.mjs';
 
 /** Tombstones and expired receipts stay for an hour, so a shorter run cannot show a plateau. */
 export const FULL_MINUTES = 90;
-/** A retained job takes several kilobytes. Bounded caches still fill during the run. */
-const MAX_BYTES_PER_JOB = 1_000;
+/** A retained job takes several kilobytes. This allows for noise, and for V8's metadata. */
+const MAX_BYTES_PER_JOB = 100;
 
 export async function outcomeRows(pool, jobs) {
   const noted = async (type) => {

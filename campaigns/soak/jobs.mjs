@@ -70,12 +70,12 @@ export function defineKinds(note) {
   const renders = sequence().step('call', call, {
     ...twice,
     mayFail: 'always',
-    limit: limit('renderers', { perNode: 4 }),
+    limit: limit('renderers', { perNode: 20 }),
   });
   const invoices = sequence().step('call', call, {
     ...twice,
     mayFail: true,
-    limit: limit('billing', { concurrency: 4, rate: { count: 5, perMs: 1_000 } }),
+    limit: limit('billing', { concurrency: 4, rate: { count: 25, perMs: 1_000 } }),
     group: ({ input }) => `customer-${input.number}`,
   });
   const render = runEntity('renders', { cancel: { type: 'cancel', abort: true } });

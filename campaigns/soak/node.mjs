@@ -1,6 +1,7 @@
 // What the processes of the soak have in common.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapCodeStatistics } from 'node:v8';
 import pg from 'pg';
 import { postgresStore } from '../../dist/durable/index.js';
@@ -28,7 +29,10 @@ export function runNode(serve, commands = {}) {
       await once(server.listen(0, '127.0.0.1'), 'listening');
       return `http://127.0.0.1:${server.address().port}`;
     },
-    sample() {
+    async sample() {
+      // Finalizers run after a collection, and only the next one frees what they release.
+      globalThis.gc();
+      await sleep(100);
       globalThis.gc();
       const { heapUsed, external } = process.memoryUsage();
       const code = getHeapCodeStatistics();

@@ -1,6 +1,6 @@
 // Two workers and an API process run a light load on PostgreSQL for 90 minutes: jobs that end in
-// every way, a schedule, rooms, pages with presence, a topic and the console. Tombstones and
-// receipts must level off, and heaps must not retain jobs. A shorter run judges only the outcomes.
+// every way, a schedule, rooms, pages with presence, a topic and the console. Heaps, tombstones
+// and receipts must level off. A shorter run judges only the outcomes.
 // The machine need not be idle.
 //   node campaigns/soak/run.mjs [--minutes 90] [--record]
 import { randomBytes } from 'node:crypto';
@@ -24,12 +24,19 @@ const COUNTS = `select
   (select count(*)::int from chartmesh_field) as fields`;
 /** The time for the last jobs to end, and later for their deletion. */
 const SETTLE_MS = 30_000;
+/**
+ * The caches by key hold up to 100,000 entries. The load would take hours to fill them, and their
+ * growth would hide a leak. So the run begins with this many thousands of keys.
+ */
+const FILLING_TURNS = 110;
+/** The default of `idleMs`, for which those keys stay loaded. */
+const IDLE_MS = 60_000;
 
 const { minutes } = readOptions({ minutes: whole(FULL_MINUTES), record: flag });
 const loadMs = minutes * 60_000;
 let failures = 0;
 
-const server = await PostgresServer.start();
+const server = await PostgresServer.start(['max_connections=100']);
 const pool = new pg.Pool(server.options);
 try {
   await pool.query('create table audit (id serial, type text, number integer, state text)');
@@ -47,6 +54,8 @@ async function run(boot) {
     urls.push(await nodes[at].start({ port: await freePort(), clusterSecret }, server.options));
   }
   const [api] = nodes;
+  for (let turn = 0; turn < FILLING_TURNS; turn += 1) await api.ask('fillCaches', turn);
+  await sleep(IDLE_MS);
   const pages = new Pages(urls.slice(1));
   await pages.open();
 
@@ -64,10 +73,10 @@ async function run(boot) {
   }
   await Promise.all([
     repeat(60_000, async () => samples.push(await sample())),
-    repeat(1_000, addJob),
-    repeat(3_000, (turn) => api.ask('room', turn)),
-    repeat(3_000, (turn) => pages.visit(turn)),
-    repeat(3_000, (turn) => pollConsole(urls[0], turn, jobs.at(-1) ?? 0)),
+    repeat(200, addJob),
+    repeat(1_000, (turn) => api.ask('room', turn)),
+    repeat(1_000, (turn) => pages.visit(turn)),
+    repeat(1_000, (turn) => pollConsole(urls[0], turn, jobs.at(-1) ?? 0)),
     repeat(10_000, (turn) => api.ask('repair', turn), loadMs + SETTLE_MS),
   ]);
   await pages.close().catch(fail);

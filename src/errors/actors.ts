@@ -118,7 +118,7 @@ const ASK_ADVICE = {
     timeout:
       'No answer came in time: raise `timeoutMs`, or check why the actor does not answer. Repeat only an idempotent message.',
     node_down:
-      'The node of the actor is gone or unreachable: find or spawn another actor. Unless `delivered` is `no`, repeat only an idempotent message.',
+      'The node of the actor is gone: find or spawn another one, and ask again. Unless `delivered` is `no`, the message may have run, so repeat only an idempotent one.',
     no_actor: 'There is no such actor any more: find or spawn another one.',
     stopped:
       'The actor ended before it answered: find or spawn another one. Unless `delivered` is `no`, repeat only an idempotent message.',

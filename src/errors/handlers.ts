@@ -118,7 +118,8 @@ export class InvalidPayloadError extends ShardingError {
 /** The request came after the key handler was closed. */
 export class HandlerClosedError extends ShardingError {
   readonly code = 'HANDLER_CLOSED';
-  readonly hint = 'The node is about to stop: try again, since another node takes over the shard.';
+  readonly hint =
+    'The node is about to stop: try again, since another node takes over the shard. With fixed `shards`, as over NATS, you must start that node.';
   override readonly retryable = true;
   readonly delivered = 'no';
 

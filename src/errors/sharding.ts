@@ -309,7 +309,7 @@ export class UnknownFailureError extends ShardingError {
 export class TransportDownError extends ShardingError {
   readonly code = 'TRANSPORT_DOWN';
   readonly hint =
-    'Await `cluster.start()`. With a server: see `cause`, and check its address and your login.';
+    'Await `cluster.start()`. With a server: see `cause`, and check its address and your login. Unless `delivered` is `no`, repeat only an idempotent request.';
   override readonly retryable = true;
   /** What is down: `the cluster`, or `NATS at` followed by the server's address. */
   readonly carrier: string;

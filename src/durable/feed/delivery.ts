@@ -292,9 +292,10 @@ export class Delivery {
     parked();
     const attempt = failuresOf(waiting) + 1;
     if (attempt === 1 && isTransient(rest.cause)) return;
-    const row = reason === 'unreadable' ? `, row id ${waiting.id}` : '';
-    const detail = `attempt ${attempt}${row}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
+    const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
     const error = new FeedError(queue, reason, { ...rest, detail });
+    // The id comes last, because programs may match the text before it.
+    if (reason === 'unreadable') error.message += ` (row id ${waiting.id})`;
     const secrets = this.#secretsOf(waiting);
     withQuotable(error, secrets);
     // The views name the feed, so what the handler threw says all.

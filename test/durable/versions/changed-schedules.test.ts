@@ -101,6 +101,7 @@ test.each([
     expect.stringMatching(/^entity.troubled reports\/sales: .* no longer in keepAwake/),
   ]);
   expect(linesOf(await deploy.check(next))).toEqual(['not_kept_awake keepAwake: sales']);
+  expect(JSON.stringify(await deploy.check(next))).toContain('finish the deploy first');
 
   await sim.settle(deploy.of('reports').forget('sales'));
   await sim.settle(deploy.tell('reports', 'sales', ['look']));

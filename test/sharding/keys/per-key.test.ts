@@ -129,6 +129,7 @@ describe('per-key tasks', () => {
     const closed = tasks.close();
     expect(tasks.close()).toBe(closed);
     expect(await failureOf(tasks.run('b', () => 'x'))).toBeInstanceOf(HandlerClosedError);
+    expect(new HandlerClosedError().hint).toContain('With fixed `shards`');
     gate.open();
     await closed;
     expect([await first, await second, tasks.size]).toEqual([undefined, 'second', 0]);

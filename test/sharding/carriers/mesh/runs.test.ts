@@ -67,7 +67,11 @@ test('stopping the cluster ends subscriptions and requests; after a restart it w
   await near.cluster.stop();
   await ran;
   expect(node.status).toBe('stopped');
-  expect(await failed).toMatchObject({ code: 'TRANSPORT_DOWN', delivered: 'maybe' });
+  expect(await failed).toMatchObject({
+    code: 'TRANSPORT_DOWN',
+    delivered: 'maybe',
+    hint: expect.stringContaining('repeat only an idempotent request'),
+  });
   const refused = { code: 'TRANSPORT_DOWN', carrier: 'the cluster', delivered: 'no' };
   expect(await failureOf(transport.request(envelope()))).toMatchObject(refused);
   expect(await failureOf(transport.subscribeShard(1, never))).toMatchObject(refused);

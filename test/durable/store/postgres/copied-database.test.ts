@@ -1,0 +1,41 @@
+/** Follows the documented way to give a copied database a new id. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { defineKind, entities, postgresStore } from '../../../../src/durable/index.ts';
+import { describePostgres } from '../../../support/postgres-server.ts';
+import { serveTabs } from '../../entities/tabs.ts';
+import { usePostgres } from './lab.ts';
+
+const source = readFileSync(new URL('../../../../src/durable/options.ts', import.meta.url), 'utf8');
+const NEW_ID = /```sql([^`]+chartmesh_store[^`]+)```/.exec(source)?.[1]?.replaceAll('*', '') ?? '';
+
+const post = (n: number) => `insert into chartmesh_inbox (cluster, kind, key, event)
+  values ('default', 'tabs', 'a', '{"type":"add","n":${n}}')`;
+
+describePostgres('a copied database with a new id', () => {
+  const lab = usePostgres();
+
+  test.for([
+    ['without rows delivers each message once', false, [1, 2]],
+    ['with rows repeats the messages that waited', true, [1, 1, 2]],
+  ] as const)('%s', { tags: 'slow' }, async ([, hasRows, expected]) => {
+    const original = await lab.database();
+    const first = await serveTabs(postgresStore(lab.pool(original)));
+    await first.tabs.create('a', { guest: 'ann' });
+    await first.cluster.stop();
+    await lab.sql(original, post(1));
+
+    const copy = await lab.database(`template ${original.database}`);
+    const tables = await lab.sql(copy, 'select relname from pg_stat_user_tables');
+    if (!hasRows) await lab.sql(copy, `truncate ${tables.join()}`);
+    await lab.sql(copy, NEW_ID);
+    await lab.sql(copy, post(2));
+
+    const { cluster, items } = await serveTabs(postgresStore(lab.pool(original)));
+    lab.atEnd(() => cluster.stop());
+    const other = defineKind({ name: 'other', machine: createMachine({}) });
+    await entities(cluster, other, { store: postgresStore(lab.pool(copy)) }).started;
+    await expect.poll(() => items('a')).toEqual(expected);
+  });
+});

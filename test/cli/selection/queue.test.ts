@@ -196,7 +196,7 @@ describeSqlite('a queue', () => {
     const options = { wait: false, ifExists: 'replaceFinished' } as const;
     const add = () => Promise.all(keys.map((key) => mails.create(key, undefined, options)));
     await add();
-    await expect.poll(() => mails.count({ status: 'halted' }), { timeout: 30_000 }).toBe(1_050);
+    await expect.poll(() => mails.count({ status: 'halted' })).toBe(1_050);
     await add();
     const noteOf = async (command: string) =>
       /(at least )?[\d,]+ halted entities/.exec((await cli(command, 'mails', '--halted')).stderr);

@@ -19,6 +19,15 @@ class PresenceLimitError extends ClusterError {
   }
 }
 
+class PresenceFailedError extends ClusterError {
+  readonly code = 'WEB_PRESENCE_FAILED';
+  readonly hint = 'Fix what the machine does on `viewer.joined`, `viewer.left` or `presence`.';
+
+  constructor(id: string, cause: unknown) {
+    super(`${preview(id)} threw on a report of presence, so new callers do not join it`, { cause });
+  }
+}
+
 interface Visitor {
   readonly watches: Set<object>;
   /** Until when the caller counts without a watch. */
@@ -169,11 +178,22 @@ export class PresenceReports {
   }
 
   async #send(roster: Roster, callers: readonly string[], isLast: boolean): Promise<void> {
+    const { key, life } = roster;
     const event = { type: PRESENCE_EVENT, from: this.#from, callers, ...(isLast && { isLast }) };
     const timeoutMs = isLast ? PRESENCE.lastReportMs : PRESENCE.renewMs;
+    // The expectation keeps a report from creating a deleted key again.
+    const ask = (report: typeof event) =>
+      this.#live.ask(key, report, { expect: { life }, timeoutMs });
     try {
-      // The expectation keeps a report from creating a deleted key again.
-      await this.#live.ask(roster.key, event, { expect: { life: roster.life }, timeoutMs });
+      await ask(event).catch(async (error: unknown) => {
+        const { reason, cause = error } = fieldsOf(error);
+        if (reason !== 'threw') throw error;
+        this.#failed(new PresenceFailedError(`${this.#live.name}/${key}`, cause));
+        // The whole report was refused. Without another, those who have joined would expire.
+        const { online } = fieldsOf((await this.#live.read(key))?.state.context);
+        const joined = new Set(Array.isArray(online) ? online : []);
+        await ask({ ...event, callers: callers.filter((id) => joined.has(id)) });
+      });
     } catch (error) {
       const { reason } = fieldsOf(error);
       if (reason === 'unexpected' || isLast || isStopping(this.#live.actors)) return;

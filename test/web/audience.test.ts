@@ -51,6 +51,20 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect([errors, warnings]).toEqual([[], []]);
   });
 
+  test('lasts while the arrival of another caller throws, also through a deploy', async () => {
+    const { page, deploy, doorAfter, errors } = await openClub(engine, { nodes: 2 });
+    page('ann');
+    await doorAfter(1_000);
+    const close = page('seatless');
+    expect(await doorAfter(60_000)).toBe('ann in');
+    expect(errors[0]).toContain('threw on a report of presence');
+    await deploy();
+    page('bob');
+    expect(await doorAfter(60_000)).not.toContain('out');
+    close();
+    expect(await doorAfter(30_000)).toBe('ann in, bob in');
+  });
+
   test('gives the pages of a closed handler 20 s to return', async () => {
     const { watch, on, doorAfter } = await openClub(engine);
     await watch('ann');

@@ -38,7 +38,10 @@ export const table = setup({
   on: {
     presence: { actions: 'track' },
     'viewer.joined': {
-      actions: assign({ door: ({ context, event }) => [...context.door, `${event.by} in`] }),
+      actions: assign(({ context, event }) => {
+        if (event.by === 'seatless') throw new Error('no seat');
+        return { door: [...context.door, `${event.by} in`] };
+      }),
     },
     'viewer.left': {
       actions: assign({ door: ({ context, event }) => [...context.door, `${event.by} out`] }),

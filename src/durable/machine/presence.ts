@@ -48,7 +48,9 @@ const DELAY = 'chartmesh.presence';
  * which a `view` should not show. The machine must modify neither field, even in a rematch.
  *
  * A delay raises `viewer.left`. So if its guard or `assign` throws, as for a caller who has no
- * seat, that ends a room and halts an entity.
+ * seat, that ends a room and halts an entity. If `viewer.joined` throws, the handler reports
+ * `WEB_PRESENCE_FAILED`. Its callers who are online stay so, but no other joins through it until
+ * the failing caller leaves.
  *
  * | A caller leaves when                          | after                    |
  * | --------------------------------------------- | ------------------------ |

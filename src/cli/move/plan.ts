@@ -38,7 +38,7 @@ export async function planOf(route: Route): Promise<Plan> {
   if (source.session.id === target.session.id) {
     throw new MoveError(
       'the target is the source, or a copy of it',
-      'Name another database or schema. In a copy, first run: update chartmesh_store set id = gen_random_uuid(). It then repeats any messages that were copied with it.',
+      'Name another database or schema. A copy repeats any messages that were copied with it. In a copy, first run: update chartmesh_store set id = gen_random_uuid()',
     );
   }
   const [left, arrived] = [await markIn(source, subject), await markIn(target, subject)];

@@ -2,7 +2,7 @@
 
 const shown = (value) => (Number.isInteger(value) ? value : Math.round(value * 10) / 10);
 const withUnit = (value, unit) =>
-  `${shown(value).toLocaleString('en')}${unit === '' ? '' : ` ${unit}`}`;
+  `${shown(value).toLocaleString('en', { signDisplay: 'negative' })}${unit === '' ? '' : ` ${unit}`}`;
 
 export function atMost(what, limit, value, unit = '') {
   const goal = `at most ${withUnit(limit, unit)}`;

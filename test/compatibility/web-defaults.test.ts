@@ -1,16 +1,10 @@
 /** The nearest working programs to the pause of a hidden page, and to the log of overloads. */
-import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import type * as clientModule from '../../src/client/index.ts';
-import type * as durableModule from '../../src/durable/index.ts';
 import { DURABLE } from '../../src/limits/durable.ts';
-import type * as testingModule from '../../src/testing/index.ts';
-import type * as webModule from '../../src/web/index.ts';
-import { type Build, folderOf } from './member.ts';
+import type { Build } from './member.ts';
 import { describeRelease } from './release.ts';
-
-type Modules = typeof clientModule & typeof durableModule & typeof testingModule & typeof webModule;
+import { webModulesOf } from './web-modules.ts';
 
 const OLD = '7119e738';
 const machine = createMachine({
@@ -20,9 +14,7 @@ const machine = createMachine({
 
 /** The lamps `desk` and `broken`, whose view throws, and a page. Requests and frames take 30 ms. */
 async function open(build: Build) {
-  const load = (entry: string) => import(join(folderOf(build), 'dist', entry, 'index.js'));
-  const entries = await Promise.all(['client', 'durable', 'testing', 'web'].map(load));
-  const modules: Modules = Object.assign({}, ...entries);
+  const modules = await webModulesOf(build);
   const sim = modules.createSimulation({ seed: 1, nodes: 1 });
   sim.start();
   const kind = modules.defineKind({ name: 'lamps', machine, input: () => ({}) });

@@ -1,15 +1,9 @@
 /** The nearest working programs to the changed reports of a web handler. */
-import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import type * as clientModule from '../../src/client/index.ts';
-import type * as durableModule from '../../src/durable/index.ts';
-import type * as testingModule from '../../src/testing/index.ts';
-import type * as webModule from '../../src/web/index.ts';
-import { type Build, folderOf } from './member.ts';
+import type { Build } from './member.ts';
 import { describeRelease } from './release.ts';
-
-type Modules = typeof clientModule & typeof durableModule & typeof testingModule & typeof webModule;
+import { webModulesOf } from './web-modules.ts';
 
 const OLD = '7119e738';
 const burn = {
@@ -25,9 +19,7 @@ const later = createMachine({
 
 /** A page watches a lamp during a deploy, through a handler that lacks the worker's state `on`. */
 async function open(build: Build, options = {}) {
-  const load = (entry: string) => import(join(folderOf(build), 'dist', entry, 'index.js'));
-  const entries = await Promise.all(['client', 'durable', 'testing', 'web'].map(load));
-  const modules: Modules = Object.assign({}, ...entries);
+  const modules = await webModulesOf(build);
   const { defineKind, entities } = modules;
   const sim = modules.createSimulation({ seed: 1, nodes: 2 });
   sim.start();

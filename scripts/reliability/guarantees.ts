@@ -280,7 +280,10 @@ entities cause no database traffic of their own.`,
       soak: {
         about: 'Jobs, rooms, pages and the console run on PostgreSQL for 90 minutes',
         shown: [
-          ['heap growth per job in the second half', 'growth of a heap per job'],
+          [
+            'heap growth per job in the second half, with caches filled first',
+            'growth of a heap per job',
+          ],
           ['late growth of tombstones, to that of the first hour', 'growth of tombstones'],
           ['the same for receipts', 'growth of receipts'],
         ],

@@ -6,7 +6,8 @@ export type Release =
   | 'e7da767b'
   | 'fb84526c'
   | 'e189fb79'
-  | '7119e738';
+  | '7119e738'
+  | '3e7ea980';
 
 export declare const RELEASES: readonly Release[];
 export declare function releaseFolder(release: Release, checkout?: string): string;

@@ -22,6 +22,7 @@ const COMMITS = {
   fb84526c: 'fb84526cc6c642ee6aeaab2ebe2833158b1716a6',
   e189fb79: 'e189fb7967c39f8d7212924f98e668a6bb3cab32',
   '7119e738': '7119e73815c3b1360c00432a25dfa7a3a089c5ab',
+  '3e7ea980': '3e7ea980fa4305dc2885352037129113cafd921c',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [

@@ -18,14 +18,7 @@ const ALIASES: Record<string, string> = {};
 const CHANGED_INTERNALS: Record<string, string> = {};
 
 /** Tests that expect a wrong result, each with that result. The changelog has its correction. */
-const EXEMPTIONS: Record<string, string> = {
-  'test/actors/observers.test.ts > an observation fails when nothing arrives in time':
-    'a subscription times out although its node is up',
-  'test/api/observables.test.ts > has observables as fields, which can be spread, wrapped and replaced':
-    'the list of all observables lacks `availableNodes$`',
-  'test/api/config/config.test.ts > refuses, naming option, value and rule lists the options when none is near':
-    'the list of all options lacks `lastPort`',
-};
+const EXEMPTIONS: Record<string, string> = {};
 
 /**
  * Files that assume that a millisecond passes between two reads of the clock. On a fast machine

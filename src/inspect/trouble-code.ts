@@ -33,6 +33,11 @@ export type TroubleCode =
   /** An aborted attempt keeps running. Pass `signal` on to its calls, or set `releaseAfterMs`. */
   | 'STEP_FAILED_UNSETTLED'
   /**
+   * A step keeps failing, but each attempt stores a new checkpoint and so does not count against
+   * `retries`. Store a checkpoint only when the work has advanced, and keep times out of it.
+   */
+  | 'CHECKPOINT_ALWAYS_CHANGES'
+  /**
    * A step's function `limit`, `group` or `priority` returns an invalid value, or the function
    * `limit` throws or chooses too many or conflicting limits. Fix it as the message says.
    */

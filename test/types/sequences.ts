@@ -50,3 +50,15 @@ await testEntities({
 });
 // @ts-expect-error: both steps return a number
 await testEntities({ kinds, steps: { run: () => 'one' } });
+
+const mailKind = job<{ to: string }>('mails');
+sequence<{ user: string }>()
+  .step('rows', () => 3)
+  .ifFailed(mailKind, (data, failure) => {
+    true satisfies Same<typeof data.rows, number | undefined>;
+    true satisfies Same<typeof failure.step, string>;
+    return { input: { to: data.user } };
+  })
+  // @ts-expect-error: a mail needs `to`
+  .ifFailed(mailKind, () => ({ input: {} }))
+  .done(({ rows }) => rows + 1);

@@ -18,7 +18,7 @@ import { enterableFrom, type Target, transitionsOf } from './targets.ts';
  * - The name of each actor that the machine can invoke, or name in `spawnChild`, from the target
  *   onwards, whatever its guards say, and of each `start` part of a sequence. An inline actor has
  *   its id.
- * - `start:KIND` for each `startEntity` that it can reach.
+ * - `start:KIND` for each `startEntity` that it can reach, and for each `ifFailed` of a sequence.
  * - `entry:STATE` for a target whose entry actions do not run, and `entry` for those of the root.
  * - `stopped:ID` for a spawned child, which stays stopped.
  * - `new:context.PATH` for each field of `changes` that the context lacks.
@@ -48,7 +48,7 @@ export function risksOf(
     for (const { id, src } of node.invoke) mayRun(String(src), id);
     for (const action of actionsIn(node, machine, isSequence || enterable.has(node))) {
       const [kind, spawned] = [kindStartedBy(action), spawnedNameOf(action)];
-      if (kind) mayStart(kind, isSequence ? node.key : undefined);
+      if (kind) mayStart(kind, isSequence && node.type !== 'final' ? node.key : undefined);
       if (spawned) mayRun(spawned, spawned);
     }
   }

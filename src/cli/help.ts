@@ -77,7 +77,8 @@ Filters:
   --halted               entities that are halted after an error
   --failed               jobs (sequences) that have ended as failed
   --cause TEXT           halted entities, or the selected failed jobs, whose error contains this
-  --where FIELD=VALUE    entities of a KIND with this value in its index; may be repeated
+  --where FIELD=VALUE    entities of a KIND with this value in an index, or in a field such as
+                         context.input.team, which is scanned for; may be repeated
 
 Options for managing entities and limits:
   --once ID              idempotency key: the event runs once per entity, however often it is sent

@@ -4,8 +4,10 @@ import type { AskOptions } from '../actors/association/association.ts';
 import { ACTIVITIES, type Activity } from '../durable/record/due-times.ts';
 import { EntityError } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
+import { MAX_ROWS } from '../inventory/instances.ts';
 import type { KeyCheck } from './bulk.ts';
 import { parseCursor } from './cursor.ts';
+import type { FieldScan } from './field-scan.ts';
 import type { Handle } from './handles.ts';
 
 export type Where = Readonly<Record<string, unknown>>;
@@ -87,37 +89,83 @@ export interface IndexedEntity {
   readonly activity?: Activity;
 }
 
+export interface IndexedPage {
+  readonly entities: readonly IndexedEntity[];
+  readonly next: string | null;
+}
+
 /** Reads a page with the public `list`. Only the last page, whose `next` is null, is short. */
 export async function listIndexed(
   handle: Handle,
-  { searches, filter, after: cursor = '[0,""]', limit, failureOf }: IndexQuery,
+  query: IndexQuery,
   options: AskOptions,
-): Promise<{ readonly entities: readonly IndexedEntity[]; readonly next: string | null }> {
-  const [first, after] = parseCursor<[number, string]>(cursor, ([at]) => Number.isInteger(at));
+): Promise<IndexedPage> {
+  const { items, next } = await listItems(handle, query, options);
+  return { entities: items.map(({ item }) => entityOf(item, query)), next };
+}
+
+/**
+ * Like `listIndexed`, but returns only the entities that the scan accepts. It stops after about
+ * `maxScanned` entities, so any page may be short or empty.
+ */
+export async function listScanned(
+  handle: Handle,
+  query: IndexQuery & { readonly scan: FieldScan; readonly maxScanned: number },
+  options: AskOptions,
+): Promise<IndexedPage> {
   const entities: IndexedEntity[] = [];
-  for (const [index, where] of searches.entries()) {
-    if (index < first) continue;
-    const page = { after: index === first ? after : '', limit: limit - entities.length };
-    const items = await handle.list({ ...filter, where, ...page }, options);
-    for (const item of items) {
-      const { value, status, steps } = fieldsOf(item);
-      const halted = fieldsOf(item).redactedHalted ?? fieldsOf(item).halted;
-      const isQueued = Array.isArray(steps) && steps.every((step) => step.status === 'queued');
-      const activity = ACTIVITIES.find((each) => each === fieldsOf(item).activity);
-      const failure = failureOf?.(item);
-      entities.push({
-        key: item.key,
-        since: item.since.getTime(),
-        // Logic without states has only a status.
-        value: (value ?? status) as StateValue,
-        halted: typeof halted === 'string' ? halted : null,
-        ...(failure && { failure }),
-        ...(isQueued && { isQueued }),
-        ...(activity && { activity }),
-      });
+  let { after } = query;
+  for (let scanned = MAX_ROWS; ; scanned += MAX_ROWS) {
+    const { items, next } = await listItems(handle, { ...query, after, limit: MAX_ROWS }, options);
+    for (const { item, search } of items) {
+      if (!query.scan.matches(item)) continue;
+      entities.push(entityOf(item, query));
+      if (entities.length === query.limit) return { entities, next: cursorOf(search, item) };
     }
-    const last = items[page.limit - 1];
-    if (last) return { entities, next: JSON.stringify([index, fieldsOf(last).cursor ?? last.key]) };
+    if (next === null || scanned >= query.maxScanned) return { entities, next };
+    after = next;
   }
-  return { entities, next: null };
+}
+
+type Item = Awaited<ReturnType<Handle['list']>>[number];
+
+/** Each item comes with the index of the search that has found it. */
+async function listItems(
+  handle: Handle,
+  { searches, filter, after: cursor = '[0,""]', limit }: IndexQuery,
+  options: AskOptions,
+) {
+  const [first, after] = parseCursor<[number, string]>(cursor, ([at]) => Number.isInteger(at));
+  const items: { readonly item: Item; readonly search: number }[] = [];
+  for (const [search, where] of searches.entries()) {
+    if (search < first) continue;
+    const page = { after: search === first ? after : '', limit: limit - items.length };
+    const found = await handle.list({ ...filter, where, ...page }, options);
+    for (const item of found) items.push({ item, search });
+    const last = found[page.limit - 1];
+    if (last) return { items, next: cursorOf(search, last) };
+  }
+  return { items, next: null };
+}
+
+function cursorOf(search: number, item: Item): string {
+  return JSON.stringify([search, fieldsOf(item).cursor ?? item.key]);
+}
+
+function entityOf(item: Item, { failureOf }: IndexQuery): IndexedEntity {
+  const { value, status, steps } = fieldsOf(item);
+  const halted = fieldsOf(item).redactedHalted ?? fieldsOf(item).halted;
+  const isQueued = Array.isArray(steps) && steps.every((step) => step.status === 'queued');
+  const activity = ACTIVITIES.find((each) => each === fieldsOf(item).activity);
+  const failure = failureOf?.(item);
+  return {
+    key: item.key,
+    since: item.since.getTime(),
+    // Logic without states has only a status.
+    value: (value ?? status) as StateValue,
+    halted: typeof halted === 'string' ? halted : null,
+    ...(failure && { failure }),
+    ...(isQueued && { isQueued }),
+    ...(activity && { activity }),
+  };
 }

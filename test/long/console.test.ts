@@ -383,14 +383,12 @@ describeBrowser('the console in a browser', () => {
 
   test('filters are part of the address', async () => {
     const page = await open('/entities/orders');
-    await page.getByLabel('Value of the indexed field').fill(MARKUP);
+    await page.getByLabel('Value of the field').fill(MARKUP);
     await click(page, 'Filter');
     await page.getByRole('link', { name: /^payment › charging/ }).click();
     await page.reload();
     await expect.poll(() => page.locator('.rows .key').count()).toBe(1);
-    await expect
-      .poll(() => page.getByLabel('Value of the indexed field').inputValue())
-      .toBe(MARKUP);
+    await expect.poll(() => page.getByLabel('Value of the field').inputValue()).toBe(MARKUP);
     await expect
       .poll(() => page.getByLabel('State', { exact: true }).inputValue())
       .toBe('order.payment.charging');

@@ -4,11 +4,13 @@ import { fieldsOf } from '../../fields.ts';
 import { failureIn } from '../../inventory/failed-jobs.ts';
 import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
 import { redactedSender, redactedText } from '../../inventory/redacted-text.ts';
-import { hidden, isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
+import { hidden, type IsSecret, isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
 import type { Call } from './call.ts';
 import { askNode } from './nodes.ts';
 
 export interface Hide {
+  /** Whether the values of a field are hidden. Null with `--reveal`. */
+  readonly isSecret: IsSecret | null;
   value(value: unknown): unknown;
   /** For the text of an error. */
   text(text: string): string;
@@ -21,6 +23,7 @@ export interface Hide {
 }
 
 const REVEALING: Hide = {
+  isSecret: null,
   value: (value) => value,
   text: (text) => text,
   failure: (snapshot) => failureIn(snapshot, null),
@@ -53,6 +56,7 @@ export function hidingNames(flags: Call['flags'], names: readonly unknown[]): Hi
   if (flags.reveal) return REVEALING;
   const isSecret = (name: string) => isSecretName(name) || names.includes(name);
   const quoting = (secrets: readonly string[]): Hide => ({
+    isSecret,
     value: (value) => hidden(value, isSecret, secrets),
     text: (text) => redactedText(withoutQuoted(text, secrets), isSecret),
     failure: (snapshot) => failureIn(snapshot, isSecret),

@@ -13,7 +13,7 @@ import { systemClock } from '../../system/clock.ts';
 import type { BaseCall } from '../call/call.ts';
 import { isServed } from '../call/kind-names.ts';
 import type { Reader } from '../call/reader.ts';
-import { NoEffectError, NotFoundError } from '../terminal/failures.ts';
+import { NoEffectError, NotFoundError, UsageError } from '../terminal/failures.ts';
 import { Changing, ChangingError } from './changing.ts';
 import { TroubleError, troublesIn } from './troubles.ts';
 
@@ -96,7 +96,8 @@ export async function unservedErrors(reader: Reader, kind: string, options: List
 
 /** The refusal of a search by fields has its own remedy. */
 function unanswered(error: unknown): null {
-  if (error instanceof InvalidEntityOptionError || error instanceof EntityError) throw error;
+  const refusals = [InvalidEntityOptionError, EntityError, UsageError];
+  if (refusals.some((type) => error instanceof type)) throw error;
   return null;
 }
 

@@ -12,7 +12,7 @@ import { silentNodes } from './gaps.ts';
 import { matchesOf } from './matches.ts';
 import { obstaclesIn, withObstacles } from './obstacles.ts';
 import { withDetails } from './row-details.ts';
-import { listRows, withBlockers, withLatestRunsFirst } from './rows.ts';
+import { listRows, needsScan, withBlockers, withLatestRunsFirst } from './rows.ts';
 import { isAbortable, summaryOf } from './states.ts';
 
 const LISTED = 25;
@@ -75,7 +75,10 @@ function versionsOf({ scene: { counts, names }, place }: Call): MachineView['ver
 async function pageOf(call: Call, chart: Chart): Promise<RowPage> {
   const place = withLatestRunsFirst(call, chart);
   const first = () => listRows(call, chart, place, LISTED);
-  const filter = `${totalOf(call, place.machine)?.version} ${queryOf(place)}`;
+  // What a scan finds depends on the right to reveal, so users with and without it share no result.
+  const mayReveal = call.user.may.includes('reveal');
+  const filter = `${totalOf(call, place.machine)?.version} ${mayReveal} ${queryOf(place)}`;
+  if (needsScan(call, place)) return call.world.scanned(filter, first);
   let page = await (place.outdated ? call.world.scanned(filter, first) : first());
   for (let read = 0; place.cause && read < MAX_SEARCHED; read += 1) {
     if (page.next === null || page.rows.length >= LISTED) break;

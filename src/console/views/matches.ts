@@ -21,8 +21,8 @@ export async function matchesOf(
   const { world, place } = call;
   if (!place.after && page.next === null) return { count: page.rows.length, isAtLeast: false };
   const { machine, sort: _sort, descending: _descending, after: _after, ...filters } = place;
-  // A sort leaves out the entities without a value, and no store filters by cause.
-  if (!page.sort.startsWith('@') || filters.cause) return null;
+  // A sort leaves out the entities without a value, and no store filters by cause or scans.
+  if (!page.sort.startsWith('@') || filters.cause || page.scan) return null;
   const names = Object.keys(filters).join();
   const age = total.countedAt !== undefined && { countedAt: total.countedAt };
   if (total.total !== null && names === '') {

@@ -6,7 +6,8 @@ import type { Chart } from '../../inventory/chart.ts';
 import { failureIn } from '../../inventory/failed-jobs.ts';
 import { hasFinished } from '../../inventory/finished-states.ts';
 import { positionText } from '../../inventory/machine-record.ts';
-import { hasCause, listIndexed, meaningsOf } from '../../operations/selection.ts';
+import { FieldScan, isContextPath, isSecretPath } from '../../operations/field-scan.ts';
+import { hasCause, listIndexed, listScanned, meaningsOf } from '../../operations/selection.ts';
 import { Refusal } from '../../web/refusal.ts';
 import { Forbidden } from '../access/user.ts';
 import { isOwn } from '../problems/findings.ts';
@@ -19,13 +20,15 @@ import { pathOf, pathsById, shortState } from './states.ts';
 
 const BY_AGE = '@age';
 const BY_KEY = '@key';
+/** The entities that one request reads for a filter by a field without an index. */
+const MAX_SCANNED = 5_000;
 
 type Found = Pick<
   InstanceRow,
   'machine' | 'key' | 'node' | 'state' | 'since' | 'halted' | 'failure' | 'isQueued' | 'activity'
 >;
 
-/** Reads one page, whose size bounds the work. With `cause`, it may be short and not the last. */
+/** Reads one page, whose size bounds the work. With `cause` or a scan, any page may be short. */
 export async function listRows(
   call: Call,
   chart: Chart,
@@ -47,10 +50,12 @@ export async function listRows(
   }
   const isHalted = status === 'halted';
   const query = { machine, state, olderThanMs, notBefore, isHalted, after, limit };
+  const scan = scanFor(call, place);
   const { rows, next } =
     sort === BY_AGE
       ? await call.world.source.list(query, PATIENTLY)
-      : await listByIndex(call, chart, { ...place, status, sort }, limit);
+      : await listByIndex(call, chart, { ...place, status, sort }, limit, scan);
+  if (after === undefined && next === null) scan?.refuseMissingField(kindOf(machine) ?? '');
   const matching = rows.filter(
     ({ halted, failure }) => !cause || hasCause(failure ?? halted ?? '', cause),
   );
@@ -59,7 +64,27 @@ export async function listRows(
     next,
     sort,
     ...(sort !== BY_AGE && place.descending && { isDescending: true }),
+    ...(scan && { scan: { count: scan.scanned, lacksField: scan.missingField !== undefined } }),
   };
+}
+
+/** Whether the place filters by a field of the context that has no index. */
+export function needsScan(call: Call, { machine, field }: Place): boolean {
+  if (field === undefined || !isContextPath(field)) return false;
+  return !totalOf(call, machine)?.fields?.includes(field);
+}
+
+/** @throws Forbidden if the field is redacted, and the user may not reveal it */
+function scanFor(call: Call, place: Place): FieldScan | undefined {
+  if (!needsScan(call, place)) return undefined;
+  const { field = '', value = '' } = place;
+  const isSecret = call.user.may.includes('reveal') ? null : call.world.isSecret;
+  if (isSecret && isSecretPath(field, isSecret)) {
+    throw new Forbidden(
+      `the values of ${field} are hidden, so this filter needs the right "reveal"`,
+    );
+  }
+  return new FieldScan([{ field, text: value }], isSecret);
 }
 
 /**
@@ -96,11 +121,18 @@ export function indexFilterOf(call: Call, chart: Chart, place: Place) {
     ...(prefix && { keyPrefix: prefix }),
     ...((since || outdated) && { internal }),
   };
-  const searches = field ? meaningsOf(value).map((each) => ({ [field]: each })) : [{}];
+  const isIndexed = field && !needsScan(call, place);
+  const searches = isIndexed ? meaningsOf(value).map((each) => ({ [field]: each })) : [{}];
   return { searches, filter };
 }
 
-async function listByIndex(call: Call, chart: Chart, place: Place, limit: number) {
+async function listByIndex(
+  call: Call,
+  chart: Chart,
+  place: Place,
+  limit: number,
+  scan?: FieldScan,
+) {
   const { world } = call;
   const { machine = '', sort, descending, after } = place;
   const { searches, filter: conditions } = indexFilterOf(call, chart, place);
@@ -116,7 +148,10 @@ async function listByIndex(call: Call, chart: Chart, place: Place, limit: number
   const failureOf = isFailed(place)
     ? (item: unknown) => failureIn(item, world.isSecret)
     : undefined;
-  const page = await listIndexed(handle, { searches, filter, after, limit, failureOf }, PATIENTLY);
+  const query = { searches, filter, after, limit, failureOf };
+  const page = scan
+    ? await listScanned(handle, { ...query, scan, maxScanned: MAX_SCANNED }, PATIENTLY)
+    : await listIndexed(handle, query, PATIENTLY);
   const rows = page.entities.map(({ value: stored, halted, ...row }): Found => {
     const error = halted === null ? null : world.hide(halted);
     return { ...row, machine, node: null, state: positionText(stored), halted: error };

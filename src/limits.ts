@@ -149,6 +149,10 @@ export const FIXED = {
   maxMetadataBytes: 1_024,
   /** A node warns after this long without any peer. Nodes started together connect sooner. */
   aloneAfterMs: 60_000,
+  /** A node warns after waiting this long for `waitForNodes`, before a platform gives up on it. */
+  waitingWarningMs: 10_000,
+  /** How long a node with `waitForNodes` redials a lost node faster. A restart takes less. */
+  fastRedialsMs: 600_000,
   /**
    * How long `stopOnSignals` waits for HTTP requests. With a hand-over of 5 s, that fits into the
    * 10 s after which Docker and Cloud Run kill a process.

@@ -18,7 +18,7 @@ const LISTENING = ['host', 'port', 'lastPort', 'advertiseHost', 'advertisePort']
 
 type GuestOptions = Omit<
   ClusterConfig,
-  'nodeName' | 'ifRunning' | 'metadata' | (typeof LISTENING)[number]
+  'nodeName' | 'ifRunning' | 'metadata' | 'waitForNodes' | (typeof LISTENING)[number]
 > & {
   /** The prefix of the name in the guest's id. Default 'guest'. */
   readonly nodeName?: string | undefined;

@@ -1,5 +1,6 @@
 /** Whether a node can serve now, for load balancers. */
 import type { Actors, Obstacle } from '../actors/actors.ts';
+import { waitingText } from '../inspect/diagnosis.ts';
 import type { NodeLifecycle } from './node-lifecycle.ts';
 import { PERSISTENT_REFUSALS } from './reports/log.ts';
 
@@ -35,6 +36,8 @@ export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actor
   const { isBroken, isLeaving, node, status } = lifecycle;
   if (isBroken) return unready('broken', DETAILS.broken);
   if (isLeaving) return unready('stopping', DETAILS.stopping);
+  const waiting = status === 'starting' && lifecycle.waiting;
+  if (waiting) return unready('starting', `the node ${waitingText(waiting)}`);
   if (status !== 'running') return unready(status, DETAILS[status]);
   const membership = listed?.status;
   if (membership === 'joining')

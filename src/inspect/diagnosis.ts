@@ -31,6 +31,24 @@ export interface LostStates {
   readonly latest: string;
 }
 
+/** The progress of a start that waits for `waitForNodes`. Both numbers include the node itself. */
+export interface Waiting {
+  readonly connected: number;
+  readonly required: number;
+}
+
+/** Completes a sentence whose subject is the node. */
+export function waitingText({ connected, required }: Waiting): string {
+  return `is waiting for other nodes: it has ${connected} of the ${required} that waitForNodes requires`;
+}
+
+export interface UnreachedSeed {
+  /** As configured. */
+  readonly seed: string;
+  /** Why the last dial has failed. Null if none has failed yet. */
+  readonly failure: string | null;
+}
+
 export interface Diagnosis {
   readonly release: string;
   /** The host's wall-clock time, in milliseconds since 1970. */
@@ -46,4 +64,8 @@ export interface Diagnosis {
   readonly longLeases?: readonly LongLease[];
   /** Absent if there are none, and up to 0.5.0. */
   readonly lostStates?: LostStates | undefined;
+  /** Absent up to 0.7.0. */
+  readonly unreachedSeeds?: readonly UnreachedSeed[];
+  /** Absent unless the node is waiting. */
+  readonly waiting?: Waiting | undefined;
 }

@@ -4,7 +4,7 @@
  *   stopped ──start──▶ starting ──▶ running           stopping ──▶ stopped
  *      ▲               binding        ├────drain────▶ draining
  *      │               joining        │               handingOver
- *      │                   │          │               terminating
+ *      │               gathering      │               terminating
  *      └─ listener.failed ┘ └─────────┴────stop─────▶ goodbye
  *                                                     closing
  *
@@ -31,6 +31,8 @@ export interface StartOptions {
   readonly seeds: readonly SeedInput[];
   /** If true, the start also waits for discovery through the store, tracked as `STORE_SEED`. */
   readonly hasStore?: boolean;
+  /** Above 1, the start ends in `gathering`, which waits for this many nodes. Default 1. */
+  readonly waitForNodes?: number;
   readonly joinTimeoutMs: number;
   readonly leaveTimeoutMs: number;
 }
@@ -51,6 +53,8 @@ export type LifecycleEvent =
   | ({ readonly type: 'listener.failed' } & StartFailure)
   /** The first round of dials to a seed has ended, successfully or not. Also for pseudo-seeds. */
   | { readonly type: 'seed.settled'; readonly seed: string }
+  /** `waitForNodes` nodes are connected, and their names have arrived. */
+  | { readonly type: 'gather.done' }
   | { readonly type: 'peer.known'; readonly peer: PeerInput }
   | { readonly type: 'peer.forgotten'; readonly peer: string }
   /** The asks that were open at the stop have finished, or their time is up. */
@@ -100,6 +104,8 @@ export const NAMES_SEED = 'names';
 export const peerActorId = (peer: string): string => `peer:${peer}`;
 export const seedActorId = (seed: string): string => `seed:${seed}`;
 
+const needsPeers = ({ options }: LifecycleContext): boolean => (options.waitForNodes ?? 1) > 1;
+
 const base = setup({
   types: {
     context: {} as LifecycleContext,
@@ -108,6 +114,7 @@ const base = setup({
   actors: {
     listener: unprovided,
     sync: unprovided,
+    gather: unprovided,
     drain: unprovided,
     handOver: unprovided,
     terminate: unprovided,
@@ -124,6 +131,8 @@ const base = setup({
   guards: {
     isUnknown: ({ context }, { peer }: { peer: string }) => !context.peers.includes(peer),
     areSeedsSettled: ({ context }) => context.pending.length === 0,
+    needsPeers: ({ context }) => needsPeers(context),
+    isReadyToGather: ({ context }) => context.pending.length === 0 && needsPeers(context),
   },
 });
 
@@ -223,10 +232,20 @@ export const clusterMachine = lifecycle.createMachine({
         joining: {
           entry: 'spawnSeeds',
           exit: 'stopSync',
-          always: { guard: 'areSeedsSettled', target: '#cluster.running' },
+          always: [
+            { guard: 'isReadyToGather', target: 'gathering' },
+            { guard: 'areSeedsSettled', target: '#cluster.running' },
+          ],
           on: { 'seed.settled': { actions: 'settle' } },
-          after: { joinTimeout: '#cluster.running' },
+          after: {
+            joinTimeout: [
+              { guard: 'needsPeers', target: 'gathering' },
+              { target: '#cluster.running' },
+            ],
+          },
         },
+        // This state has no timeout: a node that gave up waiting would act as the whole cluster.
+        gathering: { invoke: { src: 'gather' }, on: { 'gather.done': '#cluster.running' } },
       },
     },
 

@@ -4,7 +4,7 @@
  *   disconnected ──dial──▶ connecting ──heartbeat──▶ connected
  *   idle                   dialing                   alive ◀─fresh──┐
  *   waiting                greeting                     └─suspect─▶ suspect
- *   left                      │                          │
+ *   left ◀──▶ redialing       │                          │
  *        ▲                    │                          │
  *        └── failed, closed, hung up, left, silent ──────┘
  *
@@ -15,12 +15,18 @@ import { assertEvent, assign, cancel, enqueueActions, setup } from 'xstate';
 import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeDownReason } from '../membership/node-info.ts';
+import { isAbsence } from './absence.ts';
 
 export type PeerEvent =
   /** Dial now, also after the peer has left or after a hang-up. */
   | { readonly type: 'dial' }
   /** A peer known by gossip has not dialled this node. Dial it, unless a backoff is running. */
   | { readonly type: 'introduced' }
+  /**
+   * A node with `waitForNodes` reaches no seed. Dial a peer that was lost or has left, unless it
+   * has rejected this node.
+   */
+  | { readonly type: 'redial' }
   | { readonly type: 'dial.failed'; readonly failure: ConnectReason }
   /** An authenticated session with a run of the peer exists. It replaces the current session. */
   | { readonly type: 'session'; readonly session: number }
@@ -89,6 +95,8 @@ export const peerMachine = setup({
   },
   guards: {
     isHeld: ({ context }, { session }: { session: number }) => context.session === session,
+    isAbsent: ({ context }) => isAbsence(context.lastFailure),
+    isStillAbsent: (_, { failure }: { failure: ConnectReason }) => isAbsence(failure),
   },
   actions: {
     // The node provides this action and the next two. A successful dial reaches the chart as
@@ -155,8 +163,24 @@ export const peerMachine = setup({
       },
       states: {
         idle: { on: { introduced: '#peer.connecting' } },
-        waiting: { entry: 'planBackoff', after: { planned: '#peer.connecting' } },
-        left: { on: { introduced: '#peer.connecting' } },
+        waiting: {
+          entry: 'planBackoff',
+          after: { planned: '#peer.connecting' },
+          on: { redial: { guard: 'isAbsent', target: '#peer.connecting' } },
+        },
+        left: { on: { introduced: '#peer.connecting', redial: 'redialing' } },
+        // A peer that has left is expected to be absent, so such a failure is not an outage.
+        redialing: {
+          entry: 'beginDial',
+          exit: 'endDial',
+          on: {
+            introduced: '#peer.connecting',
+            'dial.failed': [
+              { guard: { type: 'isStillAbsent', params: ({ event }) => event }, target: 'left' },
+              { target: 'waiting', actions: { type: 'failDial', params: ({ event }) => event } },
+            ],
+          },
+        },
       },
     },
 

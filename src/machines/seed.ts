@@ -12,6 +12,7 @@
 import { assign, type CallbackActorLogic, type EventObject, fromCallback, setup } from 'xstate';
 import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
+import { isAbsence } from './absence.ts';
 
 export type SeedEvent =
   /**
@@ -26,6 +27,8 @@ export type SeedEvent =
   | { readonly type: 'found'; readonly node: NodeId }
   /** Ends the backoff, because a singleton needs to know whether this node is alone. */
   | { readonly type: 'dial' }
+  /** Ends the backoff for a node with `waitForNodes`, unless the seed has rejected this node. */
+  | { readonly type: 'redial' }
   /** No session is left with any node met at this seed. */
   | { readonly type: 'lost' };
 
@@ -67,6 +70,7 @@ export const seedMachine = setup({
     planned: ({ context }) => context.delayMs,
     healthy: ({ context }) => context.silenceLimitMs,
   },
+  guards: { isAbsent: ({ context }) => isAbsence(context.lastFailure) },
   actions: {
     meet: assign({
       nodes: (_, { nodes }: { nodes: readonly NodeId[] }) => nodes,
@@ -100,6 +104,7 @@ export const seedMachine = setup({
       after: { planned: 'dialing' },
       on: {
         dial: 'dialing',
+        redial: { guard: 'isAbsent', target: 'dialing' },
         found: {
           target: 'held',
           actions: { type: 'meet', params: ({ event }) => ({ nodes: [event.node] }) },

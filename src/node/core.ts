@@ -13,6 +13,7 @@ import { Damper, type DamperOwner } from './damper.ts';
 import { AddressAlarm } from './dialling/address-alarm.ts';
 import { DialBack } from './dialling/dial-back.ts';
 import { Dialling, type DialParts } from './dialling/dialling.ts';
+import { FastRedials } from './dialling/fast-redials.ts';
 import { GuestLinks } from './dialling/guest-links.ts';
 import { PendingPeers } from './dialling/pending-peers.ts';
 import { Renewals } from './dialling/renewals.ts';
@@ -54,6 +55,8 @@ export interface CoreInput {
 
 export interface Core extends NodeParts {
   readonly nameSync: NameSync;
+  /** When the port was bound, on the monotonic clock. */
+  readonly boundAt: number;
   start(): void;
   /** Ends all timers and dials. Sessions and links stay. */
   stop(): void;
@@ -120,7 +123,7 @@ export function createCore(input: CoreInput): Core {
     isLeaving: () => sessionLifecycle.isLeaving,
     isSuspect: (id) => (sessions.with(id)?.liveness.verdict ?? 'fresh') !== 'fresh',
     redials: {
-      hasLeft: (id) => peers.get(id)?.getSnapshot().matches({ disconnected: 'left' }) ?? true,
+      hasLeft: (id) => peers.hasLeft(id),
       dial: (id, failed) =>
         sessionLifecycle.isHungUp(id) ? undefined : dialling.dialPeer(id, failed),
     },
@@ -149,6 +152,7 @@ export function createCore(input: CoreInput): Core {
     dialBack,
     guestLinks,
     pendingPeers,
+    fastRedials: new FastRedials({ ...dialParts, seeds }),
     renewals,
     rotation,
     seeds,
@@ -161,6 +165,7 @@ export function createCore(input: CoreInput): Core {
     corroboration.askAgain(session);
     const isBetweenNodes = !session.isGuest && !config.isGuest;
     if (isBetweenNodes && !isStoreAddress(session.address)) dialBack.opened(session);
+    if (isBetweenNodes) seeds.hasMetNode = true;
     pendingPeers.forget(session.peerId);
     dataPlane.opened(session);
   }
@@ -184,6 +189,7 @@ export function createCore(input: CoreInput): Core {
   return {
     ...parts,
     nameSync,
+    boundAt: clock.now(),
     start: () => {
       heartbeatLoop.start();
       // Deferred, since a listener for the warning may stop the node.

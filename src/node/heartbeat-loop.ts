@@ -24,7 +24,7 @@ export type HeartbeatParts = Pick<
   NodeParts,
   | ('clock' | 'config' | 'counters' | 'event' | 'peers' | 'random' | 'sessions')
   | ('damper' | 'dialAddresses' | 'exchange' | 'guestLinks' | 'rotation' | 'seeds')
-  | ('corroboration' | 'members' | 'pings' | 'renewals' | 'sessionLifecycle')
+  | ('corroboration' | 'members' | 'pings' | 'fastRedials' | 'renewals' | 'sessionLifecycle')
 >;
 
 /** The shortest delay of the timer. Real timers are no more precise than this. */
@@ -153,6 +153,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
   #maintain(now: number): void {
     const { damper, dialAddresses, exchange, guestLinks, renewals, rotation, seeds } = this.parts;
     seeds.sweep();
+    this.parts.fastRedials.sweep(now);
     guestLinks?.sweep(now);
     rotation.sweep(now);
     renewals.sweep(now);

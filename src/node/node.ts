@@ -1,5 +1,6 @@
 /** The local node: carries out the effects of the lifecycle chart, from `start` to `stopped`. */
 import type { ClusterStartReason } from '../errors.ts';
+import { FIXED } from '../limits.ts';
 import { type LifecycleEvent, NAMES_SEED } from '../machines/cluster.ts';
 import { hostProblem } from '../membership/host.ts';
 import { NodeId } from '../membership/node-id.ts';
@@ -10,7 +11,7 @@ import type { NodeConfig } from './charts/node-config.ts';
 import { type Core, type CoreInput, createCore } from './core.ts';
 import { accept } from './handshake/acceptor.ts';
 import { SecretRing } from './handshake/secrets.ts';
-import type { NodeParts } from './parts.ts';
+import { unheardWarning, waitingWarning } from './lone-warnings.ts';
 
 /** Finds the host to advertise for a bind address. Calls `done` once, possibly synchronously. */
 export type Advertise = (config: NodeConfig, done: (host: string) => void) => void;
@@ -27,9 +28,9 @@ export interface NodeInput extends Omit<CoreInput, 'boundHost' | 'secrets' | 'se
 
 /** A node whose port is bound, as the facade uses it. */
 export type RunningNode = Pick<
-  NodeParts,
+  Core,
   | ('clock' | 'config' | 'nodes' | 'peers' | 'pings' | 'sessionLifecycle' | 'sessions')
-  | ('about' | 'dialAddresses' | 'dialling' | 'rotation' | 'seeds')
+  | ('about' | 'dialAddresses' | 'dialling' | 'nameSync' | 'rotation' | 'seeds')
 >;
 
 const START_REASONS: ReadonlyMap<string, ClusterStartReason> = new Map([
@@ -130,6 +131,23 @@ export class ClusterNode implements Effects {
     );
   }
 
+  gather(report: (event: LifecycleEvent) => void): () => void {
+    const { boundAt, clock, config, nameSync, seeds, warn } = this.#boundCore();
+    const warnIfWaiting = () => {
+      const { gathered } = nameSync;
+      if (gathered < config.waitForNodes) warn([waitingWarning(config, gathered, seeds.unreached)]);
+      // Enough nodes have gathered, but one of them may still be lost before the start ends.
+      else timer = clock.setTimeout(warnIfWaiting, FIXED.waitingWarningMs);
+    };
+    const delayMs = Math.max(0, boundAt + FIXED.waitingWarningMs - clock.now());
+    let timer = clock.setTimeout(warnIfWaiting, delayMs);
+    const end = nameSync.gather(() => report({ type: 'gather.done' }));
+    return () => {
+      clock.clearTimeout(timer);
+      end();
+    };
+  }
+
   drain(report: (event: LifecycleEvent) => void): () => void {
     const { config, dataPlane } = this.#boundCore();
     return dataPlane.drain.finishAsks(config.leaveTimeoutMs, () => report({ type: 'drain.done' }));
@@ -152,9 +170,17 @@ export class ClusterNode implements Effects {
 
   sayGoodbye(report: (event: LifecycleEvent) => void): () => void {
     const done = () => report({ type: 'goodbye.done' });
-    if (this.#core) return this.#core.sessionLifecycle.sayGoodbye(done);
-    done();
-    return () => {};
+    const core = this.#core;
+    if (!core) {
+      done();
+      return () => {};
+    }
+    const cancel = core.sessionLifecycle.sayGoodbye(done);
+    const { dataPlane, seeds, warn } = core;
+    const published = dataPlane.topicPublisher.count;
+    const unreached = published > 0 && !seeds.hasMetNode ? seeds.unreached : [];
+    if (unreached.length > 0) warn([unheardWarning(published, unreached)]);
+    return cancel;
   }
 
   /** Waits for the listener, which the chart closes, and for all links. */

@@ -1,6 +1,7 @@
 import type { Damper } from './damper.ts';
 import type { DialBack } from './dialling/dial-back.ts';
 import type { DialParts } from './dialling/dialling.ts';
+import type { FastRedials } from './dialling/fast-redials.ts';
 import type { GuestLinks } from './dialling/guest-links.ts';
 import type { PendingPeers } from './dialling/pending-peers.ts';
 import type { Renewals } from './dialling/renewals.ts';
@@ -14,6 +15,7 @@ export interface NodeParts extends DialParts {
   /** Null unless this node is a guest. */
   readonly guestLinks: GuestLinks | null;
   readonly pendingPeers: PendingPeers;
+  readonly fastRedials: FastRedials;
   readonly renewals: Renewals;
   readonly rotation: Rotation;
   readonly seeds: Seeds;

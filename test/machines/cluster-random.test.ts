@@ -57,6 +57,7 @@ const RUNS: Record<string, readonly string[]> = {
   stopped: [],
   binding: ['listener'],
   joining: ['listener', 'seeds'],
+  gathering: ['gather', 'listener', 'seeds'],
   running: ['listener', 'seeds'],
   draining: ['drain', 'listener', 'seeds'],
   handingOver: ['handOver', 'listener', 'seeds'],

@@ -55,6 +55,7 @@ export function createTestCluster() {
     actors: {
       listener: effect('listener'),
       sync: effect('sync'),
+      gather: effect('gather'),
       drain: effect('drain'),
       handOver: effect('handOver'),
       terminate: effect('terminate'),
@@ -100,6 +101,8 @@ export function createTestCluster() {
 export const EVENTS = {
   start: { type: 'start', options: optionsWith('s1', 's2') },
   'start/alone': { type: 'start', options: optionsWith() },
+  'start/waiting': { type: 'start', options: { ...optionsWith(), waitForNodes: 2 } },
+  'gather.done': { type: 'gather.done' },
   drain: { type: 'drain' },
   stop: { type: 'stop' },
   'listener.bound': { type: 'listener.bound' },

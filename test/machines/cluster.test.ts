@@ -11,6 +11,7 @@ const GIVEN: Record<string, readonly EventName[]> = {
   stopped: [],
   binding: ['start'],
   joining: ['start', 'listener.bound', 'seed.settled/other'],
+  gathering: ['start/waiting', 'listener.bound'],
   running: RUN,
   draining: [...RUN, 'drain'],
   handingOver: [...RUN, 'drain', 'drain.done'],
@@ -29,23 +30,24 @@ function reach(names: readonly EventName[]) {
 describe('the cluster chart as a function', () => {
   // A row with the same state in both places: the event causes an action, and the state stays.
   const moves = eventTable(`
-                        stopped  binding  joining  running   draining     handingOver  terminating  goodbye  closing
-    start               binding  .        .        .         .            .            .            .        .
-    start/alone         binding  .        .        .         .            .            .            .        .
-    drain               .        .        .        draining  .            .            .            .        .
-    stop                .        goodbye  goodbye  goodbye   .            .            .            .        .
-    listener.bound      .        joining  .        .         .            .            .            .        .
-    listener.failed     .        stopped  .        .         .            .            .            .        .
-    seed.settled        .        .        joining  .         .            .            .            .        .
-    seed.settled/other  .        .        joining  .         .            .            .            .        .
-    seed.settled/names  .        .        joining  .         .            .            .            .        .
-    peer.known          .        binding  joining  running   draining     handingOver  terminating  .        .
-    peer.forgotten      .        binding  joining  running   draining     handingOver  terminating  .        .
-    drain.done          .        .        .        .         handingOver  .            .            .        .
-    handOver.done       .        .        .        .         .            terminating  .            .        .
-    terminate.done      .        .        .        .         .            .            goodbye      .        .
-    goodbye.done        .        .        .        .         .            .            .            closing  .
-    teardown.done       .        .        .        .         .            .            .            .        stopped
+                       stopped binding joining running  draining    handingOver terminating goodbye closing gathering
+    start              binding .       .       .        .           .           .           .       .       .
+    start/alone        binding .       .       .        .           .           .           .       .       .
+    drain              .       .       .       draining .           .           .           .       .       .
+    stop               .       goodbye goodbye goodbye  .           .           .           .       .       goodbye
+    listener.bound     .       joining .       .        .           .           .           .       .       .
+    listener.failed    .       stopped .       .        .           .           .           .       .       .
+    seed.settled       .       .       joining .        .           .           .           .       .       .
+    seed.settled/other .       .       joining .        .           .           .           .       .       .
+    seed.settled/names .       .       joining .        .           .           .           .       .       .
+    peer.known         .       binding joining running  draining    handingOver terminating .       .       gathering
+    peer.forgotten     .       binding joining running  draining    handingOver terminating .       .       gathering
+    drain.done         .       .       .       .        handingOver .           .           .       .       .
+    handOver.done      .       .       .       .        .           terminating .           .       .       .
+    terminate.done     .       .       .       .        .           .           goodbye     .       .       .
+    goodbye.done       .       .       .       .        .           .           .           closing .       .
+    teardown.done      .       .       .       .        .           .           .           .       stopped .
+    gather.done        .       .       .       .        .           .           .           .       .       running
   `);
 
   it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
@@ -97,6 +99,7 @@ describe('the cluster chart as a function', () => {
     const paths = getShortestPaths(clusterMachine, {
       events: [
         EVENTS.start,
+        EVENTS['start/waiting'],
         EVENTS.stop,
         EVENTS['listener.bound'],
         EVENTS['seed.settled'],
@@ -109,7 +112,8 @@ describe('the cluster chart as a function', () => {
         EVENTS['goodbye.done'],
         EVENTS['teardown.done'],
       ],
-      serializeState: ({ value, context }) => JSON.stringify([value, context.pending]),
+      serializeState: ({ value, context }) =>
+        JSON.stringify([value, context.pending, context.options.waitForNodes]),
       limit: 1_000,
     });
     const leaves = new Set(paths.map(({ state }) => leafOf(state.value)));
@@ -117,6 +121,7 @@ describe('the cluster chart as a function', () => {
       'binding',
       'closing',
       'draining',
+      'gathering',
       'goodbye',
       'handingOver',
       'joining',

@@ -10,6 +10,7 @@ const HELD = 1;
 const EVENTS: Record<string, PeerEvent> = {
   dial: { type: 'dial' },
   introduced: { type: 'introduced' },
+  redial: { type: 'redial' },
   'dial.failed': { type: 'dial.failed', failure: 'refused' },
   'dial.failed/self': { type: 'dial.failed', failure: 'self' },
   session: { type: 'session', session: 2 },
@@ -29,6 +30,7 @@ const GIVEN: Record<string, readonly PeerEvent[]> = {
   idle: [],
   waiting: [{ type: 'dial' }, { type: 'dial.failed', failure: 'refused' }],
   left: [{ type: 'leave' }],
+  redialing: [{ type: 'leave' }, { type: 'redial' }],
   dialing: [{ type: 'dial' }],
   greeting: [session],
   alive: [session, beat],
@@ -43,20 +45,21 @@ function reach(events: readonly PeerEvent[]) {
 
 describe('the peer chart as a function', () => {
   const moves = eventTable(`
-                         idle      waiting   left      dialing   greeting  alive     suspect
-    dial                 dialing   dialing   dialing   .         .         .         .
-    introduced           dialing   .         dialing   .         .         .         .
-    dial.failed          .         .         .         waiting   .         .         .
-    dial.failed/self     .         .         .         waiting   .         .         .
-    session              greeting  greeting  greeting  greeting  greeting  alive     alive
-    session.closed       .         .         .         .         waiting   waiting   waiting
-    session.closed/stale .         .         .         .         .         .         .
-    heartbeat            .         .         .         .         alive     .         .
-    silence.suspect      .         .         .         .         .         suspect   .
-    silence.fresh        .         .         .         .         .         .         alive
-    silence.over         .         .         .         .         waiting   waiting   waiting
-    leave                left      left      left      left      left      left      left
-    hangup               idle      idle      idle      idle      idle      idle      idle
+                         idle     waiting  left      dialing  greeting alive   suspect redialing
+    dial                 dialing  dialing  dialing   .        .        .       .       dialing
+    introduced           dialing  .        dialing   .        .        .       .       dialing
+    dial.failed          .        .        .         waiting  .        .       .       left
+    dial.failed/self     .        .        .         waiting  .        .       .       waiting
+    session              greeting greeting greeting  greeting greeting alive   alive   greeting
+    session.closed       .        .        .         .        waiting  waiting waiting .
+    session.closed/stale .        .        .         .        .        .       .       .
+    heartbeat            .        .        .         .        alive    .       .       .
+    silence.suspect      .        .        .         .        .        suspect .       .
+    silence.fresh        .        .        .         .        .        .       alive   .
+    silence.over         .        .        .         .        waiting  waiting waiting .
+    leave                left     left     left      left     left     left    left    left
+    hangup               idle     idle     idle      idle     idle     idle    idle    idle
+    redial               .        dialing  redialing .        .        .       .       .
   `);
 
   it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
@@ -84,6 +87,17 @@ describe('the peer chart as a function', () => {
       reported: false,
     });
     expect(names).toEqual(['closeHeld']);
+  });
+
+  it('keeps its backoff at a redial if the peer has rejected this node', () => {
+    const rejected: PeerEvent = { type: 'dial.failed', failure: 'auth' };
+    const { snapshot } = reach([{ type: 'dial' }, rejected, { type: 'redial' }]);
+    expect(snapshot.value).toEqual({ disconnected: 'waiting' });
+  });
+
+  it('reports no outage if a peer that has left does not answer a redial', () => {
+    const failed: PeerEvent = { type: 'dial.failed', failure: 'refused' };
+    expect(reach([{ type: 'leave' }, { type: 'redial' }, failed]).names).toEqual(['endDial']);
   });
 
   it('dials without a timer of its own', () => {
@@ -127,6 +141,7 @@ describe('the peer chart as a function', () => {
       'greeting',
       'idle',
       'left',
+      'redialing',
       'suspect',
       'waiting',
     ]);

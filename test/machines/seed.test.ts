@@ -28,6 +28,7 @@ const EVENTS: Record<SeedEvent['type'], SeedEvent> = {
   found: { type: 'found', node: A },
   lost: { type: 'lost' },
   dial: { type: 'dial' },
+  redial: { type: 'redial' },
 };
 
 /** A seed chart on its own clock. Its rounds only record when they start and end. */
@@ -85,6 +86,7 @@ describe('the seed chart as a function', () => {
     found        .        held     .        .
     lost         .        .        waiting  .
     dial         .        dialing  .        .
+    redial       .        dialing  .        .
   `);
 
   it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
@@ -122,6 +124,13 @@ describe('the seed chart as a function', () => {
 });
 
 describe('a seed in time', () => {
+  it('keeps its backoff at a redial if it has rejected this node', () => {
+    const { seed, send, state } = startSeed();
+    seed.send({ type: 'round.failed', failure: 'auth' });
+    send('redial');
+    expect(state()).toBe('waiting');
+  });
+
   it('is tried at once, and with growing backoff while it fails', () => {
     const { clock, rounds, send, context } = startSeed();
     for (const waitMs of [100, 200, 400]) {

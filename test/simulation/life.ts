@@ -115,7 +115,7 @@ class WatchedPlane implements DataPlane {
     return this.#node.drain;
   }
 
-  whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void {
+  whenNamesKnown(peer: NodeId, timeoutMs: number, done: (hasTimedOut: boolean) => void): void {
     this.#node.whenNamesKnown(peer, timeoutMs, done);
   }
 

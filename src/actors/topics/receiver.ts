@@ -10,9 +10,11 @@ import {
   type SendHandlers,
   type ServicePart,
 } from '../association/service.ts';
+import type { LostPublishers } from './lost-publishers.ts';
 import type { TopicSubscribers } from './subscribers.ts';
 
 interface ReceiverHost extends Pick<PartHost, 'limits' | 'ports'> {
+  readonly lostPublishers: LostPublishers;
   readonly topicSubscribers: TopicSubscribers;
 }
 
@@ -62,6 +64,7 @@ export class TopicReceiver extends NodePart<ReceiverHost> implements ServicePart
     const counts = this.#publishers.get(association);
     if (counts === undefined) return;
     this.#publishers.delete(association);
+    this.node.lostPublishers.report(association.uid, counts.final ?? counts.received);
     if (counts.final !== counts.received) this.#gapAfterChange(association.nodeId);
     if (counts.final !== null) return;
     const [oldest] = this.#absent.add(association.nodeId);

@@ -239,6 +239,7 @@ export const CONFIG_SCHEMA = {
   advertisePort: v.optional(integer(1, 65_535)),
   lastPort: v.optional(integer(1, 65_535)),
   clusterName: v.optional(clusterName, CLUSTER_DEFAULTS.CLUSTER_NAME),
+  waitForNodes: v.optional(integer(1, 65_535), 1),
   joinTimeoutMs: upToTimer(1, CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS),
   leaveTimeoutMs: upToTimer(0, CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS),
   leaseMs: v.optional(integer(DURABLE.minLeaseMs, DURABLE.maxLeaseMs), CLUSTER_DEFAULTS.LEASE_MS),

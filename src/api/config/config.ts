@@ -191,7 +191,29 @@ export interface ClusterConfig {
    * characters. Default 'default'.
    */
   readonly clusterName?: string | undefined;
-  /** The longest time that `start` waits for the seeds and the names of peers. Default 3,000. */
+  /**
+   * Makes `start` wait until this many nodes are connected, including this one, and their names
+   * have arrived. Without it, a restarted seed acts as the whole cluster until a peer dials it. Set
+   * it on all nodes, above the number of seeds and below the number of nodes. Default 1.
+   *
+   * While the node waits, its status is `starting`, it is not ready, and it takes no rooms,
+   * singletons, entities, schedules or shards. The wait has no timeout, but `stop` ends it. After
+   * ten seconds the node warns with `CHARTMESH_WAITING_FOR_NODES`.
+   *
+   * The option is not a quorum: waiting nodes count, and a running node does not stop when its
+   * peers leave. Guests do not count. Nodes that start strictly one after another would wait
+   * forever, so start them together.
+   *
+   * A value above 1 also speeds up redials. While the node reaches no seed, it dials its seeds and
+   * up to `limits.maxDials` lost or stopped peers about once per `reconnectBaseDelayMs`, and less
+   * often in a large cluster. It does so for ten minutes after losing each. A node that has refused
+   * this one keeps the usual backoff.
+   */
+  readonly waitForNodes?: number | undefined;
+  /**
+   * The longest time that `start` waits for the seeds and the names of peers. It does not limit the
+   * wait for `waitForNodes`. Default 3,000.
+   */
   readonly joinTimeoutMs?: number | undefined;
   /**
    * The longest time that `stop` waits for asks and `terminate`, and the longest time that it then
@@ -553,6 +575,14 @@ function refuseContradictions(config: ResolvedConfig): void {
   }
   if (config.isGuest && Object.keys(config.metadata).length > 0) {
     throw new InvalidClusterConfigError(GUEST_METADATA);
+  }
+  if (config.isGuest && config.waitForNodes > 1) {
+    throw new InvalidClusterConfigError('waitForNodes applies to a node: leave it out for a guest');
+  }
+  if (config.waitForNodes > config.limits.maxNodes) {
+    throw new InvalidClusterConfigError(
+      `waitForNodes must not exceed limits.maxNodes, got ${config.waitForNodes} and ${config.limits.maxNodes}`,
+    );
   }
   if (config.store !== null && !requiresAuth(config) && !isLoopback(config.host)) {
     throw new InvalidClusterConfigError(

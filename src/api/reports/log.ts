@@ -5,6 +5,8 @@ import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
 import { withoutRequests } from '../../inventory/http-requests.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
+import { NodeId } from '../../membership/node-id.ts';
+import { isGuestId } from '../../membership/node-name.ts';
 import type { Logger } from '../../ports.ts';
 import { guarded } from './callbacks.ts';
 
@@ -241,19 +243,34 @@ const PERSISTENT_SEED_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
 export class Alarms {
   readonly #warn: (message: string, code: string) => void;
   readonly #reported = new Set<ConnectReason>();
+  /** False once this node has met a node, or has warned about its secret. */
+  #doubtsSecret = true;
 
   constructor(warn: (message: string, code: string) => void) {
     this.#warn = warn;
   }
 
   check(event: ClusterEvent): void {
-    if (event.type !== 'peer.refused' || event.direction !== 'outbound') return;
+    if (event.type === 'node.up') this.#doubtsSecret = false;
+    if (event.type !== 'peer.refused') return;
+    if (event.direction === 'inbound') return this.#checkInbound(event);
     const { reason, seed } = event;
     const atSeed = seed === undefined ? undefined : PERSISTENT_SEED_REFUSALS.get(reason);
     const remedy = atSeed === undefined ? PERSISTENT_REFUSALS.get(reason) : `${atSeed} ${seed}`;
     if (remedy === undefined || this.#reported.has(reason)) return;
     this.#reported.add(reason);
     this.#warn(`this node may stay alone: ${describe(event)}${remedy}`, 'CHARTMESH_REFUSED');
+  }
+
+  /** The only seed dials nobody, so it learns of a wrong secret only from the nodes that dial it. */
+  #checkInbound(event: Extract<ClusterEvent, { type: 'peer.refused' }>): void {
+    if (!this.#doubtsSecret || event.reason !== 'auth' || this.#reported.has('auth')) return;
+    // A guest gets the error itself, and may be a command with a mistyped secret.
+    const id = event.nodeId === null ? undefined : NodeId.tryParse(event.nodeId);
+    if (id === undefined || isGuestId(id)) return;
+    this.#doubtsSecret = false;
+    const message = `this node has met no other node, and its own secret may be the wrong one: ${describe(event)}`;
+    this.#warn(message, 'CHARTMESH_SECRET_MISMATCH');
   }
 }
 

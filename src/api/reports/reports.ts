@@ -53,6 +53,8 @@ export class Reports implements CoreOwner {
   #defaultLog: DefaultLog | null = null;
   /** The queued announcements (nodeUp, nodeDown and results of `connect`), in order. */
   #queue: (() => void)[] = [];
+  /** The queued nodeUp of each node, while a start without a timeout holds the announcements. */
+  readonly #heldUps = new Map<NodeId, () => void>();
   #isHeld = false;
   #isAnnouncing = false;
   #isMuted = true;
@@ -86,12 +88,14 @@ export class Reports implements CoreOwner {
     this.troubles.clear();
     this.#isMuted = false;
     this.#isHeld = true;
+    this.#heldUps.clear();
     this.#queue = [];
   }
 
   /** Delivers the announcements that were held during `start`, and all later ones. */
   release(): void {
     this.#isHeld = false;
+    this.#heldUps.clear();
     this.#drain();
   }
 
@@ -113,15 +117,23 @@ export class Reports implements CoreOwner {
   up(info: NodeInfo): void {
     if (this.#isMuted) return;
     this.refresh();
-    this.announce(() => {
+    const announce = () => {
       this.streams.nodeUp.next(info);
       this.onUp.call(info);
-    });
+    };
+    if (this.#ports.actors?.isGathering) this.#heldUps.set(info.id, announce);
+    this.announce(announce);
   }
 
   down(nodeId: NodeId, reason: NodeDownReason): void {
     if (this.#isMuted) return;
     this.refresh();
+    // Omit a node that came and went during the wait, or a crash loop would fill the queue.
+    const up = this.#heldUps.get(nodeId);
+    if (this.#heldUps.delete(nodeId)) {
+      this.#queue = this.#queue.filter((announce) => announce !== up);
+      return;
+    }
     this.announce(() => {
       this.streams.nodeDown.next({ nodeId, reason });
       this.onDown.call(nodeId, reason);

@@ -3,10 +3,12 @@
 import { metadataText } from '../../codec/metadata.ts';
 import type { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { NodeInfo } from '../../membership/node-info.ts';
-import { storeLinksIn } from '../../operations/inventory/examined.ts';
+import { storeLinksIn, waitingIn } from '../../operations/inventory/examined.ts';
 import type { Command } from '../call/call.ts';
 import { askNode } from '../call/nodes.ts';
 import { durationText } from '../terminal/durations.ts';
+
+type Reported = Pick<Diagnosis, 'storeLinks' | 'waiting'>;
 
 export const members: Command = {
   takes: [],
@@ -15,12 +17,17 @@ export const members: Command = {
     const missing = guest.getNodeIds().filter((id) => !guest.isNodeConnected(id));
     await Promise.allSettled(missing.map((id) => guest.connect(id, options)));
     const nodes = await Promise.all(
-      guest.getNodes().map(async (node): Promise<NodeInfo & Pick<Diagnosis, 'storeLinks'>> => {
+      guest.getNodes().map(async (node): Promise<NodeInfo & Reported> => {
         const isAsked = node.status === 'connected';
         const asked = isAsked ? askNode(guest, node.id, ['diagnose'], options) : null;
         // A node that does not answer is still listed.
-        const storeLinks = storeLinksIn(await asked?.catch(() => null));
-        return storeLinks.length > 0 ? { ...node, storeLinks } : node;
+        const diagnosis = await asked?.catch(() => null);
+        const [storeLinks, waiting] = [storeLinksIn(diagnosis), waitingIn(diagnosis)];
+        return {
+          ...node,
+          ...(storeLinks.length > 0 && { storeLinks }),
+          ...(waiting && { waiting }),
+        };
       }),
     );
     printer.list(
@@ -35,6 +42,10 @@ export const members: Command = {
         }),
         ...(nodes.some(({ metadata }) => Object.keys(metadata).length > 0) && {
           metadata: ({ metadata }) => metadataText(metadata),
+        }),
+        ...(nodes.some(({ waiting }) => waiting) && {
+          waiting: ({ waiting }) =>
+            waiting ? `has ${waiting.connected} of ${waiting.required} nodes` : '',
         }),
       },
       ['node'],

@@ -1,4 +1,5 @@
 /** The console's wording of what the nodes report about themselves. */
+import { waitingText } from '../../inspect/diagnosis.ts';
 import { spanText } from '../../inventory/labels.ts';
 import type { NodeFinding } from '../../operations/diagnosis/node-findings.ts';
 import type { Problem } from '../protocol/views.ts';
@@ -34,6 +35,11 @@ function wordsOf(
     // The news have these refusals too, with their times and those of guests.
     case 'refused':
       return null;
+    case 'waiting':
+      return [
+        `${nameOf(finding.node)} ${waitingText(finding.waiting)}`,
+        'It takes no work until then. Start more nodes, or check their seeds and secrets',
+      ];
     case 'clock': {
       const { ahead, behind, apartMs } = finding;
       const title = `The clock of ${nameOf(ahead)} is ${spanText(Math.round(apartMs / 1_000) * 1_000)} ahead of that of ${nameOf(behind)}`;

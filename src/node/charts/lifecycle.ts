@@ -27,6 +27,7 @@ export interface DialEffects {
 export interface Effects {
   listen(report: (event: LifecycleEvent) => void): Cleanup;
   syncNames(report: (event: LifecycleEvent) => void): Cleanup;
+  gather(report: (event: LifecycleEvent) => void): Cleanup;
   drain(report: (event: LifecycleEvent) => void): Cleanup;
   handOver(report: (event: LifecycleEvent) => void): Cleanup;
   terminate(report: (event: LifecycleEvent) => void): Cleanup;
@@ -84,6 +85,7 @@ const machine = clusterMachine.provide({
     seed,
     listener: fromCallback(({ sendBack, system }) => effectsOf(system).listen(sendBack)),
     sync: fromCallback(({ sendBack, system }) => effectsOf(system).syncNames(sendBack)),
+    gather: fromCallback(({ sendBack, system }) => effectsOf(system).gather(sendBack)),
     drain: fromCallback(({ sendBack, system }) => effectsOf(system).drain(sendBack)),
     handOver: fromCallback(({ sendBack, system }) => effectsOf(system).handOver(sendBack)),
     terminate: fromCallback(({ sendBack, system }) => effectsOf(system).terminate(sendBack)),
@@ -105,13 +107,14 @@ export function backoffOf(config: NodeConfig, random: Random): (attempt: number)
 }
 
 export function startOptions(config: NodeConfig, random: Random): StartOptions {
-  const { joinTimeoutMs, leaveTimeoutMs, silenceLimitMs } = config;
+  const { joinTimeoutMs, leaveTimeoutMs, silenceLimitMs, waitForNodes } = config;
   const backoff = backoffOf(config, random);
   const seeds = config.seeds.map(({ text }) => ({ seed: text, silenceLimitMs, backoff }));
   // A guest usually stays with the first node it dials, so a random start spreads the guests.
   const first = config.isGuest ? Math.floor(random.float() * seeds.length) : 0;
   const order = [...seeds.slice(first), ...seeds.slice(0, first)];
-  return { seeds: order, hasStore: config.store !== null, joinTimeoutMs, leaveTimeoutMs };
+  const options = { seeds: order, hasStore: config.store !== null, joinTimeoutMs, leaveTimeoutMs };
+  return waitForNodes > 1 ? { ...options, waitForNodes } : options;
 }
 
 export function createLifecycle(clock: Clock, effects: () => Effects) {

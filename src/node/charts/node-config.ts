@@ -33,6 +33,8 @@ export interface NodeConfig {
   readonly silenceLimitMs: number;
   readonly reconnectBaseDelayMs: number;
   readonly reconnectMaxDelayMs: number;
+  /** The number of nodes, including this one, that must be connected before the start ends. */
+  readonly waitForNodes: number;
   readonly joinTimeoutMs: number;
   readonly leaveTimeoutMs: number;
   /** Whether this is a guest, which does not listen, dials nodes on demand, and is no member. */

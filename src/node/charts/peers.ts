@@ -66,6 +66,13 @@ export class Peers extends Part<Parts> {
     this.parts.lifecycle.send({ type: 'peer.forgotten', peer: id });
   }
 
+  /** Whether the node has said goodbye, or is forgotten. */
+  hasLeft(id: NodeId): boolean {
+    const chart = this.#actors.get(id)?.getSnapshot();
+    if (chart === undefined) return true;
+    return chart.matches({ disconnected: 'left' }) || chart.matches({ disconnected: 'redialing' });
+  }
+
   isSuspect(id: NodeId): boolean {
     return this.#actors.get(id)?.getSnapshot().matches({ connected: 'suspect' }) ?? false;
   }

@@ -1,6 +1,7 @@
 /** Dials the seeds for their charts, and notifies the charts which nodes are connected. */
 import type { ActorRefFrom } from 'xstate';
 import { type ConnectReason, mostInformative } from '../../errors.ts';
+import type { UnreachedSeed } from '../../inspect/diagnosis.ts';
 import { FIXED } from '../../limits.ts';
 import { seedActorId } from '../../machines/cluster.ts';
 import type { SeedContext, SeedEvent, seedMachine } from '../../machines/seed.ts';
@@ -32,12 +33,35 @@ const WITHOUT_OWN_WARNING: ReadonlySet<ConnectReason> = new Set([
 /** The failure of a round that has reached only nodes that were hung up on. */
 const HUNG_UP: ConnectReason = 'already_connected';
 
+type SeedChart = ActorRefFrom<typeof seedMachine>;
+
 export class Seeds extends Part<Parts> {
   readonly #seeds = new Map(this.parts.config.seeds.map((seed) => [seed.text, seed]));
   /** When to warn that this node is alone. Null after the warning, or after meeting a node. */
   #aloneAtMs: number | null = this.parts.clock.now() + FIXED.aloneAfterMs;
   /** The sessions at the last sweep. Null if a seed chart has received an event since. */
   #swept: readonly Session[] | null = null;
+  /** The outcome of each seed's last round; null for a success. It outlasts the charts. */
+  readonly #outcomes = new Map<string, ConnectReason | null>();
+  /** Whether this run has ever had a session with another node. */
+  hasMetNode = false;
+
+  /** The seeds at which no node has accepted this one, except those that lead to itself. */
+  get unreached(): readonly UnreachedSeed[] {
+    return [...this.#seeds.values()].flatMap((seed) => {
+      const failure = this.#outcomes.get(seed.text) ?? null;
+      const isHeld = this.#actor(seed.text)?.getSnapshot().value === 'held';
+      if (isHeld || failure === 'self' || failure === HUNG_UP) return [];
+      if (this.parts.dialling.isOwn(seed) || this.#isOfMember(seed)) return [];
+      return { seed: seed.text, failure };
+    });
+  }
+
+  chartsIn(...states: readonly ('dialing' | 'held' | 'waiting')[]): readonly SeedChart[] {
+    return [...this.#seeds.keys()]
+      .flatMap((text) => this.#actor(text) ?? [])
+      .filter((chart) => states.some((state) => chart.getSnapshot().value === state));
+  }
 
   /** The last failure of each seed that does not lead to another node. */
   get failures(): readonly ConnectReason[] {
@@ -74,6 +98,7 @@ export class Seeds extends Part<Parts> {
       // Reaching a node that was hung up on is no outage.
       const isHungUp = met.length === 0 && failures.includes(HUNG_UP);
       const failure = isHungUp ? HUNG_UP : (mostInformative(failures) ?? 'self');
+      this.#outcomes.set(text, met.length > 0 ? null : failure);
       // An outage is reported once.
       const isNews = lastFailure === null || lastFailure === HUNG_UP;
       if (met.length === 0 && !isHungUp && isNews) reporter.seedFailed(text, failure);
@@ -211,7 +236,7 @@ export class Seeds extends Part<Parts> {
     return this.parts.sessions.with(id) !== undefined;
   }
 
-  #actor(text: string): ActorRefFrom<typeof seedMachine> | undefined {
+  #actor(text: string): SeedChart | undefined {
     return this.parts.lifecycle.system.get(seedActorId(text));
   }
 

@@ -16,7 +16,7 @@ export interface DataPlane {
   /** Called before a stopping node closes a guest's session, of which it has read no message. */
   turnedAway(session: Session): void;
   /** Calls `done` once: when the peer's names are known, it is gone, or the time is up. */
-  whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void;
+  whenNamesKnown(peer: NodeId, timeoutMs: number, done: (hasTimedOut: boolean) => void): void;
   readonly drain: DrainPhases;
   /** Counts the messages that this run has published to topics, for its goodbye. */
   readonly topicPublisher: { readonly count: number };

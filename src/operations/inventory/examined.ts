@@ -1,6 +1,12 @@
 /** A node's own report of its release, clock and recent troubles. */
 import { fieldsOf } from '../../fields.ts';
-import type { HungPermits, LostStates, Trouble } from '../../inspect/diagnosis.ts';
+import type {
+  HungPermits,
+  LostStates,
+  Trouble,
+  UnreachedSeed,
+  Waiting,
+} from '../../inspect/diagnosis.ts';
 import type { LongLease } from '../../inspect/long-lease.ts';
 import type { Clock } from '../../ports.ts';
 
@@ -16,6 +22,8 @@ export interface Examined {
   readonly hungPermits?: readonly HungPermits[];
   readonly longLeases?: readonly LongLease[];
   readonly lostStates?: LostStates;
+  readonly unreachedSeeds?: readonly UnreachedSeed[];
+  readonly waiting?: Waiting;
 }
 
 /** `ask` sends the request `diagnose`. Null for an answer that cannot be read. */
@@ -28,6 +36,8 @@ export async function examine(
   const answer = await ask();
   const errorMs = (clock.wallNow() - askedAt) / 2;
   const { release, troubles, wallMs, hungPermits, longLeases, lostStates } = fieldsOf(answer);
+  const { unreachedSeeds } = fieldsOf(answer);
+  const waiting = waitingIn(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return {
     id,
@@ -39,6 +49,8 @@ export async function examine(
     hungPermits: Array.isArray(hungPermits) ? hungPermits.filter(isHungPermits) : [],
     ...(Array.isArray(longLeases) && { longLeases: longLeases.filter(isLongLease) }),
     ...(isLostStates(lostStates) && { lostStates }),
+    ...(Array.isArray(unreachedSeeds) && { unreachedSeeds: unreachedSeeds.filter(isFailedSeed) }),
+    ...(waiting && { waiting }),
   };
 }
 
@@ -46,6 +58,18 @@ export async function examine(
 export function storeLinksIn(diagnosis: unknown): readonly string[] {
   const { storeLinks } = fieldsOf(diagnosis);
   return Array.isArray(storeLinks) ? storeLinks.filter((id) => typeof id === 'string') : [];
+}
+
+/** Undefined unless the diagnosis says that its node waits for `waitForNodes`. */
+export function waitingIn(diagnosis: unknown): Waiting | undefined {
+  const { connected, required } = fieldsOf(fieldsOf(diagnosis).waiting);
+  if (typeof connected !== 'number' || typeof required !== 'number') return undefined;
+  return { connected, required };
+}
+
+function isFailedSeed(value: unknown): value is UnreachedSeed {
+  const { seed, failure } = fieldsOf(value);
+  return typeof seed === 'string' && typeof failure === 'string';
 }
 
 function isHungPermits(value: unknown): value is HungPermits {

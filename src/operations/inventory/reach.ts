@@ -34,14 +34,19 @@ export class Reach {
     this.#host = host;
   }
 
+  /** A node that waits for `waitForNodes` answers no queries, and dials all nodes anyway. */
+  get #nodeIds(): readonly NodeId[] {
+    return this.#host.actors.isGathering ? [] : this.#cluster.getNodeIds();
+  }
+
   get missing(): readonly NodeId[] {
-    return this.#cluster.getNodeIds().filter((id) => !this.#cluster.isNodeConnected(id));
+    return this.#nodeIds.filter((id) => !this.#cluster.isNodeConnected(id));
   }
 
   /** Nodes out of reach, which may still run actors. Each call notes the nodes of the cluster. */
   findUnheard(): readonly NodeId[] {
     const now = this.#host.clock.now();
-    for (const id of this.#cluster.getNodeIds()) if (this.#runOf(id)) this.#present.set(id, now);
+    for (const id of this.#nodeIds) if (this.#runOf(id)) this.#present.set(id, now);
     for (const [id, at] of this.#present) if (now - at > TAKEN_OVER_MS) this.#present.delete(id);
     return this.missing.filter((id) => this.#present.has(id));
   }

@@ -110,7 +110,7 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
 
   async function serve(node: ActorNode): Promise<void> {
     await actors.whenStarted();
-    if (!machine || node.isGuest || node.isOver) return;
+    if (!machine || node.isGuest || node.isOver || actors.isGathering) return;
     await new RoomServer(node, kind, machine).start(transport);
   }
   function begin({ node }: NodeRun): void {

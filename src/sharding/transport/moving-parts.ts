@@ -9,5 +9,10 @@ export const adopters = new WeakMap<ServerHandler, Adopter>();
 /** The watchers of the nodes that assign their shards automatically. */
 export const movingParts = new WeakMap<
   PartWatcher,
-  { readonly table: OwnershipTable; readonly adopter: Adopter | null }
+  {
+    readonly table: OwnershipTable;
+    readonly adopter: Adopter | null;
+    /** Resolves when the node stops, which may be before it has joined its service. */
+    readonly stopped: Promise<void>;
+  }
 >();

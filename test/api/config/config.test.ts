@@ -32,6 +32,7 @@ it('fills in every default', () => {
     advertiseHost: undefined,
     advertisePort: undefined,
     clusterName: 'default',
+    waitForNodes: 1,
     joinTimeoutMs: 3_000,
     leaveTimeoutMs: 2_000,
     flapDamping: true,
@@ -354,7 +355,7 @@ describe('refuses, naming option, value and rule', () => {
     expect(refusal({ nodeName: 'a', whatever: 1 })).toBe(
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, links, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
-        'reconnectMaxDelayMs, advertiseHost, advertisePort, lastPort, clusterName, joinTimeoutMs, ' +
+        'reconnectMaxDelayMs, advertiseHost, advertisePort, lastPort, clusterName, waitForNodes, joinTimeoutMs, ' +
         'leaveTimeoutMs, leaseMs, entityCacheBytes, environment, metadata, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',
     );
   });

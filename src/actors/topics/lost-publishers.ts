@@ -1,0 +1,125 @@
+/**
+ * Gaps for publishers that this node has never met.
+ *
+ * A script may join, publish and stop before some node has connected to it. That node cannot detect
+ * the loss by counting. So each node that loses a publisher sends a notice to its peers, and a peer
+ * that has never met that run reports a gap.
+ */
+import { TOPICS } from '../../limits/topics.ts';
+import type { DataPlaneHost } from '../../node/session/data-plane.ts';
+import { SERVICE } from '../../wire/data.ts';
+import type { Association } from '../association/association.ts';
+import { oncePerTurn, pauseBefore } from '../association/planned.ts';
+import { isSent } from '../association/retry-queue.ts';
+import {
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
+import type { TopicSubscribers } from './subscribers.ts';
+
+interface NoticeHost extends Pick<PartHost, 'ports' | 'self'> {
+  readonly host: Pick<DataPlaneHost, 'isLeaving'>;
+  readonly isGuest: boolean;
+  readonly topicSubscribers: TopicSubscribers;
+}
+
+/** A peer's position among the notices, which are numbered from 0. */
+interface Cursor {
+  /** The first notice since the peer has connected. Earlier losses do not concern it. */
+  readonly first: number;
+  next: number;
+}
+
+/** The length of a uid, with room for later releases. It bounds what a peer can make us store. */
+const MAX_UID_LENGTH = 64;
+
+export class LostPublishers extends NodePart<NoticeHost> implements ServicePart {
+  readonly #peers = new Map<Association, Cursor>();
+  /** The latest notices. They are kept, because an outbox may be full or a link may lose them. */
+  readonly #notices: (readonly [uid: string, count: number])[] = [];
+  /** The number of the oldest notice that is kept. */
+  #oldest = 0;
+  /**
+   * For recent runs by uid, the number of messages that need no further gap. It is infinite for a
+   * run that this node has met, since `TopicReceiver` reports the gaps of such a run.
+   */
+  readonly #covered = new Map<string, number>();
+  readonly #sendSoon = oncePerTurn(this.node.ports.clock, () => this.#sendAll());
+  readonly #retry = pauseBefore(() => this.#sendAll(), this.node.ports.clock, TOPICS.retryMs);
+
+  readonly sends = {
+    'topic.lost': ([uid, count], from) => {
+      if (!this.#peers.has(from)) return;
+      if (uid !== null) {
+        if (typeof uid !== 'string' || uid.length > MAX_UID_LENGTH) return;
+        if (typeof count !== 'number' || !this.#isNews(uid, count)) return;
+        this.#cover(uid, count);
+      }
+      // The gap names the sender, because programs expect the id of a node that they know.
+      this.node.topicSubscribers.gap(from.nodeId);
+    },
+  } satisfies SendHandlers;
+
+  met(association: Association): void {
+    const { isGuest, self } = this.node;
+    if (isGuest || association.isGuest || association.uid === self.uid) return;
+    this.#peers.set(association, { first: this.#end, next: this.#end });
+  }
+
+  lost(association: Association): void {
+    if (this.#peers.delete(association)) this.#cover(association.uid, Number.POSITIVE_INFINITY);
+  }
+
+  /** Notifies the peers that this node has lost a run that had published `count` messages. */
+  report(uid: string, count: number): void {
+    if (count === 0 || this.node.isGuest || this.node.host.isLeaving()) return;
+    if (this.#notices.push([uid, count]) > TOPICS.maxNotices) {
+      this.#notices.shift();
+      this.#oldest += 1;
+    }
+    this.#sendSoon();
+  }
+
+  resync(association: Association): void {
+    const cursor = this.#peers.get(association);
+    if (cursor === undefined) return;
+    cursor.next = Math.min(cursor.next, Math.max(cursor.first, this.#oldest));
+    this.#send(association, cursor);
+  }
+
+  stopped(): void {
+    this.#peers.clear();
+    this.#retry.stop();
+  }
+
+  get #end(): number {
+    return this.#oldest + this.#notices.length;
+  }
+
+  #isNews(uid: string, count: number): boolean {
+    if (uid === this.node.self.uid) return false;
+    for (const peer of this.#peers.keys()) if (peer.uid === uid) return false;
+    return count > (this.#covered.get(uid) ?? 0);
+  }
+
+  #cover(uid: string, count: number): void {
+    this.#covered.delete(uid);
+    const [oldest = ''] = this.#covered.set(uid, count).keys();
+    if (this.#covered.size > TOPICS.maxLostRuns) this.#covered.delete(oldest);
+  }
+
+  #sendAll(): void {
+    for (const [to, cursor] of this.#peers) this.#send(to, cursor);
+  }
+
+  #send(to: Association, cursor: Cursor): void {
+    while (cursor.next < this.#end) {
+      // One notice without a uid replaces all that were dropped while the outbox was full.
+      const [uid, count] = this.#notices[cursor.next - this.#oldest] ?? [null, 0];
+      if (!isSent(to, SERVICE, ['topic.lost', uid, count])) return this.#retry.plan();
+      cursor.next = Math.max(cursor.next + 1, this.#oldest);
+    }
+  }
+}

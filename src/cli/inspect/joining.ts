@@ -1,0 +1,70 @@
+/**
+ * What `doctor` says about the way in which nodes find each other. None of these notes changes the
+ * exit code, because each of the conditions can be intended or temporary.
+ */
+import { waitingText } from '../../inspect/diagnosis.ts';
+import type { Examined } from '../../operations/inventory/examined.ts';
+
+interface Note {
+  readonly lines: readonly string[];
+  /** Printed instead of the lines with `--json`. */
+  readonly record: object;
+}
+
+interface Visit {
+  readonly seed: string;
+  /** The members that a guest has learned of through the seed. Empty if it could not join. */
+  readonly nodes: readonly string[];
+}
+
+interface SeenCluster {
+  readonly seeds: readonly string[];
+  readonly nodes: readonly string[];
+}
+
+/** Reports seeds that lead to clusters without a common node. */
+export function splitNotes(visits: readonly Visit[]): readonly Note[] {
+  let clusters: readonly SeenCluster[] = [];
+  for (const { seed, nodes } of visits.filter((visit) => visit.nodes.length > 0)) {
+    const same = clusters.filter((each) => each.nodes.some((id) => nodes.includes(id)));
+    const merged = {
+      seeds: [...same.flatMap((each) => each.seeds), seed],
+      nodes: [...new Set([...same.flatMap((each) => each.nodes), ...nodes])].sort(),
+    };
+    clusters = [...clusters.filter((each) => !same.includes(each)), merged];
+  }
+  if (clusters.length < 2) return [];
+  const lines = [
+    `the seeds lead to ${clusters.length} separate clusters`,
+    ...clusters.map(({ seeds, nodes }) => `  through ${seeds.join(', ')}: ${nodes.join(', ')}`),
+    '  Each runs its own rooms and singletons, and only that of the first seed was examined. If they should be one cluster, check the network between them, and give the nodes seeds in both.',
+  ];
+  return [{ lines, record: { clusters } }];
+}
+
+export function waitingNotes(nodes: readonly Examined[]): readonly Note[] {
+  const advice =
+    '  It takes no work until then. Start more nodes, or check their seeds and secrets.';
+  return nodes.flatMap(({ id, waiting }) =>
+    waiting
+      ? { lines: [`${id} ${waitingText(waiting)}`, advice], record: { node: id, waiting } }
+      : [],
+  );
+}
+
+/** One note for each seed that some node cannot reach. */
+export function seedNotes(nodes: readonly Examined[]): readonly Note[] {
+  const failures = nodes.flatMap(({ id, unreachedSeeds = [] }) =>
+    unreachedSeeds.map(({ seed, failure }) => ({ seed, node: id, failure })),
+  );
+  return [...new Set(failures.map(({ seed }) => seed))].sort().map((seed) => {
+    const from = failures
+      .filter((each) => each.seed === seed)
+      .map(({ node, failure }) => ({ node, failure }));
+    const lines = [
+      `the seed ${seed} cannot be reached from ${from.map(({ node, failure }) => `${node} (${failure})`).join(', ')}`,
+      '  A node that restarts cannot join through it. Start a node there, or correct the seeds.',
+    ];
+    return { lines, record: { unreachedSeed: seed, from } };
+  });
+}

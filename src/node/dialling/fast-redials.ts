@@ -1,0 +1,62 @@
+/**
+ * Faster redials for a node with `waitForNodes` above 1.
+ *
+ * A restarted node normally finds the cluster through a seed. While no seed is connected, the
+ * cluster has to find that node instead, and the node waits until then. So this part regularly
+ * sends `redial` to the charts of the seeds and of the peers that went away most recently. Each
+ * chart decides whether it dials.
+ */
+import { FIXED } from '../../limits.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+import { hearsayDelays } from '../../membership/precedence.ts';
+import { Part } from '../charts/part.ts';
+import type { DialParts } from './dialling.ts';
+import type { Seeds } from './seeds.ts';
+
+type Parts = Pick<
+  DialParts,
+  'clock' | 'config' | 'members' | 'peers' | 'random' | 'sessionLifecycle' | 'sessions'
+> & { readonly seeds: Seeds };
+
+export class FastRedials extends Part<Parts> {
+  readonly #startedAt = this.parts.clock.now();
+  /** When each seed was last connected. One that never was counts as lost at the start. */
+  readonly #heldAt = new Map<string, number>();
+  #dueAt = this.#startedAt;
+
+  sweep(now: number): void {
+    const { config, peers, seeds, sessionLifecycle } = this.parts;
+    if (config.waitForNodes === 1 || sessionLifecycle.isLeaving) return;
+    const held = seeds.chartsIn('held');
+    for (const chart of held) this.#heldAt.set(chart.getSnapshot().context.seed, now);
+    if (held.length > 0 || now < this.#dueAt) return;
+    const unreached = seeds.chartsIn('dialing', 'waiting');
+    if (unreached.length === 0) return;
+    this.#dueAt = now + this.#intervalMs();
+    for (const chart of unreached) {
+      const lostAt = this.#heldAt.get(chart.getSnapshot().context.seed) ?? this.#startedAt;
+      if (now - lostAt < FIXED.fastRedialsMs) chart.send({ type: 'redial' });
+    }
+    for (const id of this.#lostPeers(now)) peers.send(id, { type: 'redial' });
+  }
+
+  /** Grows with the cluster, because all of its nodes dial the same few addresses. */
+  #intervalMs(): number {
+    const { config, random, sessions } = this.parts;
+    const delays = hearsayDelays(sessions.ofNodes.length + 1, config.limits.maxDials);
+    return config.reconnectBaseDelayMs * delays * (0.5 + random.float() * 0.75);
+  }
+
+  /** The `maxDials` peers that were lost or have left most recently, except the seeds. */
+  #lostPeers(now: number): readonly NodeId[] {
+    const { config, members, peers, seeds, sessionLifecycle } = this.parts;
+    // With a store, a restarted peer finds the cluster there, and a redial would not accept it.
+    if (config.store !== null) return [];
+    return [...members.view.tombstones()]
+      .filter(({ id, since }) => now - since < FIXED.fastRedialsMs && peers.get(id))
+      .filter(({ id }) => !seeds.isSeed(id) && !sessionLifecycle.isHungUp(id))
+      .sort((a, b) => b.since - a.since)
+      .slice(0, config.limits.maxDials)
+      .map(({ id }) => id);
+  }
+}

@@ -115,6 +115,10 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * numbers of permits. While a node waits below its share, the others request no more than theirs.
  * If no permit is free, they also keep at most one more than it has, and none if it has none.
  *
+ * A node has a backlog if more steps wait on it than `concurrency`. It gives up its share while a
+ * node without a backlog holds its own share and waits for more, so that a steady service keeps up.
+ * After a burst larger than `concurrency`, that service has a backlog too, and gets only its share.
+ *
  * If steps wait on a node whose attempts have all run for 1.5 s, shares are suspended until it gets
  * another permit. That takes only 250 ms if a step was added after those attempts began, since one
  * may be waiting for it. So long attempts do not block the steps behind them, and their node may

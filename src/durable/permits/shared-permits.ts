@@ -78,6 +78,8 @@ interface Permit {
   timer: Timer;
   /** On the monotonic clock. */
   readonly grantedAt: number;
+  /** When the ledger granted the permit. It is earlier than `grantedAt` if the permit was reused. */
+  readonly swappedAt: number;
 }
 
 /**
@@ -260,7 +262,7 @@ export class SharedPermits extends Permits {
     this.#held.delete(ticket);
     // An unused permit waits for `#sync`, since a queue of attempts that each decline it at once
     // would overflow the stack.
-    if (permit?.phase === 'running' && this.#reuse()) {
+    if (permit?.phase === 'running' && this.#reuse(permit.swappedAt)) {
       // With fewer permits, `maxUnstarted` cannot have kept the node from asking for more.
       if (this.queue.size > 0 && this.#held.size < PERMITS.maxUnstarted) return;
     }
@@ -293,11 +295,17 @@ export class SharedPermits extends Permits {
     return Math.min(spare, PERMITS.maxUnstarted - this.#unstarted);
   }
 
-  /** Gives a released permit to the next attempt without a write, if the turn allows that. */
-  #reuse(): boolean {
+  /**
+   * Gives a released permit to the next attempt without a write, if the turn allows that. A permit
+   * whose `swappedAt` is no longer known counts as old.
+   */
+  #reuse(swappedAt = Number.NEGATIVE_INFINITY): boolean {
     if (!this.#isInTurn || this.#spare <= 0) return false;
+    const mustReturn =
+      this.#turn?.yieldsShare && this.#host.clock.now() >= swappedAt + PERMITS.turnMs;
+    if (mustReturn) return false;
     const [next] = this.queue.lanes();
-    if (next) this.#give(next[0]);
+    if (next) this.#give(next[0], swappedAt);
     return true;
   }
 
@@ -508,12 +516,18 @@ export class SharedPermits extends Permits {
   }
 
   /** If the node is full, or the group no longer waits, the next write gives the permit back. */
-  #give(group: string): void {
+  #give(group: string, swappedAt?: number): void {
     const ticket = this.#held.size < this.#perNode ? this.queue.take(group) : undefined;
     if (ticket === undefined) return;
-    this.#held.set(ticket, { phase: 'granted', timer: null, grantedAt: this.#host.clock.now() });
+    const now = this.#host.clock.now();
+    this.#held.set(ticket, {
+      phase: 'granted',
+      timer: null,
+      grantedAt: now,
+      swappedAt: swappedAt ?? now,
+    });
     ticket.holder.granted();
-    this.announceHead(this.#held.size, this.#host.clock.now());
+    this.announceHead(this.#held.size, now);
   }
 
   #report(ledger: Ledger | null, now = 0): Report {

@@ -15,6 +15,11 @@ export interface Turn {
   readonly endsAt: number;
   /** The node reuses a released permit while it holds fewer than this. */
   readonly permits: number;
+  /**
+   * True if the node has given up its share. It then reuses a permit only for `turnMs` after the
+   * ledger granted it, so that every permit is soon offered to the other nodes again.
+   */
+  readonly yieldsShare: boolean;
 }
 
 /** Nodes do not compete for the permits of such a limit, so each orders its own queue. */
@@ -53,15 +58,37 @@ function shareOf(members: readonly Member[]): number {
   return Math.floor(capacityOf(members) / members.length);
 }
 
-/** The other members that wait below their share, except those that `allocate` skips. */
+/** The other members that wait for permits, except those that `allocate` skips. */
+function waitingBeside(own: Report, members: readonly Member[]): readonly Member[] {
+  return members.filter(
+    ({ id, wants, silentMs }) =>
+      id !== own.id && wants.length > 0 && silentMs < PERMITS.unresponsiveMs,
+  );
+}
+
+/** The other members that wait below their share. */
 function shortBeside(own: Report, members: readonly Member[]): readonly Member[] {
   const share = shareOf(members);
-  return members.filter(
-    (each) =>
-      each.id !== own.id &&
-      each.wants.length > 0 &&
-      each.silentMs < PERMITS.unresponsiveMs &&
-      heldBy(each) < share,
+  return waitingBeside(own, members).filter((each) => heldBy(each) < share);
+}
+
+/** Whether more steps wait on the member than the whole limit can run at once. */
+function isBacklogged({ queued = 0 }: Report, capacity: number): boolean {
+  return queued > capacity;
+}
+
+/**
+ * A member with a backlog gives up its share while a member without one holds its own share and
+ * waits for more. Otherwise a steady service that needs more than its share would fall further
+ * behind for as long as the backlog lasts. Members that all have backlogs keep their shares, which
+ * saves most writes of the ledger and protects short attempts from long ones.
+ */
+function yieldsShare(own: Report, members: readonly Member[]): boolean {
+  const capacity = capacityOf(members);
+  if (!isBacklogged(own, capacity)) return false;
+  const share = shareOf(members);
+  return waitingBeside(own, members).some(
+    (each) => heldBy(each) >= share && !isBacklogged(each, capacity),
   );
 }
 
@@ -80,8 +107,9 @@ export function turnOf(id: number, { ledger, time, sentAt }: Sight, granted: num
   // On so slow a store, a turn would be over before the read that renews it has returned.
   const isSlow = time.latest - time.earliest >= PERMITS.turnMs;
   if (own === undefined || isSlow || !allowsTurns(ledger)) return null;
-  const permits = Math.min(heldBy(own), mostKeptBy(own, ledger, granted));
-  return { endsAt: sentAt + PERMITS.turnMs, permits };
+  const yields = yieldsShare(own, ledger.members);
+  const permits = yields ? heldBy(own) : Math.min(heldBy(own), mostKeptBy(own, ledger, granted));
+  return { endsAt: sentAt + PERMITS.turnMs, permits, yieldsShare: yields };
 }
 
 /**
@@ -101,11 +129,17 @@ function mostKeptBy(own: Member, { members }: Ledger, granted: number): number {
 
 /**
  * How many more permits a member that takes turns may request. It wants no surplus while another
- * is below its share, since its swaps would compete with those of that member.
+ * is below its share, since its swaps would compete with those of that member. A member without a
+ * backlog does not hold back for members that have one, because they may be below their shares
+ * only to make room for it.
  */
 export function mostWantedBy(own: Report, { members }: Ledger): number {
-  if (shortBeside(own, members).length === 0) return Number.POSITIVE_INFINITY;
-  return shareOf(members) - heldBy(own);
+  const short = shortBeside(own, members);
+  if (short.length === 0 || yieldsShare(own, members)) return Number.POSITIVE_INFINITY;
+  const capacity = capacityOf(members);
+  const goesFirst =
+    !isBacklogged(own, capacity) && short.every((each) => isBacklogged(each, capacity));
+  return goesFirst ? Number.POSITIVE_INFINITY : shareOf(members) - heldBy(own);
 }
 
 /** The other nodes that could use a free permit, but want none because of `mostWantedBy`. */

@@ -16,6 +16,11 @@ export type TroubleCode =
   | 'NOT_DURABLE'
   /** A step of a halted entity has succeeded, and its output is not used. Ask its provider. */
   | 'OUTPUT_DISCARDED'
+  /**
+   * A `retry`, `repair` or `resolve` has dropped the creations with the same input that waited behind
+   * a halt. The error has the `key` and the `count`. Create the entity again if it should run again.
+   */
+  | 'CREATIONS_DROPPED'
   /** A stop has cut off an attempt. Raise `handOverMs`. */
   | 'STEP_FAILED_HAND_OVER'
   /**
@@ -50,6 +55,10 @@ export type TroubleCode =
   | 'SCHEDULE_MISSED'
   /** A feed fails or lags. Fix or start its handler. */
   | `FEED_FAILED_${string}`
+  /** Another node serves the kind without one of its feeds. Finish the deploy, then `backfill`. */
+  | 'FEEDS_DIFFER'
+  /** A step has a limit with another name on another node, so each applies separately. */
+  | 'LIMITS_DIFFER'
   /** Only other nodes know an event, so it waits while its kind moves there. Finish the deploy. */
   | 'NEW_EVENT'
   /** No node takes the messages of a kind. Serve the kind, or fix its name. */

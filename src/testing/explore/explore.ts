@@ -4,6 +4,7 @@ import { EXPLORE } from '../../limits/explore.ts';
 import { checkArguments } from './core/arguments.ts';
 import { NO_FAULTS, planOf } from './core/choices.ts';
 import { ExploreError } from './core/explore-error.ts';
+import type { Findings } from './core/findings.ts';
 import type { ExploreOptions, ExploreResult, Scenario } from './core/scenario.ts';
 import { ONE_RUN, withinBudget, withNames } from './core/scopes.ts';
 import { type Searched, search } from './core/search.ts';
@@ -102,7 +103,10 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   options.signal?.throwIfAborted();
   const plan = replay === undefined ? NO_FAULTS : planOf(replay);
   const first = await full.run({ plan, scope: ONE_RUN, isSeen: () => false });
-  if (replay !== undefined) return { runs: 1, ...full.findings.lists, refused: [], fallback: null };
+  if (replay !== undefined) {
+    warnOfExpired(full.findings);
+    return { runs: 1, ...full.findings.lists, refused: [], fallback: null };
+  }
   for (const name of first.refused) refused.add(name);
   const scope = only ? withNames(only) : withinBudget(faults, choices ?? 0);
   const quick = await quickSearch({ rules, scope, options, full, withoutFaults: first });
@@ -113,7 +117,19 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   }
   const searched = typeof quick === 'string' ? await search(full, scope, options, quick) : quick;
   assertTested(searched, only);
+  warnOfExpired(searched.findings);
   return { runs: searched.runs, ...searched.findings.lists, refused: [...refused], fallback };
+}
+
+/** An invariant such as `!state(orders, key)?.matches('lost')` holds for any expired entity. */
+function warnOfExpired({ expiredReads }: Findings): void {
+  for (const [kind, invariant] of expiredReads) {
+    const message =
+      `explore has passed, but the invariant "${invariant}" saw no state of an entity of '${kind}', ` +
+      'because forgetAfterMs had deleted it. Unless the invariant tests that deletion, give the ' +
+      'scenario a forMs below forgetAfterMs';
+    process.emitWarning(message, { code: 'CHARTMESH_EXPIRED_STATE' });
+  }
 }
 
 /** Throws if the search has passed only because something that it should test never happened. */

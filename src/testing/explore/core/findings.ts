@@ -8,6 +8,8 @@ import type { ExploreResult } from './scenario.ts';
 type Transition = NonNullable<StateNode['always']>[number];
 
 export class Findings {
+  /** For each kind, the first invariant that has read one of its entities after that had expired. */
+  readonly expiredReads = new Map<string, string>();
   readonly #states = new Set<string>();
   readonly #transitions = new Map<Transition, string>();
   /** The first error with which each entity has halted in each state. */
@@ -39,6 +41,10 @@ export class Findings {
 
   deadLetter(entity: string, event: string, reason: string): void {
     this.#deadLetters.add(`${entity}: ${event} (${reason})`);
+  }
+
+  readExpired(kind: string, invariant: string): void {
+    if (!this.expiredReads.has(kind)) this.expiredReads.set(kind, invariant);
   }
 
   condition(action: string, holds: boolean): void {

@@ -8,7 +8,10 @@ import type { StepArgs } from '../../../durable/machine/attempts.ts';
 export interface RunState<TWorld, TKinds extends AnyKind = AnyKind> {
   /** This run's copy of the scenario's `world`. */
   readonly world: TWorld;
-  /** The stored state of an entity; undefined if it does not exist. */
+  /**
+   * The stored state of an entity; undefined if it does not exist. If an invariant reads an entity
+   * that `forgetAfterMs` has deleted, a search that passes warns with `CHARTMESH_EXPIRED_STATE`.
+   */
   state<TKind extends TKinds>(kind: TKind, key: string): StateOf<TKind> | undefined;
 }
 

@@ -14,6 +14,8 @@ interface Stored {
   readonly write: WriteRequest;
   /** Null for a deleted entity. */
   readonly record: EntityRecord | null;
+  /** Whether `forgetAfterMs` has deleted the entity. */
+  readonly hasExpired: boolean;
   /** The idempotency keys of the events that the entity has processed, with their expiry. */
   readonly receipts: readonly StoredReceipt[];
   /** A hash of the deferred events that have gone to the store, since it last had none. */
@@ -47,7 +49,18 @@ export class StoredEntities {
     const skipped = (before?.revision ?? 0) - (write.replaces ?? before?.revision ?? 0);
     const revision = record === null ? 0 : (request.columns.revision ?? 0) + skipped;
     const queued = record?.deferred?.queued ? withQueued(before?.queued ?? '', request) : '';
-    this.#entities.set(id, { write: request, record, receipts, queued, generations, revision });
+    // Of the writes that delete an entity, only an expiry has `erasesHistory` (`removalOf`).
+    const hasExpired =
+      record === null && (request.erasesHistory !== undefined || before?.hasExpired === true);
+    this.#entities.set(id, {
+      write: request,
+      record,
+      hasExpired,
+      receipts,
+      queued,
+      generations,
+      revision,
+    });
     const changes = described.get(write) ?? changesOf(write, before?.write, this.normalize);
     described.set(write, changes);
     this.latest = changes.entity;
@@ -56,6 +69,10 @@ export class StoredEntities {
 
   has(entity: string): boolean {
     return this.#entities.has(entity);
+  }
+
+  hasExpired(kind: string, key: string): boolean {
+    return this.#entities.get(`${kind}/${key}`)?.hasExpired === true;
   }
 
   state(kind: string, key: string): unknown {

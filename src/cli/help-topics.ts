@@ -150,6 +150,9 @@ stored, without a warning.
 
 You can repeat an interrupted command. If \`send\` has the same --once both times, within the
 \`onceForMs\` of the kind, no entity gets the event twice.
+
+A job whose step has begun takes \`cancel\`, but that step continues with all its retries. \`send\`
+reports how many jobs continue. To end them, send '{"type":"cancel","abort":true}'.
 `,
   },
   {
@@ -160,6 +163,9 @@ You can repeat an interrupted command. If \`send\` has the same --once both time
 includes the attempt, last error and next retry of each step. For a halted entity it prints
 the message of the error and those of its causes. \`show NODE\` prints the node's status, and
 its machines by state.
+
+For a job, \`show\` also prints its trace: when it was created, who cancelled it, and the attempts,
+idempotency key and last error of the last five steps that have had a failed attempt.
 
 \`show\` follows each askEntity and runEntity to the entity that it waits for, and on to what
 that one waits for, up to 5 levels and 100 entities. It prints the state and the pending work
@@ -254,6 +260,12 @@ entity, or was last written by release 0.6.0 or earlier. \`reopen\` runs it unde
 
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.
+
+--now ends the backoff of a step, even one that \`retryAfterMs\` has asked for. The attempt has the
+same idempotency key, does not count against \`retries\`, and still waits for a permit of its limit.
+A \`sleep\` is not shortened. An entity is refused while a call of its step has timed out and is
+still running. With filters, such as --status delayed, the command skips halted entities, unless
+--halted or --cause selects them. --now cannot be combined with --event, --outputs or --restart.
 
 --restart is for invocations that hang. It aborts each running invocation, and starts it
 again with the same input and idempotency key. With filters it skips halted entities, unless

@@ -84,6 +84,7 @@ Options for managing entities and limits:
   --once ID              idempotency key: the event runs once per entity, however often it is sent
   --restart              \`retry\` restarts running invocations; \`backfill\` starts over
   --reset-attempts       \`retry\` resets the attempt count of a step, and keeps its idempotency key
+  --now                  \`retry\` ends the backoff of a step, and keeps its idempotency key
   --outputs use|discard  \`retry\` uses the outputs that a halt has kept, or calls their steps again
   --event EVENT          \`retry\` first gives the halted entity this event, such as cancel
   --output JSON          \`resolve\` ends the step with this output

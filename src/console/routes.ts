@@ -1,9 +1,17 @@
 /** Every route below `api/`, with the right that it needs. The handler enforces this table. */
 
 import { pause, resume } from './actions/limits.ts';
-import { forgetMany, keys, letterIds, retryMany, sendMany, takeLetters } from './actions/many.ts';
+import {
+  forgetMany,
+  keys,
+  letterIds,
+  retryMany,
+  runManyNow,
+  sendMany,
+  takeLetters,
+} from './actions/many.ts';
 import { schedule } from './actions/schedule.ts';
-import { forget, repair, repairPlan, resolve, retry, send } from './actions/single.ts';
+import { forget, repair, repairPlan, resolve, retry, runNow, send } from './actions/single.ts';
 import type { Drawings } from './drawing/drawings.ts';
 import type { ConsoleRight } from './protocol/views.ts';
 import { type Call, chartOf, totalOf } from './views/call.ts';
@@ -66,6 +74,8 @@ export const ROUTES = {
   // The same holds for `failed` and a handler of 0.6.0.
   'retry-failed': action('retry', retry),
   'retry-many-failed': action('retry', retryMany),
+  'run-now': action('retry', runNow),
+  'run-now-many': action('retry', runManyNow),
   'send-many': action('send', sendMany),
   'forget-many': action('forget', forgetMany),
   resend: action('deadLetters', takeLetters('resend')),

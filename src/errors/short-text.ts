@@ -31,9 +31,9 @@ export function thrownText(thrown: unknown): string {
 /**
  * Like `thrownText`, followed by the messages of the causes, as in `fetch failed: connect
  * ECONNREFUSED 10.0.0.7:443`. A cause that the result already contains is left out. The result
- * begins with `start`.
+ * begins with `start`. `hide` gets the whole text, before it is shortened.
  */
-export function explainedText(thrown: unknown, start = ''): string {
+export function explainedText(thrown: unknown, start = '', hide = (text: string) => text): string {
   return safely(() => {
     let text = start;
     let each = thrown;
@@ -46,7 +46,7 @@ export function explainedText(thrown: unknown, start = ''): string {
       // Node.js throws an `AggregateError` without a message when all addresses of a host fail.
       each = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
     }
-    return text || stringOf(thrown);
+    return hide(text || stringOf(thrown));
   });
 }
 

@@ -1,5 +1,6 @@
 /** Rows, views and causes as they leave a node: without secrets in errors and reports. */
 import type { InstanceRow } from './instances.ts';
+import type { JobTrace } from './job-trace.ts';
 import { redactedSender, redactedText } from './redacted-text.ts';
 import { shown, withoutQuoted } from './redaction.ts';
 import type { StoredTrouble } from './stored.ts';
@@ -29,7 +30,20 @@ export function unquotedView<TView extends InstanceView>(view: TView, secrets: r
   const notes = view.notes?.map((note) =>
     note.error ? { ...note, error: withoutQuoted(note.error, secrets) } : note,
   );
-  return { ...view, halted: hide(view.halted), invocations, ...(notes && { notes }) };
+  const trace = view.trace && withErrors(view.trace, (text) => withoutQuoted(text, secrets));
+  const optional = { ...(notes && { notes }), ...(trace && { trace }) };
+  return { ...view, halted: hide(view.halted), invocations, ...optional };
+}
+
+/** A trace is stored without secrets, but `secretNames` may have grown since. */
+function redactedTrace({ cancel, ...trace }: JobTrace, isSecret: IsSecret): JobTrace {
+  const by = cancel?.by ? redactedSender(cancel.by, isSecret) : null;
+  const hide = (text: string) => redactedText(text, isSecret);
+  return withErrors({ ...trace, cancel: cancel && { ...cancel, by } }, hide);
+}
+
+function withErrors(trace: JobTrace, hide: (text: string) => string): JobTrace {
+  return { ...trace, steps: trace.steps.map((step) => ({ ...step, error: hide(step.error) })) };
 }
 
 export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceView {
@@ -59,6 +73,7 @@ export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceVi
     invocations,
     ...(history && { history }),
     ...(notes && { notes }),
+    ...(view.trace && { trace: redactedTrace(view.trace, isSecret) }),
     ...backoff,
   };
 }

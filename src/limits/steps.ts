@@ -39,6 +39,8 @@ export const STEPS = {
    * change without real progress, as with a timestamp, still gives up.
    */
   maxExcusedAttempts: 1_000,
+  /** A node warns after this many failures in a row that have each counted as progress. */
+  excusedBeforeWarning: 20,
   /** An attempt that still holds its permit this long after its timeout has ignored its signal. */
   unsettledMs: 60_000,
   /**

@@ -110,6 +110,8 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   'retry-many-outputs': onCharge('retry', (key) => ({ ...batch(key), outputs: 'use' })),
   'retry-failed': onCharge('retry', () => ({ failed: true })),
   'retry-many-failed': onCharge('retry', (key) => ({ ...batch(key), failed: true })),
+  'run-now': onCharge('retry', () => ({})),
+  'run-now-many': onCharge('retry', batch),
   // The halted charge refuses the event, and the reply quotes its error.
   'send-many': onCharge('send', (key) => ({ ...batch(key), ...event })),
   'forget-many': onOrder('forget', batch),

@@ -7,6 +7,7 @@ import { limits } from '../../durable/limits.ts';
 import { storedHistory } from '../../durable/query/history.ts';
 import { fieldsOf } from '../../fields.ts';
 import { blockersIn, followAwaited, type ReadEntity } from '../../inventory/awaited.ts';
+import { traceOf } from '../../inventory/job-trace.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { readNumbered } from '../../operations/inventory/ids.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
@@ -128,7 +129,12 @@ function print({ target, printer }: BaseCall, found: Found, deadLetters: number)
   const { view, work } = found;
   const lines = viewLines({ ...found, id: target, now: systemClock.wallNow() });
   const isAwaiting = work.some(({ awaited }) => awaited !== undefined);
-  const facts = { ...view, ...(isAwaiting && { work, blockers: blockersIn(work) }) };
+  const trace = kindOfMachine(view.machine ?? '') && traceOf(view);
+  const facts = {
+    ...view,
+    ...(trace && { trace }),
+    ...(isAwaiting && { work, blockers: blockersIn(work) }),
+  };
   if (deadLetters === 0) return printer.say(lines, facts);
   const count = `${deadLetters}${deadLetters === MAX_LETTERS ? ' or more' : ''}`;
   const letters = `dead letters: ${count}; see them with: chartmesh ls dead-letters ${quoted(target)}`;

@@ -37,6 +37,8 @@ export interface Action {
   preview?(ids: ReadonlySet<string>): Promise<readonly string[]>;
   /** Further lines for the final summary. */
   summary?(): readonly string[];
+  /** Further fields for the summary of `--json`. */
+  facts?(): object;
   /** Resolves to whether it had an effect. */
   on(handle: Handle, key: string): Promise<boolean>;
 }
@@ -113,7 +115,10 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
     const result = bulk.result();
     const meaning = result.done > 0 && action.done ? [action.done] : [];
     const details = [...result.causes.map(causeLine), ...(action.summary?.() ?? [])];
-    printer.say([tallyText(result, action), ...details, ...meaning], result);
+    printer.say([tallyText(result, action), ...details, ...meaning], {
+      ...result,
+      ...action.facts?.(),
+    });
   }
   const { failed, noEffect } = bulk.counts;
   if (failed > 0) throw new SomeFailedError(failed, action);

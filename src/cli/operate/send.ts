@@ -2,12 +2,14 @@
 
 import type { AnyEventObject } from 'xstate';
 import type { EntityAskOptions } from '../../actors/refs/entity-ref.ts';
-import { preview } from '../../errors.ts';
+import { ClusterError, preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { isDropped, wasTaken } from '../../operations/handles.ts';
+import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
+import { handleOf, isDropped, wasTaken } from '../../operations/handles.ts';
 import type { Call, Command } from '../call/call.ts';
 import { orRoom } from '../call/room-target.ts';
 import { checkEntity, findEntity, findTarget, operatorOf, type Target } from '../call/targets.ts';
+import { ABORT_EVENT } from '../inspect/job-lines.ts';
 import {
   droppedBy,
   finishedEntity,
@@ -17,7 +19,8 @@ import {
 } from '../inspect/no-effect.ts';
 import { entityEventIn } from '../terminal/events.ts';
 import { UsageError } from '../terminal/failures.ts';
-import { actOnMany, isMany } from './many.ts';
+import { counted } from '../terminal/progress.ts';
+import { type Action, actOnMany, isMany, namingLines } from './many.ts';
 
 export const ask: Command = {
   takes: ['TARGET', 'EVENT'],
@@ -58,7 +61,11 @@ export const send: Command = {
       if (!isDropped(error)) throw error;
       warning = droppedBy(call, error);
     }
-    if (warning) call.warn(warning);
+    if (warning) return call.warn(warning);
+    if (!entity) return;
+    const continuing = new ContinuingJobs(event, call.options);
+    await continuing.check(handleOf(call.guest, entity.ref.kind), entity.ref.key);
+    noteContinuing(call, continuing);
   },
 };
 
@@ -77,22 +84,69 @@ export const post: Command = {
   },
 };
 
-function sendToMany(call: Call, options: EntityAskOptions): Promise<void> {
+async function sendToMany(call: Call, options: EntityAskOptions): Promise<void> {
   const { event, target } = call;
   const { type } = fieldsOf(event);
   if (target === '' || typeof type !== 'string') {
     throw new UsageError('with a filter, send takes a KIND and an event with a type');
   }
   const again = options.once === undefined ? '; without --once, a retry sends it again' : '';
-  return actOnMany(call, {
+  const continuing = new ContinuingJobs(event, call.options);
+  const action: Action = {
     will: `get the event ${preview(type)}${again}`,
     idle: 'dropped the event',
     again:
       options.once === undefined
         ? 'but only for those that lack the event: it had no --once'
         : 'with the same --once',
-    on: (handle, key) => wasTaken(handle.deliver(key, event, options)),
-  });
+    summary: () =>
+      namingLines(
+        continuing.keys.map((key) => `${target}/${key}`),
+        'not ended, because a step had begun',
+      ),
+    facts: () => (continuing.keys.length > 0 ? { continuing: continuing.keys.length } : {}),
+    on: async (handle, key) => {
+      const isTaken = await wasTaken(handle.deliver(key, event, options));
+      if (isTaken) await continuing.check(handle, key);
+      return isTaken;
+    },
+  };
+  try {
+    await actOnMany(call, action);
+  } finally {
+    noteContinuing(call, continuing);
+  }
+}
+
+class JobsContinueError extends ClusterError {
+  readonly code = 'JOBS_CONTINUE';
+  readonly hint: string;
+
+  constructor(message: string, hint: string) {
+    super(message);
+    this.hint = hint;
+  }
+}
+
+/** This is a note and not a warning, because `--strict` must not fail a cancel that has arrived. */
+function noteContinuing({ event, flags, note }: Call, { keys, unchecked }: ContinuingJobs): void {
+  if (keys.length > 0) {
+    const jobs = counted(keys.length, 'job continues', 'jobs continue');
+    const newOnce = flags.once === undefined ? '' : ', with another --once';
+    const hint =
+      fieldsOf(event).abort === true
+        ? 'An `atMostOnce` step that may have had its effect is never aborted. Wait for its outcome.'
+        : `To abort such a job, send ${ABORT_EVENT}${newOnce}. A call that has started may still take effect.`;
+    note(new JobsContinueError(`${jobs}, because a step that has begun keeps its retries`, hint));
+  }
+  if (unchecked > 0) {
+    const entities = counted(unchecked, 'entity', 'entities');
+    const hint =
+      'A job whose step has begun continues. Look for such jobs with `chartmesh ls entities --status active`.';
+    note(
+      new JobsContinueError(`${entities} took the event, and could not be read afterwards`, hint),
+    );
+  }
 }
 
 async function targetOf({ guest, target, options, flags }: Call): Promise<Target> {

@@ -5,6 +5,7 @@
 import * as v from 'valibot';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { Bulk } from '../../operations/bulk.ts';
+import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
 import type { Batch, BatchResult } from '../protocol/actions.ts';
@@ -68,10 +69,24 @@ export async function retryMany(call: Call, body: unknown): Promise<BatchResult>
   return actOnBatch(call, body, (handle, key) => handle.retry(key, options));
 }
 
+export async function runManyNow(call: Call, body: unknown): Promise<BatchResult> {
+  const options = { now: true, by: call.user.id };
+  // Only this status is sure to leave out the halted entities, which `retry` would resume.
+  const delayed = { ...call, place: { ...call.place, status: 'delayed' } };
+  return actOnBatch(delayed, body, (handle, key) => handle.retry(key, options));
+}
+
 export async function sendMany(call: Call, body: unknown): Promise<BatchResult> {
   const { event, once } = v.parse(SendBody, body);
   const options = { once, by: call.user.id };
-  return actOnBatch(call, body, (handle, key) => wasTaken(handle.deliver(key, event, options)));
+  const jobs = new ContinuingJobs(event, PATIENTLY);
+  const result = await actOnBatch(call, body, async (handle, key) => {
+    const isTaken = await wasTaken(handle.deliver(key, event, options));
+    if (isTaken) await jobs.check(handle, key);
+    return isTaken;
+  });
+  const [continuing, { unchecked }] = [jobs.keys.length, jobs];
+  return { ...result, ...(continuing > 0 && { continuing }), ...(unchecked > 0 && { unchecked }) };
 }
 
 export async function forgetMany(call: Call, body: unknown): Promise<BatchResult> {

@@ -7,6 +7,7 @@ import type { OpenWork } from '../../durable/executor/shown-work.ts';
 import { areConfirmed } from '../../durable/record/halted-calls.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { EntityError } from '../../errors/durable.ts';
+import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
 import {
   callsToConfirm,
   interventionText,
@@ -23,6 +24,8 @@ const UNCONFIRMED = {
   noEffect:
     'An atMostOnce call has halted the entity, and may have taken effect. Look at its latest error on its own page, and resolve or retry it there.',
 };
+
+const CONTINUES = 'The job has not ended: its step had begun, and continues with all its retries.';
 
 const STALE = 'No step was called, since the entity has changed after you opened this dialog.';
 
@@ -58,6 +61,15 @@ export async function retry(call: Call, body: unknown): Promise<Outcome> {
     throw error;
   }
   return overtaken(call, failed ? 'The job is no longer failed.' : 'The entity is not halted now.');
+}
+
+/** Ends the backoff of the entity's steps. */
+export async function runNow(call: Call): Promise<Outcome> {
+  const { handle, key } = await entityIn(call);
+  // `retry` would also resume a halted entity, whose error the user has not seen.
+  if ((await viewOf(call))?.halted) return { noEffect: 'The entity has halted meanwhile.' };
+  const hasEffect = await handle.retry(key, { now: true, by: call.user.id });
+  return hasEffect ? {} : { noEffect: 'No step of the entity is in a backoff now.' };
 }
 
 /** Undefined if the entity is missing or cannot be read now. The action reports that itself. */
@@ -117,7 +129,9 @@ export async function send(call: Call, body: unknown): Promise<Outcome> {
   // An event would create the entity, if its kind has an `input`.
   if (!(await handle.get(key).snapshot())) return GONE;
   await handle.deliver(key, event, { once, by: call.user.id });
-  return {};
+  const continuing = new ContinuingJobs(event);
+  await continuing.check(handle, key);
+  return continuing.keys.length > 0 ? { remark: CONTINUES } : {};
 }
 
 export async function forget(call: Call, body: unknown): Promise<Outcome> {

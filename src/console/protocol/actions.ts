@@ -31,6 +31,10 @@ export interface BatchResult {
   readonly failed: number;
   /** Those that were counted, and no longer matched when their turn came. */
   readonly unmatched: number;
+  /** Those of `done` that have taken `cancel`, and whose step continues. Missing if none. */
+  readonly continuing?: number;
+  /** Those of `done` that have taken `cancel`, and could not be read afterwards. Missing if none. */
+  readonly unchecked?: number;
   readonly causes: readonly {
     readonly cause: string;
     readonly count: number;

@@ -8,6 +8,7 @@ import type { Chart } from '../../inventory/chart.ts';
 import { FAILED_STATE, failureIn } from '../../inventory/failed-jobs.ts';
 import { isAtRest } from '../../inventory/finished-states.ts';
 import { holderText } from '../../inventory/holder.ts';
+import { isCancelPending, traceOf } from '../../inventory/job-trace.ts';
 import { logicName } from '../../inventory/labels.ts';
 import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
 import { shown } from '../../inventory/redaction.ts';
@@ -18,7 +19,7 @@ import type { FoundView, MachineTotal } from '../problems/source.ts';
 import { kindOf } from '../protocol/place.ts';
 import type { InstanceView, Missing, Revealed, Status, Work } from '../protocol/views.ts';
 import { firstBlocker } from './blockers.ts';
-import { type Call, chartOf, entityIn, missingMachine, totalOf } from './call.ts';
+import { type Call, chartOf, entityIn, missingMachine, senderIn, totalOf } from './call.ts';
 import { lettersOf } from './letters.ts';
 import { unquotedHistory } from './quoted.ts';
 import { rowOf } from './rows.ts';
@@ -70,11 +71,20 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
       output: kept.output,
     })),
     isAbortable: isAbortable(chart),
+    ...(isEntity && jobPartsOf(call, view)),
     letters: stored?.letters ?? [],
     hasHistory: view.history !== undefined,
     timeline,
     notes: (view.notes ?? []).map((note) => noteOf(call, note)),
   };
+}
+
+function jobPartsOf(call: Call, view: FoundView): Pick<InstanceView, 'trace' | 'isCancelPending'> {
+  const trace = traceOf(view);
+  if (!trace) return {};
+  const cancel = trace.cancel && { ...trace.cancel, by: senderIn(call, trace.cancel.by) };
+  const isPending = view.halted === null && isCancelPending(view);
+  return { trace: { ...trace, cancel }, ...(isPending && { isCancelPending: true }) };
 }
 
 function pausedIn({ scene }: Call): readonly string[] {

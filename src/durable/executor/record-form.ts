@@ -16,6 +16,7 @@ import type {
   StoredAsk,
   StoredRequest,
 } from '../record/entity-record.ts';
+import { type TraceParts, traceIn, traceParts } from '../record/job-trace.ts';
 import { addressIn, addressParts } from '../record/message.ts';
 import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
 import { ShortLivedMap } from '../support/short-lived-map.ts';
@@ -86,7 +87,8 @@ type RecordParts = readonly [
     spilledUntil: number,
     asks: AskParts[],
     firedAt?: number,
-    nested?: EntityRecord['nested'],
+    nested?: EntityRecord['nested'] | null,
+    jobTrace?: TraceParts,
   ],
 ];
 
@@ -177,7 +179,7 @@ export class RecordForm {
   #write(record: Unwritten, resolver: ReferenceResolver, limits: SizeLimits): Uint8Array {
     const { root, delays, spent, effects, life, at, counter, firedAt, deferred } = record;
     const own = spent?.length ? { root, delays, spent } : { root, delays };
-    const { parent, failedStep } = record;
+    const { parent, failedStep, jobTrace } = record;
     const linked = parent ? { ...own, parent } : own;
     const state = failedStep ? { ...linked, failedStep } : linked;
     const held = new ShortLivedMap<string, number>();
@@ -193,8 +195,11 @@ export class RecordForm {
     };
     const bookkeeping = () => {
       const { asks, spilledUntil, nested } = record.asks(held);
-      const rare = nested?.length ? [firedAt ?? 0, nested] : firedAt ? [firedAt] : [];
-      return [life, at, counter, spilledUntil, asks.map(askParts), ...rare];
+      const common = [life, at, counter, spilledUntil, asks.map(askParts)];
+      if (jobTrace)
+        return [...common, firedAt ?? 0, nested?.length ? nested : null, traceParts(jobTrace)];
+      if (nested?.length) return [...common, firedAt ?? 0, nested];
+      return firedAt ? [...common, firedAt] : common;
     };
     const parts = [
       {
@@ -229,7 +234,7 @@ export class RecordForm {
     const [
       { root, delays, spent = [], deferred, parent, failedStep },
       effects,
-      [life, at, counter, spilledUntil, stored, firedAt, nested],
+      [life, at, counter, spilledUntil, stored, firedAt, nested, trace],
     ] = parts as RecordParts;
     const asks = stored.map(([id, print, answer, until, isLent, back]) => {
       return { id, print, answer, until, isLent, back: addressIn(back) };
@@ -249,6 +254,7 @@ export class RecordForm {
       ...(deferred && { deferred }),
       ...(parent && { parent }),
       ...(failedStep && { failedStep }),
+      ...(trace !== undefined && { jobTrace: traceIn(trace) }),
       messages: [],
     };
   }

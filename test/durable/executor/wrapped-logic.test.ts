@@ -47,6 +47,8 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     releaseDeferred: () => {},
     transitions: null,
     wasHalted: false,
+    jobTrace: null,
+    traceFailure: () => {},
     crash: null,
     clock,
     admissions: new Admissions(clock, {

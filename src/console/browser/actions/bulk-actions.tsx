@@ -15,6 +15,7 @@ import {
   forgetOptions,
   OutputFields,
   RetryFields,
+  RunNowNote,
   retryOptions,
 } from './fields.tsx';
 
@@ -82,6 +83,22 @@ export function RetryAllDialog({ place }: { place: Place }) {
       </p>
       <OutputFields areKept={false} />
       <RetryFields />
+    </BulkDialog>
+  );
+}
+
+export function RunAllNowDialog({ place }: { place: Place }) {
+  const delayed = { ...place, status: 'delayed' };
+  return (
+    <BulkDialog
+      verb="Run"
+      nouns={ENTITIES}
+      place={delayed}
+      routes={['keys', 'run-now-many']}
+      afterwards="An attempt may fail again. An entity that was not in a backoff is unchanged."
+    >
+      <Selection place={delayed} />
+      <RunNowNote />
     </BulkDialog>
   );
 }

@@ -144,12 +144,14 @@ function sumOf(a: BatchResult, b: BatchResult): BatchResult {
     noEffect: a.noEffect + b.noEffect,
     failed: a.failed + b.failed,
     unmatched: a.unmatched + b.unmatched,
+    continuing: (a.continuing ?? 0) + (b.continuing ?? 0),
+    unchecked: (a.unchecked ?? 0) + (b.unchecked ?? 0),
     causes: [...causes.values()].sort((x, y) => y.count - x.count).slice(0, MAX_CAUSES),
   };
 }
 
 function Progress({ result, total }: { result: BatchResult; total: number }) {
-  const { done, noEffect, failed, unmatched, causes } = result;
+  const { done, noEffect, failed, unmatched, causes, continuing = 0, unchecked = 0 } = result;
   const others = Object.entries({ unchanged: noEffect, failed, 'no longer matched': unmatched })
     .filter(([, count]) => count > 0)
     .map(([what, count]) => `, ${number(count)} ${what}`);
@@ -157,6 +159,19 @@ function Progress({ result, total }: { result: BatchResult; total: number }) {
     <>
       <progress aria-label="Progress" max={total} value={done + noEffect + failed + unmatched} />
       <p role="status">{`${number(done)} of ${number(total)} done${others.join('')}`}</p>
+      {continuing > 0 && (
+        <p class="callout warn">
+          {counted(continuing, 'job continues', 'jobs continue')}, because a step that has begun
+          keeps its retries. To end such a job, choose <b>Cancel all</b> and then{' '}
+          <b>Abort the step</b>. An <code>atMostOnce</code> attempt is never aborted.
+        </p>
+      )}
+      {unchecked > 0 && (
+        <p class="callout warn">
+          {counted(unchecked, 'entity', 'entities')} could not be read after the event, and may
+          continue. Look at those that are still active.
+        </p>
+      )}
       {causes.map(({ cause, count, ids }) => (
         <p key={cause} class="callout alarm">
           {`${number(count)} failed: ${cause} (such as ${ids.join(', ')})`}

@@ -17,6 +17,7 @@ import {
   forgetOptions,
   OutputFields,
   RetryFields,
+  RunNowNote,
   retryOptions,
   routeFor,
 } from './fields.tsx';
@@ -82,6 +83,20 @@ export function RetryFailedDialog({ entity, error }: Omit<RetryProps, 'hasOutput
     >
       <p class="callout alarm">{error}</p>
       <FailedRetryNote />
+    </Dialog>
+  );
+}
+
+export function RunNowDialog({ entity }: { entity: Entity }) {
+  const report = `The next attempt of ${idOf(entity)} is queued.`;
+  return (
+    <Dialog
+      title={`Run ${idOf(entity)} now`}
+      action="Run now"
+      isSingleUse
+      submit={() => act('run-now', entity, {}, report)}
+    >
+      <RunNowNote />
     </Dialog>
   );
 }

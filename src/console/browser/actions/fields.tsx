@@ -113,6 +113,21 @@ export function ForgetFields() {
 
 export const forgetOptions = (fields: Fields) => ({ purge: fields('purge') !== '' });
 
+export function RunNowNote() {
+  return (
+    <>
+      <p>
+        A step that waits for a retry makes its next attempt now, with the same idempotency key. The
+        attempt does not count against its retries.
+      </p>
+      <p class="soft">
+        This overrides a wait that the provider has asked for. The step still waits while its limit
+        is paused or full, and a sleep is not shortened.
+      </p>
+    </>
+  );
+}
+
 export function FailedRetryNote() {
   return (
     <>

@@ -23,6 +23,7 @@ import { Tree } from '../parts/tree.tsx';
 import { commandFor, duration, messageOf, titleOf } from '../parts/words.ts';
 import { Letters } from './letters.tsx';
 import { TimelineCard, useTimeline } from './timeline.tsx';
+import { TraceCard } from './trace.tsx';
 import { WaitingCard } from './waiting.tsx';
 
 const BADGES: Readonly<Record<Status | 'blocked', readonly [Tone, string]>> = {
@@ -69,6 +70,13 @@ export function InstancePage({ view }: { view: InstanceView }) {
       </Heading>
       <Verdict view={view} entity={entity} />
       {entity && view.failure && <Failure entity={entity} error={view.failure} />}
+      {view.isCancelPending && (
+        <Remark>
+          This job was cancelled, but its step had begun, and continues with all its retries. To end
+          it, choose <b>Cancel run</b> and then <b>Abort the step</b>. An <code>atMostOnce</code>{' '}
+          attempt is never aborted.
+        </Remark>
+      )}
       {view.hasWaitingCreation && (
         <Remark>
           A creation waits under this key. If you delete the entity and keep its messages, a new run
@@ -86,6 +94,7 @@ export function InstancePage({ view }: { view: InstanceView }) {
         </Card>
         <div class="stack">
           <WaitingCard view={view} entity={entity} />
+          {view.trace && <TraceCard trace={view.trace} />}
           <TimelineCard view={view} timeline={timeline} mark={setMarked} />
           <Data view={view} isEntity={entity !== null} />
           {letters.length > 0 && (

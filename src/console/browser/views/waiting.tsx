@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import type { InstanceView, Work } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
-import { type Entity, labelOf, ResolveDialog } from '../actions/entity-dialogs.tsx';
+import { type Entity, labelOf, ResolveDialog, RunNowDialog } from '../actions/entity-dialogs.tsx';
 import { deferredByType } from '../parts/deferred.ts';
 import { Age, Badge, Card, EntityLink, Icon, type IconName } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
@@ -125,8 +125,19 @@ function WorkItem({ work, entity, isHalted, hasSucceeded }: WorkProps) {
       </Item>
     );
   }
+  const runNow = entity && !isHalted && status === 'paused' && (
+    <ActionButton right="retry" look="small" dialog={<RunNowDialog entity={entity} />}>
+      Run now
+    </ActionButton>
+  );
+  const actions = resolve && (
+    <>
+      {runNow}
+      {resolve}
+    </>
+  );
   return (
-    <Item icon="step" aside={resolve}>
+    <Item icon="step" aside={actions}>
       <b>{labelOf(work)}</b>{' '}
       <span class="soft">
         {isHalted && hasSucceeded ? 'succeeded; its output is kept' : attemptOf(work, isHalted)}

@@ -62,6 +62,7 @@ export interface Parts {
   readonly haltedCalls?: readonly HaltedCall[] | undefined;
   readonly haltError?: Envelope['haltError'];
   readonly outputs?: Envelope['outputs'];
+  readonly haltTrace?: Envelope['haltTrace'];
   /**
    * The hash of the input of `create`. It is stored with the record, so that a repeated `create`
    * with the same input is recognised. Only the write that creates the entity sets it.
@@ -325,12 +326,13 @@ export class StoredEntity {
   ): Promise<void> {
     const row = this.#sameRow();
     const notes = this.#notesWith(parts);
-    const { haltedCalls, haltError, outputs } = parts;
-    const fields = (notes || haltedCalls || haltError || outputs) && {
+    const { haltedCalls, haltError, outputs, haltTrace } = parts;
+    const fields = (notes || haltedCalls || haltError || outputs || haltTrace) && {
       ...(notes && { notes }),
       ...(haltedCalls && { haltedCalls }),
       ...(haltError && { haltError }),
       ...(outputs && { outputs }),
+      ...(haltTrace && { haltTrace }),
     };
     const body = fields && row.body ? this.#host.envelopes.withFields(row.body, fields) : row.body;
     const rewritten = {

@@ -16,6 +16,7 @@ import type {
 import type { RecordCodec } from '../../record/record-codec.ts';
 import type { Admissions } from './admission.ts';
 import type { HaltWatch, OpenAttempt } from './halt-watch.ts';
+import type { JobTracer, TracedFailure } from './job-tracer.ts';
 
 /**
  * The events that `effectFailed` has created, each of which makes an actor fail. They are
@@ -102,6 +103,8 @@ export interface EffectHost {
   failedStep?: FailedStep | undefined;
   /** Set while a failed sequence enters its step again, which then continues this call. */
   retriedStep?: FailedStep | undefined;
+  /** Null unless the entity is a sequence. */
+  readonly jobTrace: JobTracer | null;
   readonly clock: Clock;
   readonly admissions: Admissions;
   readonly attempts: RunningAttempts;
@@ -174,8 +177,10 @@ export interface EffectHost {
   moved(): void;
   /** Reports a fault that does not stop the entity and that no caller would see. */
   warn(error: unknown): void;
-  /** Reports a failed attempt of a step to the node. */
+  /** Reports a failed attempt of a step to the node, and adds it to the trace of a job. */
   attemptFailed(failure: FailedAttempt): void;
+  /** Adds a failed attempt to the trace of a job, without reporting it. */
+  traceFailure(failure: TracedFailure): void;
   /**
    * Called when the root machine throws on an incoming event before that event has had any effect.
    * Returns true if only the event is refused, and the machine continues with its previous

@@ -55,7 +55,7 @@ export function outlineOf(
 }
 
 function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
-  const { at: _at, firedAt: _fired, spilledUntil: _spilled, ...kept } = record;
+  const { at: _at, firedAt: _fired, spilledUntil: _spilled, jobTrace: _trace, ...kept } = record;
   const { root, delays, deferred, asks, ...others } = kept;
   const replyBytes = asks.reduce((sum, { answer }) => sum + (answer?.length ?? 0), 0);
   // A stored reply matters only by its expiry, which may cause a write or postpone a deletion.

@@ -9,7 +9,7 @@ import type { Place } from '../../src/console/protocol/place.ts';
 import { RIGHTS } from '../../src/console/protocol/views.ts';
 import { ROUTES } from '../../src/console/routes.ts';
 import { defineKind, entities, limits } from '../../src/durable/index.ts';
-import { cron } from '../../src/machine.ts';
+import { cron, sequence } from '../../src/machine.ts';
 import { ADMIN, consoleOf, type Sent } from './client.ts';
 import { openMailRoom } from './mail-room.ts';
 import { openTeaShop, SECRETS, type TeaShop } from './tea-shop.ts';
@@ -25,6 +25,15 @@ let blockedCharge = '';
 let serial = 0;
 
 const [orders, charges] = [{ machine: 'entity:orders' }, { machine: 'entity:charges' }];
+const hookKind = defineKind({
+  name: 'hooks',
+  machine: sequence()
+    .step('call', () => Promise.reject(new Error('503')), {
+      minDelayMs: 3_600_000,
+      maxDelayMs: 3_600_000,
+    })
+    .done(),
+});
 const reads = (...places: readonly Place[]): Row => ({
   right: null,
   requests: () => places.map((place) => ({ place })),
@@ -49,6 +58,18 @@ function onOrder(right: ConsoleRight, bodyFor: (key: string) => Promise<object> 
     return [{ place: { ...orders, key }, body: await bodyFor(key) }];
   };
   return { right, requests };
+}
+
+/** An action on a new job whose step is in a backoff. */
+function onBackoff(bodyFor: (key: string) => object): Row {
+  const requests = async () => {
+    serial += 1;
+    const key = `h-${serial}`;
+    const hook = await entities(shop.cluster, hookKind).create(key, {});
+    await expect.poll(async () => (await hook.snapshot())?.steps?.[0]?.status).toBe('paused');
+    return [{ place: { machine: 'entity:hooks', key }, body: bodyFor(key) }];
+  };
+  return { right: 'retry', requests };
 }
 
 /** The limit is paused by another user, so that both a pause and a resume change it. */
@@ -110,8 +131,8 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   'retry-many-outputs': onCharge('retry', (key) => ({ ...batch(key), outputs: 'use' })),
   'retry-failed': onCharge('retry', () => ({ failed: true })),
   'retry-many-failed': onCharge('retry', (key) => ({ ...batch(key), failed: true })),
-  'run-now': onCharge('retry', () => ({})),
-  'run-now-many': onCharge('retry', batch),
+  'run-now': onBackoff(() => ({})),
+  'run-now-many': onBackoff(batch),
   // The halted charge refuses the event, and the reply quotes its error.
   'send-many': onCharge('send', (key) => ({ ...batch(key), ...event })),
   'forget-many': onOrder('forget', batch),
@@ -136,6 +157,7 @@ beforeAll(async () => {
     schedule: cron('0 3 29 2 *', 'UTC'),
   };
   await entities(shop.cluster, defineKind(reports)).started;
+  await entities(shop.cluster, hookKind).started;
   blockedCharge = await shop.block('blocked', { provider: 'leaks' });
   await (await shop.place('paid')).ask({ type: 'pay' });
   await shop.reaches('paid', 'shipping');
@@ -158,6 +180,7 @@ describe.each(Object.entries(TABLE))('%s', (route, { right, requests: prepare })
   async function refusals(changed: (sent: Sent) => Sent) {
     const { send } = consoleOf(shop.cluster);
     const stored = async ({ place: { machine, key } = {} }: Sent) => {
+      if (key?.startsWith('h-')) return entities(shop.cluster, hookKind).get(key).snapshot();
       const kind = machine === charges.machine ? shop.charges : shop.orders;
       if (!key) return (await limits(shop.cluster).list()).map(({ paused }) => paused);
       return [(await kind.get(key).snapshot())?.revision, await kind.deadLetters({ key })];

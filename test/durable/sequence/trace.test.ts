@@ -1,0 +1,197 @@
+/** The trace of a job, as the operators' tools get it from a node. */
+import { expect, test } from 'vitest';
+import { JobTracer } from '../../../src/durable/executor/logic/job-tracer.ts';
+import { RecordForm } from '../../../src/durable/executor/record-form.ts';
+import { type AnyKind, defineKind, migrateAll } from '../../../src/durable/index.ts';
+import { NOTHING_FOREIGN } from '../../../src/durable/record/envelope.ts';
+import { type JobTrace, UNKNOWN_TRACE } from '../../../src/inventory/job-trace.ts';
+import { isSecretName } from '../../../src/inventory/redaction.ts';
+import { type StepArgs, sequence } from '../../../src/machine.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
+import { KindSite } from '../entities/kind-site.ts';
+
+const QUICK = { minDelayMs: 10, maxDelayMs: 10 };
+const HOURLY = { minDelayMs: 3_600_000, maxDelayMs: 3_600_000 };
+const DATE = 1_800_000_000_000;
+
+async function started(machine: AnyKind['machine'], input: object = {}) {
+  const kind = defineKind({ name: 'jobs', machine });
+  const site = await KindSite.start([kind]);
+  await site.create(kind, 'j', input);
+  const trace = async () => {
+    const reader = new InventoryReader(site.sim.node('n1').cluster);
+    return (await site.sim.settle(reader.show({ machine: 'entity:jobs', key: 'j' })))?.trace;
+  };
+  return { site, kind, trace, jobs: () => site.of(kind) };
+}
+
+const failsUntil =
+  (success: number) =>
+  ({ attempt }: StepArgs<unknown>) => {
+    if (attempt < success) throw new TypeError(`no luck in attempt ${attempt}`);
+  };
+const jobOf = (run: (args: StepArgs<unknown>) => unknown, options: object) =>
+  sequence().step('send', run, options).done();
+
+test('a finished job keeps the attempts, key and last error of each step that has failed', async () => {
+  const machine = sequence()
+    .step('render', () => {})
+    .step('send', failsUntil(8), QUICK)
+    .done();
+  const { site, kind, trace } = await started(machine);
+  await site.crash();
+  expect(await trace()).toEqual({
+    createdAt: expect.any(Number),
+    cancel: null,
+    earlier: 0,
+    steps: [
+      {
+        name: 'send',
+        key: expect.stringMatching(/^jobs\/j\/.{8}#2$/),
+        attempts: 8,
+        failedAttempt: 7,
+        failedAt: expect.any(Number),
+        error: 'TypeError: no luck in attempt 7',
+        frame: expect.stringMatching(/trace\.test\.ts:\d+:\d+/),
+      },
+    ],
+  });
+  expect(JSON.stringify(await site.snapshot(kind, 'j'))).not.toMatch(/luck|createdAt/);
+});
+
+test('an attempt that halts the job counts, also after a migration and a retry', async () => {
+  const machine = jobOf(failsUntil(3), { retries: 0 });
+  const { site, jobs, trace } = await started(machine);
+  expect((await trace())?.steps).toMatchObject([{ attempts: 1, failedAttempt: 1 }]);
+  const next = defineKind({ name: 'jobs', machine, version: 2, migrate: { 1: {} } });
+  site.kinds = [next];
+  await site.crash();
+  expect(await site.run(migrateAll(next, { store: site.sim.store }))).toMatchObject({
+    migrated: 1,
+  });
+  expect((await trace())?.steps).toMatchObject([{ attempts: 1 }]);
+  await site.run(jobs().retry('j'));
+  expect((await trace())?.steps).toMatchObject([{ attempts: 2, failedAttempt: 2 }]);
+  await site.run(jobs().retry('j'));
+  expect((await trace())?.steps).toMatchObject([{ attempts: 3, failedAttempt: 2 }]);
+});
+
+test('a resolved halt stays in the trace', async () => {
+  const { site, jobs, trace } = await started(jobOf(failsUntil(2), { atMostOnce: true }));
+  await site.run(jobs().resolve('j', 'send', { output: undefined }));
+  expect((await trace())?.steps).toMatchObject([{ error: 'TypeError: no luck in attempt 1' }]);
+});
+
+test('an attempt that a crash has interrupted counts, and has no frame', async () => {
+  const hangsOnce = ({ attempt }: StepArgs<unknown>) => attempt > 1 || new Promise(() => {});
+  const { site, trace } = await started(jobOf(hangsOnce, {}));
+  await site.crash();
+  await site.sim.advance(30_000);
+  expect((await trace())?.steps).toMatchObject([
+    { attempts: 2, error: expect.stringContaining('was interrupted'), frame: null },
+  ]);
+});
+
+test('retry with failed continues the trace, and a new run starts an empty one', async () => {
+  let success = 2;
+  const send = (args: StepArgs<unknown>) => failsUntil(success)(args);
+  const { site, kind, jobs, trace } = await started(jobOf(send, { retries: 0, mayFail: 'always' }));
+  const first = await trace();
+  await site.run(jobs().retry('j', { failed: true }));
+  expect(await trace()).toMatchObject({ createdAt: first?.createdAt, steps: [{ attempts: 2 }] });
+  success = 1;
+  await site.create(kind, 'j', {}, { ifExists: 'replaceFinished' });
+  expect(await trace()).toMatchObject({ steps: [] });
+  expect((await trace())?.createdAt).toBeGreaterThan(first?.createdAt ?? 0);
+});
+
+test('the first cancel is kept, until another one ends the job', async () => {
+  const { site, jobs, trace } = await started(jobOf(failsUntil(9), HOURLY));
+  const senders = [];
+  for (const [by, abort] of Object.entries({ ada: false, bob: false, cy: true, dan: true })) {
+    await site.run(jobs().deliver('j', { type: 'cancel', abort }, { by }));
+    senders.push((await trace())?.cancel?.by);
+  }
+  expect(senders).toEqual(['ada', 'ada', 'cy', 'cy']);
+});
+
+test('it holds the last five steps, and counts the earlier ones', async () => {
+  const machine = sequence()
+    .each('send', () => [1, 2, 3, 4, 5, 6, 7], failsUntil(2), QUICK)
+    .done();
+  const { steps = [], earlier } = (await (await started(machine)).trace()) ?? {};
+  expect([steps.map(({ key }) => key.slice(-2)).join(''), earlier]).toEqual(['#3#4#5#6#7', 2]);
+});
+
+test('a long secret that only the input of the step has is hidden before the error is cut', async () => {
+  const send = ({ input, attempt }: StepArgs<{ token: string }>) => {
+    if (attempt === 1) throw new Error(`${input.token} is refused for ada@example.com`);
+  };
+  const machine = sequence()
+    .each('send', () => [{ token: 'abc'.repeat(700) }], send, QUICK)
+    .done();
+  const { trace } = await started(machine);
+  expect((await trace())?.steps[0]?.error).toBe('Error: [hidden] is refused for [hidden]');
+});
+
+function tracedWith(error: unknown) {
+  const tracer = new JobTracer(UNKNOWN_TRACE, isSecretName);
+  tracer.failed({ step: 'send', key: 'k', attempt: 1, error }, DATE, []);
+  return tracer.trace.steps[0];
+}
+
+test('the frame is the first one outside Node.js, node_modules and the message', () => {
+  const message = 'remote error\n    at handler (/srv/remote.js:1:1)';
+  const frames = [
+    'new Promise (<anonymous>)',
+    'fetch (node:internal/deps/undici:9:9)',
+    'request (C:\\app\\node_modules\\got\\index.js:2:2)',
+    'async send (file:///app/mail.js:12:7)',
+    'main (file:///app/main.js:3:3)',
+  ];
+  const stack = [`Error: ${message}`, ...frames].join('\n    at ');
+  expect(tracedWith({ message, stack })?.frame).toBe('async send (file:///app/mail.js:12:7)');
+});
+
+test('values that are not errors are traced too, even if their getters throw', () => {
+  const broken = Object.defineProperty(new Error('503'), 'stack', {
+    get: () => {
+      throw new Error('no stack');
+    },
+  });
+  expect(['503', undefined, broken].map(tracedWith)).toMatchObject([
+    { error: '503', frame: null },
+    { error: 'undefined', frame: null },
+    { error: 'Error: 503', frame: null },
+  ]);
+});
+
+/** The bytes that the trace adds to a record. */
+function addedBytes(jobTrace: JobTrace): number {
+  const form = new RecordForm(NOTHING_FOREIGN);
+  const record = {
+    ...{ life: 'life', at: DATE, counter: 1, root: { status: 'done' } },
+    ...{ delays: [], spent: [], effects: [], asks: () => ({ asks: [], spilledUntil: 0 }) },
+  };
+  const resolver = { locate: () => null, replyTo: () => ({}) };
+  const without = form.write(record, resolver).length;
+  const bytes = form.write({ ...record, jobTrace }, resolver);
+  expect(form.read(bytes).jobTrace).toEqual(jobTrace);
+  return bytes.length - without;
+}
+
+test('a job without a failure or a cancel stores 11 more bytes', () => {
+  expect(addedBytes({ ...UNKNOWN_TRACE, createdAt: DATE })).toBe(11);
+});
+
+test.each([1, 30, 60, 5_000])('with strings of %i characters, it stays within 2 kB', (length) => {
+  const tracer = new JobTracer({ ...UNKNOWN_TRACE, createdAt: DATE }, isSecretName);
+  const text = '😀'.repeat(length);
+  const error = { message: text, stack: `Error\n    at ${text}:1:1` };
+  tracer.cancelled(DATE, text);
+  for (let index = 0; index < 9; index += 1) {
+    tracer.failed({ step: text, key: index + text, attempt: 100_000, error }, DATE, []);
+    expect(addedBytes(tracer.trace)).toBeLessThanOrEqual(2_048);
+    expect(tracer.trace.steps.at(-1)?.key).toMatch(new RegExp(`^${index}`));
+  }
+});

@@ -9,7 +9,7 @@ const heavy = limit('heavy', { perNode: 1 });
 export const thumbnailKind = defineKind({
   ...forWorkers,
   name: 'thumbnails',
-  machine: sequence<{ file: string }>()
+  machine: sequence<{ album: string; file: string }>()
     .step('resize', ({ input, key, signal }) => resize(input.file, key, signal), {
       limit: light,
       retries: 2,

@@ -2,9 +2,9 @@
 // platform. docs/entities/workers.md walks through the service.
 import { createInterface } from 'node:readline';
 import { Instance } from '../services/platform/instance.ts';
-import { bill, outage, providerUrl } from './provider.ts';
+import { bill, outage, providerUrl, requests, throttle } from './provider.ts';
 
-const USAGE = 'type import, stop, start, outage or bill, or press Ctrl+C';
+const USAGE = 'type import, stop, start, outage, throttle, requests or bill, or press Ctrl+C';
 const { PORT = '8000' } = process.env;
 const origin = `http://127.0.0.1:${PORT}`;
 const launch = (file: string, name: string) =>
@@ -41,7 +41,9 @@ async function exit(code: number): Promise<void> {
   process.exit(code);
 }
 
-const commands = new Map(Object.entries({ import: importAlbum, start, stop, outage, bill }));
+const commands = new Map(
+  Object.entries({ import: importAlbum, start, stop, outage, throttle, requests, bill }),
+);
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void exit(0));
 
 try {

@@ -6,8 +6,9 @@ export async function resize(file: string, key: string, signal: AbortSignal): Pr
   await sleep(500, undefined, { signal });
   if (/[05]0\.jpg$/.test(file)) throw new Error(`${file} has no JPEG header`);
   const request = { method: 'POST', headers: { 'idempotency-key': key }, signal };
-  const { ok, status } = await fetch(`${process.env.PROVIDER_URL}/${file}`, request);
-  if (!ok) throw new Error(`${status} from the image provider`);
+  const { ok, status, headers } = await fetch(`${process.env.PROVIDER_URL}/${file}`, request);
+  const retryAfterMs = Number(headers.get('retry-after')) * 1_000;
+  if (!ok) throw Object.assign(new Error(`${status} from the image provider`), { retryAfterMs });
 }
 
 export function encodeScene(signal: AbortSignal): Promise<void> {

@@ -9,7 +9,7 @@ const later = { wait: false, ifExists: 'replaceFinished' } as const;
 
 export async function importAlbum(album: string): Promise<void> {
   const files = Array.from({ length: 200 }, (_, index) => `${album}-${index}.jpg`);
-  await Promise.all(files.map((file) => thumbnails.create(file, { file }, later)));
+  await Promise.all(files.map((file) => thumbnails.create(file, { album, file }, later)));
   await videos.create(`${album}.mp4`, { scenes: 10 }, later);
 }
 

@@ -21,7 +21,7 @@ export class ContinuingJobs {
     this.#options = options;
   }
 
-  /** Call it after the entity has taken the event. It never rejects, since the event has arrived. */
+  /** Call it after the entity has taken the event. It never rejects: the event has arrived. */
   async check(handle: Handle, key: string): Promise<void> {
     if (!this.#mayContinue) return;
     try {

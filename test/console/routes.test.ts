@@ -1,7 +1,7 @@
 // @module-tag slow
 /** Checks each route against each security rule. A route without a row here does not compile. */
 
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import type { ConsoleRight, ConsoleUser } from '../../src/console/index.ts';
 import type { Plan } from '../../src/console/protocol/actions.ts';
@@ -65,8 +65,11 @@ function onBackoff(bodyFor: (key: string) => object): Row {
   const requests = async () => {
     serial += 1;
     const key = `h-${serial}`;
-    const hook = await entities(shop.cluster, hookKind).create(key, {});
-    await expect.poll(async () => (await hook.snapshot())?.steps?.[0]?.status).toBe('paused');
+    const hook = await entities(shop.cluster, hookKind).create(key);
+    await vi.waitUntil(
+      async () => (await hook.snapshot())?.steps?.[0]?.status === 'paused',
+      30_000,
+    );
     return [{ place: { machine: 'entity:hooks', key }, body: bodyFor(key) }];
   };
   return { right: 'retry', requests };

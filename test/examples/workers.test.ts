@@ -18,6 +18,7 @@ import { freePort } from '../support/free-port.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 
 const PATIENT = { timeout: 120_000, interval: 250 };
+const THUMBNAILS = 'entity:thumbnails';
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 
 test('the guide shows the files of the example', () => {
@@ -51,6 +52,18 @@ async function started() {
     return ((await response.json()) as Live<Overview>).view;
   };
   return { file, port, printed, overview, type: (line: string) => child.stdin?.write(`${line}\n`) };
+}
+
+async function openPage() {
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
+  page.setDefaultTimeout(PATIENT.timeout);
+  const folder = process.env.WORKERS_PICTURES;
+  const picture = async (name: string) =>
+    folder && page.screenshot({ path: join(folder, `${name}.png`), animations: 'disabled' });
+  const button = (name: string) => page.getByRole('button', { name, exact: true });
+  return { page, picture, button };
 }
 
 describeSqlite('the example', () => {
@@ -100,14 +113,7 @@ describeSqlite('the example', () => {
   describeBrowser('in Chromium', () => {
     test('Retry all after an outage bills each photo once', { timeout: 480_000 }, async () => {
       const { file, port, printed, overview, type } = await started();
-      const browser = await openBrowser();
-      onTestFinished(() => browser.close());
-      const page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
-      page.setDefaultTimeout(PATIENT.timeout);
-      const folder = process.env.WORKERS_PICTURES;
-      const picture = async (name: string) =>
-        folder && page.screenshot({ path: join(folder, `${name}.png`), animations: 'disabled' });
-      const button = (name: string) => page.getByRole('button', { name, exact: true });
+      const { page, picture, button } = await openPage();
       const failed = (count: number) =>
         page.locator('.queue .alarm').getByLabel(`${count} failed`, { exact: true });
       const done = async () =>
@@ -160,6 +166,82 @@ describeSqlite('the example', () => {
       const args = ['ls', 'entities', 'thumbnails', '--failed', '--cause', 'album2'];
       const { stdout } = await callProgram(args, { CHARTMESH_STORE: file });
       expect(stdout.match(/resize: \S+ has no JPEG header/g)).toHaveLength(3);
+    });
+
+    test('aborted albums never call the provider again, and Run now finishes another', {
+      timeout: 480_000,
+    }, async () => {
+      const { file, port, printed, overview, type } = await started();
+      const { page, picture, button } = await openPage();
+      const open = (path: string) => page.goto(`http://127.0.0.1:${port}/ops/${path}`);
+      const confirm = (name: string) =>
+        page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+      const cli = (...args: string[]) => callProgram(args, { CHARTMESH_STORE: file });
+      const counts = async () => {
+        const kind = (await overview())?.machines.find((each) => each.machine === THUMBNAILS);
+        const states = kind?.states.map(({ path, count }) => [path, count]) ?? [];
+        return { ...Object.fromEntries(states), delayed: kind?.queue?.delayed?.count };
+      };
+      const reaches = (expected: object) => expect.poll(counts, PATIENT).toMatchObject(expected);
+
+      // Albums 2 and 3 are harmful, and album 4 is not. Three photos of each are corrupt.
+      await reaches({ done: 197, failed: 3 });
+      for (const line of ['throttle', 'import', 'import', 'import']) type(line);
+      await reaches({ resize: 591, delayed: 591, failed: 12 });
+      type('throttle');
+      await printed('the provider accepts requests');
+
+      const block = blockOf('docs/production/runbook.md', 'npx chartmesh pause light');
+      const [pause = [], select = [], abort = [], check = [], resume = []] = block
+        .trim()
+        .split('\n')
+        .map((line) => line.replaceAll("'", '').split(' ').slice(2));
+      const listed = async (args: string[]) =>
+        (await cli(...args)).stdout.match(/^thumbnails\/album2-/gm)?.length ?? 0;
+      expect(await cli(...pause)).toMatchObject({ code: 0 });
+      // Without the pause, this job would call the provider now.
+      expect(await cli('retry', 'thumbnails/album2-1.jpg', '--now')).toMatchObject({ code: 0 });
+      expect(await listed(select)).toBeGreaterThan(0);
+      expect((await cli(...abort, '--yes')).stdout).toBe('197 of 197 entities done\n');
+      expect(await listed(check)).toBe(0);
+
+      const cancelAlbum = async (choice: string) => {
+        await open('entities/thumbnails?status=active&field=context.input.album&value=album3');
+        await button('Cancel all').click();
+        await page.getByRole('radio', { name: choice }).check();
+        await confirm('Cancel 197 runs');
+        await page.getByText('197 of 197 done').waitFor();
+      };
+      await cancelAlbum('Wait for the step');
+      await page.getByText('197 jobs continue').waitFor();
+      await picture('continuing');
+      await open('entities/thumbnails/album3-1.jpg');
+      await page.getByText('This job was cancelled, but its step had begun').waitFor();
+      await page.getByText('Received cancel by operator').waitFor();
+      await picture('cancelling');
+      await cancelAlbum('Abort the step');
+      await expect.poll(() => page.getByText('jobs continue').count()).toBe(0);
+      await reaches({ cancelled: 394, resize: 197 });
+      expect(await cli(...resume)).toMatchObject({ code: 0 });
+
+      await open('entities/thumbnails/album4-1.jpg');
+      await button('Run now').click();
+      await picture('run-now');
+      await confirm('Run now');
+      await page.getByText('resize 2 attempts').waitFor();
+      await page.getByText('Attempt 1 failed: Error: 429 from the image provider').waitFor();
+      await page.getByText(/^at resize \(.*media\.ts:\d+/).waitFor();
+      await picture('trace');
+      // This would also reach every job of the other albums that had kept its backoff.
+      await open('entities/thumbnails?status=delayed');
+      await button('Run now').click();
+      await button('Run 196 entities').waitFor();
+      await picture('run-all-now');
+      await confirm('Run 196 entities');
+      await page.getByText('196 of 196 done').waitFor();
+      await reaches({ done: 394, cancelled: 394, failed: 12, resize: 0 });
+      type('requests');
+      await printed('197 for album1, 197 for album2, 197 for album3, 394 for album4.');
     });
   });
 });

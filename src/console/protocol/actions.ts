@@ -33,7 +33,7 @@ export interface BatchResult {
   readonly unmatched: number;
   /** Those of `done` that have taken `cancel`, and whose step continues. Missing if none. */
   readonly continuing?: number;
-  /** Those of `done` that have taken `cancel`, and could not be read afterwards. Missing if none. */
+  /** Those of `done` that could not be read after their `cancel`. Missing if none. */
   readonly unchecked?: number;
   readonly causes: readonly {
     readonly cause: string;

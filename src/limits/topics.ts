@@ -4,7 +4,7 @@ export const TOPICS = {
   maxHeldMessages: 1_000,
   /** The interval at which a publisher tries to report a gap through a full outbox. */
   retryMs: 50,
-  /** The notices of lost publishers that a node keeps for sending. Older ones merge into one gap. */
+  /** The notices of lost publishers that a node keeps. Older unsent ones merge into one gap. */
   maxNotices: 256,
   /**
    * The lost runs that a node remembers, so that a notice from each peer causes at most one gap.

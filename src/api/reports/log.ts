@@ -262,7 +262,7 @@ export class Alarms {
     this.#warn(`this node may stay alone: ${describe(event)}${remedy}`, 'CHARTMESH_REFUSED');
   }
 
-  /** The only seed dials nobody, so it learns of a wrong secret only from the nodes that dial it. */
+  /** The only seed dials nobody, so it learns of a wrong secret only when it is dialled. */
   #checkInbound(event: Extract<ClusterEvent, { type: 'peer.refused' }>): void {
     if (!this.#doubtsSecret || event.reason !== 'auth' || this.#reported.has('auth')) return;
     // A guest gets the error itself, and may be a command with a mistyped secret.

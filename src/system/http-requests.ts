@@ -3,6 +3,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Server, ServerResponse } from 'node:http';
 import { FIXED } from '../limits.ts';
 import type { Clock } from '../ports.ts';
+import { openPageStreams } from './page-streams.ts';
 
 /** A built-in channel of Node.js. Frameworks such as Next.js give no other access to the server. */
 const CHANNEL = 'http.server.request.start';
@@ -16,6 +17,8 @@ interface RequestStart {
 export class HttpRequests {
   readonly #running = new Set<ServerResponse>();
   readonly #servers = new Set<Server>();
+  /** All calls of `drain` share this time, so that a stop has one bound however often it drains. */
+  #remainingMs: number = FIXED.httpDrainMs;
   readonly #onRequest = (message: unknown): void => this.#add(message as RequestStart);
 
   constructor() {
@@ -24,17 +27,18 @@ export class HttpRequests {
 
   /**
    * Waits for the running requests, except for event streams, which never end. Resolves to the
-   * number of requests that still run after `FIXED.httpDrainMs`.
+   * number of requests that still run when `FIXED.httpDrainMs` have been spent waiting.
    */
   async drain(
     clock: Clock,
     { closesServers }: { readonly closesServers: boolean },
   ): Promise<number> {
-    const deadline = clock.now() + FIXED.httpDrainMs;
+    const deadline = clock.now() + this.#remainingMs;
     for (;;) {
       if (closesServers) this.#closeServers();
-      const running = [...this.#running].filter((response) => !isEventStream(response));
-      if (running.length === 0 || clock.now() >= deadline) return running.length;
+      const count = this.#countFinite();
+      this.#remainingMs = deadline - clock.now();
+      if (count === 0 || this.#remainingMs <= 0) return count;
       await new Promise<void>((resolve) => clock.setTimeout(resolve, POLL_MS));
     }
   }
@@ -46,6 +50,16 @@ export class HttpRequests {
 
   close(): void {
     unsubscribe(CHANNEL, this.#onRequest);
+  }
+
+  /**
+   * Counts the responses that will end by themselves. Servers such as Hono hide the content type of
+   * a page's stream, so that stream is recognized by its request. An application may have a similar
+   * route, so no more responses are left out than the web handlers have streams.
+   */
+  #countFinite(): number {
+    const running = [...this.#running].filter((response) => !isEventStream(response));
+    return running.length - Math.min(running.filter(answersWatch).length, openPageStreams());
   }
 
   #closeServers(): void {
@@ -67,4 +81,9 @@ export class HttpRequests {
 
 function isEventStream(response: ServerResponse): boolean {
   return String(response.getHeader('content-type')).startsWith('text/event-stream');
+}
+
+/** Whether this response has begun, and answers the request with which a page opens its stream. */
+function answersWatch({ headersSent, req }: ServerResponse): boolean {
+  return headersSent && req.method === 'POST' && /\/watch\/?(\?|$)/.test(req.url ?? '');
 }

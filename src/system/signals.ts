@@ -53,8 +53,10 @@ class Shutdown {
     const endsProcess = process.listenerCount(signal) === 1;
     const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
     if (endsProcess) await this.#awaitPeers(announced);
-    await this.#drainRequests(endsProcess);
+    const isDrained = await this.#drainRequests(endsProcess);
     await Promise.allSettled([...this.#stops.keys()].map((stop) => stop()));
+    // A server is known only from its first request, which may have arrived during the stop.
+    if (endsProcess && isDrained) await this.#drainRequests(true);
     if (endsProcess) process.exit();
     this.#close();
     await warnIfAlive(signal);
@@ -68,9 +70,10 @@ class Shutdown {
     this.#isAwaitingPeers = false;
   }
 
-  async #drainRequests(endsProcess: boolean): Promise<void> {
+  /** Resolves to whether all requests have finished in time. */
+  async #drainRequests(endsProcess: boolean): Promise<boolean> {
     const count = await this.#requests.drain(systemClock, { closesServers: endsProcess });
-    if (count === 0) return;
+    if (count === 0) return true;
     const outcome = endsProcess ? 'will be cut off' : 'will find the node stopped';
     const message =
       `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and ${outcome}. ` +
@@ -78,6 +81,7 @@ class Shutdown {
     process.emitWarning(message, { code: 'CHARTMESH_REQUESTS_CUT_OFF' });
     // Wait, since Node.js prints a warning only in a later tick.
     await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
+    return false;
   }
 
   #close(): void {

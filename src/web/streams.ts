@@ -2,6 +2,7 @@
 import { ClusterError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { WEB } from '../limits/web.ts';
+import { countPageStream } from '../system/page-streams.ts';
 import type { Caller } from './caller.ts';
 import { HeldStates } from './held-states.ts';
 import { KeptViews } from './kept-views.ts';
@@ -80,11 +81,12 @@ export class Streams {
     const stream = new Stream(caller, this.#settings, this.#memoryOf(id, own.states), () => {
       // This also keeps the request alive: once Node.js has collected it, its signal never aborts.
       request.signal.removeEventListener('abort', end);
-      this.#open.delete(stream);
+      if (this.#open.delete(stream)) countPageStream(-1);
       own.byClient.delete(clientId);
       if (own.byClient.size === 0) this.#byCaller.delete(id);
     });
     this.#open.add(stream);
+    countPageStream(1);
     own.byClient.set(clientId, stream);
     this.#byCaller.set(id, own);
     request.signal.addEventListener('abort', end);

@@ -28,8 +28,8 @@ if (process.argv[1] === 'routed') process.stdin.once('data', () => {
 if (process.argv[1] === 'closing') process.once('SIGTERM', () => server.close());
 `;
 
-async function launch(mode = 'none') {
-  const child = spawn(process.execPath, ['--input-type=module', '-e', PROGRAM, mode]);
+async function launch(mode = 'none', program = PROGRAM) {
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program, mode]);
   onTestFinished(() => void child.kill('SIGKILL'));
   let output = '';
   child.stdout.on('data', (chunk) => {
@@ -65,6 +65,82 @@ test('a server stays open for requests that were routed before the signal', {
   await fetch(`${url}/events`);
   child.stdin.write('\n');
   await prints('listening true\nclosed');
+});
+
+/** The stop waits for the answer to an ask, which a line on standard input provides. */
+const SLOW_STOP = `
+import { createServer } from 'node:http';
+import { createTestCluster } from 'chartmesh/testing';
+import { rooms } from 'chartmesh/sharding';
+import { assign, createMachine } from 'xstate';
+const cluster = createTestCluster();
+await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true, leaveTimeoutMs: 60_000 });
+const on = {
+  wait: { actions: assign({ caller: ({ event }) => event.replyTo }) },
+  answer: { actions: ({ context }) => context.caller.send('ok') },
+};
+let answer;
+const machine = createMachine({ on, entry: ({ self }) => { answer = () => self.send({ type: 'answer' }); } });
+const room = await rooms(cluster, { name: 'games', machine }).create('g');
+room.ask({ type: 'wait' }, { timeoutMs: 60_000 }).catch(() => {});
+cluster.actor.subscribe((state) => state.matches('stopping') && console.log('stopping'));
+const server = createServer((_, response) => {
+  cluster.status$.subscribe((status) => status === 'stopped' && setTimeout(() => response.end('late'), 50));
+  answer();
+}).listen(0, '127.0.0.1', () => console.log('port ' + server.address().port));
+`;
+
+test('a server that gets its first request during the stop answers it before the exit', {
+  tags: 'slow',
+}, async () => {
+  const { child, exit, prints, url } = await launch('none', SLOW_STOP);
+  child.kill('SIGTERM');
+  await prints('stopping');
+  expect(await (await fetch(url)).text()).toBe('late');
+  expect(await exit).toEqual([0, null]);
+});
+
+/** `/api/watch` is the stream of a page, and `/own/watch` a stream that ends after a while. */
+const HONO = `
+import { serve } from '@hono/node-server';
+import { createTestCluster } from 'chartmesh/testing';
+import { rooms } from 'chartmesh/sharding';
+import { expose, web } from 'chartmesh/web';
+import { Hono } from 'hono';
+import { streamSSE } from 'hono/streaming';
+import { createMachine } from 'xstate';
+const cluster = createTestCluster();
+process.on('warning', ({ code }) => console.log(code));
+await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true });
+const games = expose(rooms(cluster, { name: 'games', machine: createMachine({}) }), { read: () => true, view: () => ({}) });
+const api = web({ caller: () => ({ id: 'ann' }), kinds: { games } });
+const app = new Hono();
+app.all('/api/*', (c) => api(c.req.raw, c));
+app.post('/own/watch', (c) => streamSSE(c, async (stream) => {
+  await stream.writeSSE({ data: 'first' });
+  while (server.listening) await stream.sleep(20);
+  await stream.sleep(300);
+  await stream.writeSSE({ data: 'last' });
+}));
+const server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port: 0 }, ({ port }) => console.log('port ' + port));
+`;
+
+test("behind Hono, the stop waits for the application's own stream, but not for a page's", {
+  tags: 'slow',
+}, async () => {
+  const { child, exit, url, output } = await launch('none', HONO);
+  const post = (path: string) =>
+    fetch(url + path, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ entities: [{ kind: 'games', key: 'g' }], poll: false }),
+    });
+  const [page, own] = [await post('/api/watch'), await post('/own/watch')];
+  child.kill('SIGTERM');
+  expect(await own.text()).toBe('data: first\n\ndata: last\n\n');
+  await expect(page.text()).rejects.toThrow('terminated');
+  expect(await exit).toEqual([0, null]);
+  expect(output()).not.toContain('CHARTMESH_REQUESTS_CUT_OFF');
 });
 
 test('a second signal ends the process at once', { tags: 'slow' }, async () => {

@@ -338,9 +338,13 @@ export interface ClusterConfig {
    * At the signal, peers remove the node from `availableNodes$`. It waits up to 250 ms for them to
    * confirm that, and 100 ms for requests in transit, before it closes a server.
    *
-   * The process exits with code 0, and its HTTP servers close first. Event streams are not awaited,
-   * and the warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal
-   * during `start` rejects it with a `ClusterStartError` whose reason is `stopped`.
+   * The process exits with code 0, and its HTTP servers close first. A server that gets its first
+   * request during the stop is closed afterwards, and that request gets the rest of the 4 s. The
+   * warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal during
+   * `start` rejects it with a `ClusterStartError` whose reason is `stopped`.
+   *
+   * The node does not wait for the streams of `chartmesh/web`, for responses that have been given
+   * the content type `text/event-stream` with `setHeader`, or for requests of `node:http2`.
    *
    * If the application or a library such as `signal-exit` also listens for the signal, the node
    * still waits for the requests and stops, but closes no server and does not exit. If the process

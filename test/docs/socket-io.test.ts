@@ -1,6 +1,8 @@
 /** The adapter of docs/recipes/topics.md, with real Socket.IO servers in two processes. */
+import { execFileSync } from 'node:child_process';
 import { io } from 'socket.io-client';
 import { expect, onTestFinished, test } from 'vitest';
+import { releaseProblem } from '../../campaigns/support/release.mjs';
 import { blockOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
@@ -24,6 +26,8 @@ const SERVER = `
     socket.on('say', (room, value) => io.to(room).emit('said', value));
     socket.on('order', () => io.emit('order', new Order(), Buffer.of(1), Int8Array.of(2).buffer));
     socket.on('large', () => io.emit('large', 'x'.repeat(2_000_000)));
+    socket.on('bigint', () => io.to('nobody').emit('bigint', 1n));
+    socket.on('file', async (done) => done((await io.timeout(60_000).emitWithAck('file')).map(Buffer.isBuffer)));
     socket.on('admin', () => io.of('/admin').emit('admin'));
     socket.on('list', async (done) => done((await io.fetchSockets()).map(({ data }) => data)));
     socket.on('poll', async (done) => done(await io.timeout(60_000).emitWithAck('vote')));
@@ -41,10 +45,12 @@ async function connect(url: string) {
   return { socket, events };
 }
 
-async function startServer(...seeds: readonly string[]) {
+const ADAPTER = blockOf('docs/recipes/topics.md', '// adapter.ts');
+
+async function startServer(adapter: string, ...seeds: readonly string[]) {
   const port = await freePort();
   const files = {
-    'adapter.ts': blockOf('docs/recipes/topics.md', '// adapter.ts'),
+    'adapter.ts': adapter,
     'main.ts': SERVER,
   };
   const program = runFiles(files, 'main.ts', { args: [`${port}`, ...seeds] });
@@ -52,9 +58,9 @@ async function startServer(...seeds: readonly string[]) {
   return { program, url, seed: `127.0.0.1:${port}`, ...(await connect(url)) };
 }
 
-async function startServers() {
-  const a = await startServer();
-  const b = await startServer(a.seed);
+async function startServers(adapterOfB = ADAPTER) {
+  const a = await startServer(ADAPTER);
+  const b = await startServer(adapterOfB, a.seed);
   await expect.poll(() => a.socket.emitWithAck('list')).toEqual([{ cents: 250 }, { cents: 250 }]);
   // On a slow machine, the clients may have connected before the nodes, and got a gap.
   for (const { events } of [a, b]) events.length = 0;
@@ -83,12 +89,40 @@ test('acknowledgements come from all nodes, but not from one that has stopped', 
   expect(await a.socket.emitWithAck('poll')).toEqual(['a']);
 });
 
-test('an event that is too large is logged, and clients learn of a crash as a gap', async () => {
+test('an event above the limit of a message arrives whole and in order', async () => {
   const { a, b } = await startServers();
-  a.socket.emit('large');
+  await b.socket.emitWithAck('join', 'tea');
+  a.socket.emit('large').emit('say', 'tea', 1);
   await expect
-    .poll(() => a.program.stderr)
-    .toMatch(/did not reach the other nodes: NotSerializableError/);
+    .poll(() => b.events.map(([name, value]) => [name, String(value).length]))
+    .toEqual([
+      ['large', 2_000_000],
+      ['said', 1],
+    ]);
+});
+
+test('an acknowledgement from another node is still a Buffer', async () => {
+  const { a, b } = await startServers();
+  for (const { socket } of [a, b]) socket.on('file', (answer) => answer(Buffer.from('hi')));
+  expect(await a.socket.emitWithAck('file')).toEqual([true, true]);
+});
+
+test('the adapter works beside that of 0.7.0, which ignores chunks', {
+  skip: releaseProblem('3e7ea980') !== null,
+}, async () => {
+  const page = execFileSync('git', ['show', '3e7ea980:docs/recipes/topics.md']).toString();
+  const { a, b } = await startServers(/\/\/ adapter\.ts\n.*?(?=```)/s.exec(page)?.[0] ?? '');
+  for (const { socket } of [a, b]) await socket.emitWithAck('join', 'tea');
+  a.socket.emit('large').emit('say', 'tea', 1);
+  await expect.poll(() => b.events).toEqual([['said', 1]]);
+  b.socket.emit('say', 'tea', 2);
+  await expect.poll(() => a.events.at(-1)).toEqual(['said', 2]);
+});
+
+test('an event that cannot be sent is logged, and clients learn of a crash as a gap', async () => {
+  const { a, b } = await startServers();
+  a.socket.emit('bigint');
+  await expect.poll(() => a.program.stderr).toMatch(/did not reach the other nodes: TypeError/);
   a.program.dispose();
   await expect.poll(() => b.events).toEqual([['gap']]);
 });

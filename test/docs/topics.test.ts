@@ -1,8 +1,9 @@
-/** The cache and the presence of docs/recipes/topics.md, in simulated clusters. */
+/** The cache, the flags, the presence and the paced burst of docs/recipes/topics.md. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 import { createSimulation, type SimulationOptions } from '../../src/testing/index.ts';
 import { blockOf } from '../readme/blocks.ts';
+import { LocalNode } from '../support/local-node.ts';
 import { load } from './load-source.ts';
 
 const CACHE = blockOf('docs/recipes/topics.md', '// cache.ts');
@@ -59,6 +60,85 @@ describe('the cache', () => {
     await sim.advance(10_000);
     expect(await reader.get('tea')).toBe('new');
   });
+});
+
+describe('feature flags', () => {
+  const NODES = ['n1', 'n2', 'n3'];
+
+  async function startFlags(...names: readonly string[]) {
+    const source = blockOf('docs/recipes/topics.md', '// flags.ts');
+    const { createFlags } = await load({ 'flags.ts': source });
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const sim = simulate({ nodes: NODES.map((name) => ({ name, seeds: NODES })) });
+    const flags = new Map();
+    async function advance(byMs: number) {
+      for (let ms = 0; ms < byMs; ms += 250) {
+        await sim.advance(250);
+        vi.advanceTimersByTime(250);
+      }
+    }
+    async function start(name: string) {
+      sim.start(name);
+      await sim.until(() => sim.node(name).status === 'running');
+      flags.set(name, createFlags(sim.node(name).cluster));
+    }
+    for (const name of names) await start(name);
+    await advance(1_000);
+    const valuesOf = (flag: string) => [...flags.values()].map((each) => each.get(flag));
+    return { sim, flags, advance, start, valuesOf };
+  }
+
+  test('a node that joins later gets a flag whose publisher has stopped', async () => {
+    const { sim, flags, advance, start } = await startFlags('n1', 'n2');
+    flags.get('n1').set('checkout', true);
+    await sim.settle(sim.node('n1').cluster.stop());
+    await start('n3');
+    await advance(500);
+    expect(flags.get('n3').get('checkout')).toBe(true);
+  });
+
+  test('after a partition, all nodes have the changes of both sides', async () => {
+    const { sim, flags, advance, valuesOf } = await startFlags(...NODES);
+    sim.cut('n1', ['n2', 'n3']);
+    await advance(30_000);
+    flags.get('n1').set('checkout', true);
+    flags.get('n1').set('checkout', false);
+    flags.get('n2').set('search', true);
+    await advance(1_000);
+    expect(valuesOf('checkout')).toEqual([false, undefined, undefined]);
+    sim.heal();
+    await advance(60_000);
+    expect(valuesOf('checkout')).toEqual([false, false, false]);
+    expect(valuesOf('search')).toEqual([true, true, true]);
+  });
+
+  test('a message of another form is logged, and later messages still arrive', async () => {
+    const { sim, flags, advance, valuesOf } = await startFlags('n1', 'n2');
+    const logged = vi.spyOn(console, 'error').mockImplementation(() => {});
+    onTestFinished(() => logged.mockRestore());
+    sim.node('n1').cluster.topic('flags').publish(null);
+    flags.get('n1').set('checkout', true);
+    await advance(250);
+    expect(logged).toHaveBeenCalledTimes(2);
+    expect(valuesOf('checkout')).toEqual([true, true]);
+  });
+});
+
+test('a paced burst of four send queues arrives whole, unlike an unpaced one', async () => {
+  const source = blockOf('docs/recipes/topics.md', '// paced.ts');
+  const { publishAll } = await load({ 'paced.ts': source });
+  const a = await LocalNode.start({ nodeName: 'a' });
+  const b = await LocalNode.start({ nodeName: 'b', seeds: [a.id] });
+  await expect.poll(() => a.cluster.getConnectedNodeCount()).toBe(1);
+  const seen = { messages: 0, gaps: 0 };
+  b.cluster.topic('bulk').messages$.subscribe(() => seen.messages++);
+  b.cluster.topic('bulk').gaps$.subscribe(() => seen.gaps++);
+  const messages = Array(128).fill(new Uint8Array(512 * 1024));
+  await publishAll(a.cluster, 'bulk', messages);
+  await expect.poll(() => seen).toEqual({ messages: 128, gaps: 0 });
+  for (const message of messages) a.cluster.topic('bulk').publish(message);
+  await expect.poll(() => seen.gaps).toBe(1);
 });
 
 describe('presence', () => {

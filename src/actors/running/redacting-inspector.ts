@@ -4,12 +4,12 @@
  * send events to the real actors, which would bypass the entity's queue.
  */
 import type { ActorRefLike, AnyActorRef, AnyEventObject, InspectionEvent } from 'xstate';
-import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
-import type { Inspect } from '../../../actors/running/launch.ts';
-import { fieldsOf, isPlain } from '../../../fields.ts';
-import { HIDDEN, type IsSecret, shown } from '../../../inventory/redaction.ts';
-import { logicOf, parentOf, setParent } from '../../../xstate/actors.ts';
-import { edgesIn } from '../../../xstate/inspection.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
+import { HIDDEN, type IsSecret, shown } from '../../inventory/redaction.ts';
+import { logicOf, parentOf, setParent } from '../../xstate/actors.ts';
+import { edgesIn } from '../../xstate/inspection.ts';
+import { ActorRefBase } from '../association/actor-ref-base.ts';
+import type { Inspect } from './launch.ts';
 
 /** The fields of a machine's config that may hold application data, and so are redacted. */
 const DATA_FIELDS = ['context', 'input', 'output', 'params', 'event'];

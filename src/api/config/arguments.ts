@@ -61,6 +61,13 @@ export function checkScope(scope: unknown): void {
   }
 }
 
+/** @throws InvalidArgumentError */
+export function checkObserver(value: unknown): void {
+  if (typeof value === 'function' || typeof fieldsOf(value).next === 'function') return;
+  const rule = 'must be a function or an observer with a method next, such as `inspector.inspect`';
+  refuse('observer', rule, value);
+}
+
 function refuse(name: string, rule: string, value: unknown): never {
   throw new InvalidArgumentError(`${name} ${rule}, got ${preview(value)}`, name);
 }

@@ -381,7 +381,8 @@ export interface ClusterConfig {
   /**
    * Receives the inspection events of the node's charts, of its entities, and of the XState actors
    * of `spawn` and `actorHandler` with their children, like the option `inspect` of XState. Those
-   * of entities are redacted: see `secretNames`. Several nodes can share one inspector.
+   * of entities are redacted: see `secretNames`. Several nodes can share one inspector. To inspect
+   * a node that is already running, call `attachInspector`.
    */
   readonly inspect?: Inspector | undefined;
   /** Overrides individual limits, as in `{ maxNodes: 4_096 }`. Default: the values of `LIMITS`. */

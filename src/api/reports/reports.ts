@@ -40,6 +40,8 @@ export class Reports implements CoreOwner {
   readonly onStatus = new Callbacks<[ClusterStatus]>(this.failureOf('onStatusChange'));
 
   readonly streams: Streams;
+  /** Makes the session ids that inspectors see unique across processes. */
+  readonly sessionPrefix: string;
   readonly inspector: InspectorBridge;
   readonly troubles: Troubles;
   readonly news: News;
@@ -67,8 +69,8 @@ export class Reports implements CoreOwner {
     this.troubles = new Troubles(ports.clock);
     this.#alarms = new Alarms(ports.warn);
     this.news = new News(ports.clock);
-    const prefix = `${Buffer.from(ports.random.bytes(4)).toString('hex')}/`;
-    this.inspector = new InspectorBridge(prefix, this.failureOf('inspect'));
+    this.sessionPrefix = `${Buffer.from(ports.random.bytes(4)).toString('hex')}/`;
+    this.inspector = new InspectorBridge(this.sessionPrefix, this.failureOf('inspect'));
   }
 
   /** Begins a run of the node: announcements wait until `release`. The inspector sees `chart`. */

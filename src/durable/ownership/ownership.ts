@@ -7,7 +7,7 @@
  * called.
  */
 
-import { type Actor, createActor } from 'xstate';
+import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import type { Inspect } from '../../actors/running/launch.ts';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
@@ -48,8 +48,14 @@ export interface OwnershipOptions {
   readonly mesh: OwnershipMesh;
   readonly host: ShardHost;
   readonly load?: Load;
-  /** The name of the lease's actor, and the inspector that receives its events. */
-  readonly inspected?: { readonly id: string; readonly inspect: Inspect };
+  /** How inspectors see the actor of the lease. */
+  readonly inspected?: {
+    readonly id: string;
+    /** The inspector of the option `inspect`. */
+    readonly inspect: Inspect | null;
+    /** Registers the actor for inspectors that are attached later. */
+    created?(actor: AnyActorRef): void;
+  };
   /** The number of shards of each kind; the same on all nodes. */
   readonly shards: number;
   readonly timing?: OwnershipTiming;
@@ -402,7 +408,13 @@ export class Ownership {
       },
     });
     const { clock, inspected } = this.#options;
-    return createActor(machine, { clock: chartClock(clock), ...inspected });
+    const actor = createActor(machine, {
+      clock: chartClock(clock),
+      ...(inspected && { id: inspected.id }),
+      ...(inspected?.inspect && { inspect: inspected.inspect }),
+    });
+    inspected?.created?.(actor);
+    return actor;
   }
 
   /** Sends an event to the state machine of the lease, unless this node has already left. */

@@ -3,6 +3,7 @@
 import type { NodeRun } from '../../actors/actors.ts';
 import { oncePerTurn } from '../../actors/association/planned.ts';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
+import { redactingInspector } from '../../actors/running/redacting-inspector.ts';
 import { NewEventError } from '../../errors/new-event.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
@@ -14,7 +15,6 @@ import { unservedIn } from '../admin/unserved.ts';
 import type { CrashIsolation } from '../entity/host/crash-isolation.ts';
 import type { IdleCache } from '../entity/host/idle-cache.ts';
 import { forgetNotes } from '../entity/kind/indexed-fields.ts';
-import { redactingInspector } from '../entity/kind/inspected.ts';
 import { shardOf } from '../entity/kind/shard-of.ts';
 import { Refusals } from '../entity/requests/refusal-cache.ts';
 import { RecordForm } from '../executor/record-form.ts';
@@ -205,7 +205,14 @@ export class StoreParts {
       clock,
       random,
       host: this.table,
-      ...(node.inspect && { inspected: { id: `lease:${name}`, inspect: node.inspect } }),
+      inspected: {
+        id: `lease:${name}`,
+        inspect: node.inspect,
+        created: (actor) => {
+          const remove = node.inventory?.addUnlisted({ actor, machine: 'node:lease', key: name });
+          if (remove) actor.subscribe({ complete: remove });
+        },
+      },
       load: {
         fullLimits: () => this.permits.fullLimits,
         offersOf: (limit) => offersOf(limit, this.permits.backlogOf(limit)),

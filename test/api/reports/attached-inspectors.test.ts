@@ -1,0 +1,170 @@
+/** `attachInspector` shows a node that is already running. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, onTestFinished, test } from 'vitest';
+import { assign, createMachine, type InspectionEvent } from 'xstate';
+import { defineKind, entities } from '../../../src/durable/index.ts';
+import { rooms } from '../../../src/sharding/index.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+import { LocalNode } from '../../support/local-node.ts';
+
+const machine = createMachine({
+  context: { password: 'hunter2', count: 0 },
+  initial: 'open',
+  invoke: { id: 'helper', src: createMachine({}) },
+  states: {
+    open: {
+      on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) }, end: 'ended' },
+    },
+    ended: { type: 'final' },
+  },
+});
+const kind = defineKind({ name: 'carts', machine });
+
+/** Collects what an inspector receives. */
+class Recording {
+  readonly events: InspectionEvent[] = [];
+  readonly next = (event: InspectionEvent) => void this.events.push(event);
+
+  get actors(): string[] {
+    return this.events.filter(({ type }) => type === '@xstate.actor').map(nameOf);
+  }
+
+  /** The contexts or states of an actor's snapshots. */
+  snapshots(name: string, field: 'context' | 'value'): unknown[] {
+    return this.events.flatMap((event) =>
+      event.type === '@xstate.snapshot' && nameOf(event) === name
+        ? [Reflect.get(event.snapshot, field)]
+        : [],
+    );
+  }
+}
+
+const nameOf = ({ actorRef }: InspectionEvent) => String(Reflect.get(actorRef, 'id'));
+
+/** A node with a room, an entity and a spawned actor, and a peer that has none of them. */
+async function busyNode(config = {}) {
+  const sim = createSimulation({ seed: 1, nodes: 2, config });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.waitForConvergence();
+  const { cluster } = sim.node('n1');
+  const games = rooms(cluster, { name: 'games', machine });
+  const carts = entities(cluster, kind);
+  cluster.actors.behaviors.register('counter', machine);
+  await sim.advance(1_000);
+  await sim.settle(cluster.actors.spawn('counter', { on: cluster.getLocalNodeId() }));
+  const room = await sim.settle(games.create('g1'));
+  const cart = await sim.settle(carts.create('c1'));
+  await sim.settle(Promise.all([room.ask({ type: 'add' }), cart.ask({ type: 'add' })]));
+  return { sim, cluster, games, carts, room, cart };
+}
+
+test('an attached inspector gets the same actors as the option `inspect`, the root first', async () => {
+  const [early, late] = [new Recording(), new Recording()];
+  const { cluster } = await busyNode({ inspect: early });
+  cluster.attachInspector(late);
+  const prefix = late.events[0]?.rootId.split('/')[0] ?? '';
+  const ofNode = early.events.filter(({ rootId }) => rootId.startsWith(prefix));
+  const idsIn = (events: InspectionEvent[]) =>
+    events
+      .filter(({ type }) => type === '@xstate.actor')
+      .map((event) => `${nameOf(event)} ${event.actorRef.sessionId}`)
+      .sort();
+  expect(idsIn(late.events)).toEqual(idsIn(ofNode));
+  expect(late.actors[0]).toBe(`cluster@${cluster.getLocalNodeId()}`);
+  expect(late.actors).toEqual(
+    expect.arrayContaining(['games/g1', 'carts/c1', 'helper', expect.stringMatching(/^lease:/)]),
+  );
+});
+
+test('it gets the current state first and then each change, redacted only for entities', async () => {
+  const { sim, cluster, room, cart } = await busyNode();
+  const seen = new Recording();
+  cluster.attachInspector(seen);
+  await sim.settle(Promise.all([room.ask({ type: 'add' }), cart.ask({ type: 'add' })]));
+  expect(seen.snapshots(`cluster@${cluster.getLocalNodeId()}`, 'value')).toEqual(['running']);
+  expect(seen.snapshots('games/g1', 'context')).toEqual([
+    { password: 'hunter2', count: 1 },
+    { password: 'hunter2', count: 2 },
+  ]);
+  expect(seen.snapshots('carts/c1', 'context')).toEqual([
+    { password: '[hidden]', count: 1 },
+    { password: '[hidden]', count: 2 },
+  ]);
+});
+
+test('a machine that starts later is announced once, with its children', async () => {
+  const { sim, cluster, games, carts } = await busyNode();
+  const seen = new Recording();
+  cluster.attachInspector(seen.next);
+  seen.events.length = 0;
+  await sim.settle(games.create('g2'));
+  await sim.settle(carts.create('c2'));
+  expect(seen.actors).toEqual(['games/g2', 'helper', 'carts/c2', 'helper']);
+  expect(seen.snapshots('carts/c2', 'context')).toEqual([{ password: '[hidden]', count: 0 }]);
+});
+
+test('detaching one inspector leaves the other, and a later one gets each event once', async () => {
+  const { sim, cluster, room } = await busyNode();
+  const [first, second, third] = [new Recording(), new Recording(), new Recording()];
+  const add = () => sim.settle(room.ask({ type: 'add' }));
+  const [detachFirst, detachSecond] = [first, second].map((each) => cluster.attachInspector(each));
+  detachFirst?.();
+  await add();
+  detachSecond?.();
+  await add();
+  cluster.attachInspector(third)();
+  cluster.attachInspector(third);
+  await add();
+  const counts = (seen: Recording) =>
+    seen.snapshots('games/g1', 'context').map((context) => Object(context).count);
+  expect([first, second, third].map(counts)).toEqual([[1], [1, 2], [3, 3, 4]]);
+});
+
+test('an inspector that throws is reported once, and the machines continue', async () => {
+  const { cluster } = await LocalNode.start({ nodeName: 'a' });
+  const room = await rooms(cluster, { name: 'games', machine }).create('g1');
+  const failures: string[] = [];
+  cluster.events$.subscribe((event) => {
+    if (event.type === 'observer.failed') failures.push(event.observer);
+  });
+  cluster.attachInspector(() => {
+    throw new Error('socket closed');
+  });
+  await room.ask({ type: 'add' });
+  expect(await room.snapshot()).toMatchObject({ context: { count: 1 } });
+  expect(failures).toEqual(['attachInspector']);
+});
+
+test('an inspector does not keep an ended room in memory', { tags: 'slow' }, async () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc');
+  const { sim, cluster, games } = await busyNode();
+  const contexts: WeakRef<object>[] = [];
+  cluster.attachInspector((event) => {
+    if (event.type === '@xstate.snapshot' && nameOf(event) === 'games/g1')
+      contexts.push(new WeakRef(Reflect.get(event.snapshot, 'context')));
+  });
+  await sim.settle(games.forget('g1'));
+  await sim.advance(60_000);
+  expect(contexts.length).toBeGreaterThan(0);
+  await expect
+    .poll(() => {
+      collect();
+      return contexts.filter((context) => context.deref()).length;
+    })
+    .toBe(0);
+});
+
+test.each([undefined, {}, { inspect: () => {} }])('%j is refused as an observer', async (bad) => {
+  const sim = createSimulation({ seed: 1, nodes: 1 });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  expect(() => sim.node('n1').cluster.attachInspector(bad as never)).toThrow(
+    expect.objectContaining({
+      name: 'InvalidArgumentError',
+      message: expect.stringContaining('observer must be a function or an observer'),
+    }),
+  );
+});

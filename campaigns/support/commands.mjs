@@ -72,6 +72,7 @@ export const COMMANDS = {
     queues: 'bench/queues/run.mjs',
     'round-trips': 'bench/round-trips/run.mjs',
     rooms: 'bench/rooms/run.mjs',
+    scan: 'bench/finished/scan.mjs',
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
     topics: 'bench/topics/run.mjs',

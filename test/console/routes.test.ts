@@ -1,7 +1,7 @@
 // @module-tag slow
 /** Checks each route against each security rule. A route without a row here does not compile. */
 
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import type { ConsoleRight, ConsoleUser } from '../../src/console/index.ts';
 import type { Plan } from '../../src/console/protocol/actions.ts';
@@ -10,6 +10,7 @@ import { RIGHTS } from '../../src/console/protocol/views.ts';
 import { ROUTES } from '../../src/console/routes.ts';
 import { defineKind, entities, limits } from '../../src/durable/index.ts';
 import { cron, sequence } from '../../src/machine.ts';
+import { until } from '../support/until.ts';
 import { ADMIN, consoleOf, type Sent } from './client.ts';
 import { openMailRoom } from './mail-room.ts';
 import { openTeaShop, SECRETS, type TeaShop } from './tea-shop.ts';
@@ -66,10 +67,7 @@ function onBackoff(bodyFor: (key: string) => object): Row {
     serial += 1;
     const key = `h-${serial}`;
     const hook = await entities(shop.cluster, hookKind).create(key);
-    await vi.waitUntil(
-      async () => (await hook.snapshot())?.steps?.[0]?.status === 'paused',
-      30_000,
-    );
+    await until(async () => (await hook.snapshot())?.steps?.[0]?.status === 'paused');
     return [{ place: { machine: 'entity:hooks', key }, body: bodyFor(key) }];
   };
   return { right: 'retry', requests };

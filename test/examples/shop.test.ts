@@ -34,17 +34,7 @@ describeSqlite('the shop', () => {
     await second.until(/o-17 is paid/);
     first.child.kill('SIGKILL');
     await second.until(/o-17 is shipped/);
-    // Other programs may have the first ports.
-    expect(second.stdout.replaceAll(/:\d{4,5}/g, ':4369').split('\n')).toEqual([
-      'peers: 0',
-      'peers: 1',
-      'up: node@127.0.0.1:4369',
-      'o-17 is paid',
-      'peers: 0',
-      'down: node@127.0.0.1:4369 (connection_closed)',
-      'o-17 is shipped',
-      '',
-    ]);
+    expect(second.stdout).toBe('o-17 is paid\no-17 is shipped\n');
     expect(first.stderr).toBe('');
     expect(second.stderr).toMatch(/^chartmesh \[NODE_DOWN] node down: node@[^\n]*\n$/);
 

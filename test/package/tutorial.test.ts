@@ -94,7 +94,7 @@ async function runShop(folder: string, terminal: Terminal) {
 }
 
 async function runWelcome(folder: string, terminal: Terminal) {
-  writeFileSync(join(folder, 'welcome.mjs'), blockOf('README.md', '// welcome.mjs'));
+  writeFileSync(join(folder, 'welcome.mjs'), blockOf('docs/start/installing.md', '// welcome.mjs'));
   const run = async () => (await terminal.run('node welcome.mjs')).stdout;
   expect([await run(), await run()]).toEqual(['Welcome, Ada!\nAny questions, Ada?\n', '']);
 }

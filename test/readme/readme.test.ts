@@ -100,19 +100,26 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
       );
       return ours.map((cell, column) => rateOf(cell) / rateOf(theirs[column]));
     });
-  const figures = section(readme, 'Headline figures').split('\n\n').flatMap(tableRows);
-  expect(figures.length).toBeGreaterThan(3);
-  figures.push(['asks', 'moleculer', /(\d+) times the rate of moleculer/.exec(readme)?.[1] ?? '']);
-  const text = readme.replace(/\s+/g, ' ');
-  for (const queue of ['BullMQ on PostgreSQL', 'BullMQ on Redis', 'Graphile Worker']) {
-    figures.push(['backlog', queue, new RegExp(`([\\d.]+) to ${queue}`).exec(text)?.[1] ?? '']);
+  const text = section(readme, 'Performance').replace(/ *\n +/g, ' ');
+  /** Each figure as the name of the alternative, and the rate of chartmesh divided by its rate. */
+  const ratioIn = (claim: string, name: string) => {
+    const [, faster, factor] = /^(.*) is ([\d.]+) times as fast$/.exec(claim) ?? [];
+    return { name, ratio: faster === name ? 1 / Number(factor) : Number(factor) };
+  };
+  const figures = text
+    .split('\n\n')
+    .flatMap(tableRows)
+    .flatMap(([, name = '', ...claims]) => claims.map((claim) => ratioIn(claim, name)));
+  expect(figures).toHaveLength(10);
+  for (const name of ['BullMQ on PostgreSQL', 'BullMQ on Redis', 'Graphile Worker']) {
+    const claim = new RegExp(`${name} is [\\d.]+ times as fast(?=[,.])`).exec(text)?.[0] ?? '';
+    figures.push(ratioIn(claim, name));
   }
+  const calls = /(\d+) times as fast as calls in the framework moleculer/.exec(text)?.[1];
+  figures.push({ name: 'moleculer', ratio: Number(calls) });
   // Both pages round their figures.
   const unfounded = figures.filter(
-    ([, rival = '', ...ratios]) =>
-      !ratios.every((ratio) =>
-        ratiosTo(rival).some((found) => Math.abs(found / Number(ratio) - 1) < 0.06),
-      ),
+    ({ name, ratio }) => !ratiosTo(name).some((found) => Math.abs(found / ratio - 1) < 0.06),
   );
   expect(unfounded).toEqual([]);
 });
@@ -123,6 +130,6 @@ test('the figures of topics in the README are ratios of the published rates', ()
     ([, ours, redis]) => (rateOf(ours) / rateOf(redis)).toFixed(1),
   );
   expect(readme.replace(/\s+/g, ' ')).toContain(
-    `at ${three} times the rate of Redis pub/sub, and among ten at ${ten} times`,
+    `${three} times as fast as Redis pub/sub among three processes, and ${ten} times as fast among ten`,
   );
 });

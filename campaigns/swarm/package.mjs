@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { SINCE_0_7 } from './plan/features.mjs';
+import { SINCE_0_7, SINCE_1_0 } from './plan/features.mjs';
 
 const ENTRIES = ['client', 'console', 'web', 'sharding', 'testing', 'durable', 'machine'];
 
@@ -16,5 +16,9 @@ export async function loadPackage(folder) {
     );
   if (!chartmesh.rooms) throw new Error('--package needs chartmesh 0.6.0 or later');
   // Most features of 0.7.0 have no export of their own.
-  return { ...chartmesh, lacks: chartmesh.nextCronTime ? [] : SINCE_0_7 };
+  const lacks = [
+    ...(chartmesh.nextCronTime ? [] : SINCE_0_7),
+    ...(chartmesh.sequence().ifFailed ? [] : SINCE_1_0),
+  ];
+  return { ...chartmesh, lacks };
 }

@@ -1,5 +1,6 @@
 // Plays a plan in five phases: a quiet start, operations and faults, a drain, the repair of halted
 // jobs, and a quiet end. Each oracle runs in the phase that it judges.
+import { steady } from './app/services.mjs';
 import { Faults } from './faults.mjs';
 import { judgeAttempts } from './oracles/attempts.mjs';
 import { judgeAvailability, judgeTopics } from './oracles/cluster.mjs';
@@ -14,6 +15,7 @@ import { judgeRecords } from './oracles/records.mjs';
 import { judgeRequests } from './oracles/requests.mjs';
 import { judgeRest } from './oracles/rest.mjs';
 import { judgeChats } from './oracles/rooms.mjs';
+import { judgeServices } from './oracles/services.mjs';
 import { judgeShares } from './oracles/shares.mjs';
 import { featuresOf } from './plan/features.mjs';
 import { consoleProblems, measureLoad } from './probes.mjs';
@@ -31,7 +33,7 @@ const STUCK_MS = 150_000;
 /** Longer than any retention of a plan, and than an entity stays in memory. */
 const COOL_DOWN_MS = 70_000;
 const MAX_REPAIR_ROUNDS = 8;
-const OPERATIONS = { chat, pause, publish, setMetadata, visit };
+const OPERATIONS = { chat, pause, publish, setMetadata, steady, visit };
 const DIARY_ORACLES = [
   judgeAttempts,
   judgeLimits,
@@ -81,6 +83,7 @@ async function playPhases(world) {
   if (!hasEnded) return;
   await world.sleep(COOL_DOWN_MS);
   judgeTopics(world);
+  judgeServices(world);
   judgeAvailability(world);
   await judgeRecords(world);
   for (const { subscription } of world.diary.watches) subscription.unsubscribe();

@@ -3,6 +3,7 @@
 import { serveKinds } from './app/kinds.mjs';
 import { listen, recordEvent } from './app/listeners.mjs';
 import { serveRooms } from './app/rooms.mjs';
+import { serveServices } from './app/services.mjs';
 import { idOf } from './plan/jobs.mjs';
 import { countStoreCalls, releaseClearedTimers } from './probes.mjs';
 
@@ -30,6 +31,10 @@ export class World {
     chats: [],
     visits: [],
     published: [],
+    serviceJobs: [],
+    serviceCalls: [],
+    /** The inputs of the jobs that `ifFailed` has started, by the key of their step. */
+    notices: new Map(),
     done: new Set(),
   };
 
@@ -135,6 +140,7 @@ export class World {
     this.diary.nodes.push(node);
     listen(this, node);
     Object.assign(node, { kinds: serveKinds(this, node) }, serveRooms(this, node));
+    Object.assign(node, serveServices(this, node));
     if (node.isWorker || !this.plan.options.console) return;
     node.console = this.chartmesh.consoleHandler(cluster, {
       basePath: '/ops',

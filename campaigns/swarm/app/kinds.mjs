@@ -1,6 +1,7 @@
 // Serves the planned kinds on a worker. The API process only gets their handles.
 import { groupOf, idOf, partsOf, SCHEDULES } from '../plan/jobs.mjs';
 import { chartOf } from './chart.mjs';
+import { noticeMachineOf } from './notices.mjs';
 import { sequenceOf } from './sequence.mjs';
 
 export function serveKinds(world, node) {
@@ -17,6 +18,8 @@ export function serveKinds(world, node) {
   }
   if (partsOf(plan).some(({ type }) => type === 'tally'))
     serve('tally', () => ({ machine: tallyOf(chartmesh), input: () => ({}) }));
+  if (plan.kinds.some(({ options }) => options.ifFailed))
+    serve('notices', () => ({ machine: noticeMachineOf(world) }));
   return handles;
 }
 
@@ -25,7 +28,8 @@ function definitionOf(site) {
   const {
     chart,
     schedule,
-    nextCronTime: _,
+    nextCronTime: _nextCronTime,
+    ifFailed: _ifFailed,
     feed,
     history,
     index,

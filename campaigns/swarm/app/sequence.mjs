@@ -1,19 +1,22 @@
 // Builds the parts of a kind as a sequence.
 import { idOf } from '../plan/jobs.mjs';
+import { withNotice } from './notices.mjs';
 import { accept, inputsOf, logicOf, stepArguments } from './parts.mjs';
 
 /** `renames` has the new names of parts, by their planned names. */
 export function sequenceOf(site, renames) {
   const { world, kind } = site;
   const nameOf = ({ name }) => renames[name] ?? name;
-  return kind.parts
-    .reduce((built, part) => append(site, built, nameOf(part), part), world.chartmesh.sequence())
-    .done((data) => {
-      accept(world, data[nameOf(kind.parts.at(-1))]);
-      const id = idOf(kind.name, data);
-      world.diary.done.add(id);
-      return id;
-    });
+  const withParts = kind.parts.reduce(
+    (built, part) => append(site, built, nameOf(part), part),
+    world.chartmesh.sequence(),
+  );
+  return withNotice(site, withParts).done((data) => {
+    accept(world, data[nameOf(kind.parts.at(-1))]);
+    const id = idOf(kind.name, data);
+    world.diary.done.add(id);
+    return id;
+  });
 }
 
 function append(site, built, name, part) {

@@ -55,6 +55,16 @@ function mayHaltBeside(world, { id, kind, part }) {
   return kind.options.chart && part.options.width && mayFail(world, id);
 }
 
+/** Whether `retry` with `now` has made this call start before its backoff was over. */
+function isHurried(world, calls, call) {
+  const previous = calls[calls.indexOf(call) - 1];
+  if (!previous || !isTouched(world, call.id, ['runNow'], previous.at, call.at)) return false;
+  const failure = world.diary.events.findLast(
+    ({ key, retryAt, at }) => key === call.key && retryAt && previous.at <= at && at <= call.at,
+  );
+  return failure !== undefined && call.at < failure.retryAt - world.epoch - 1;
+}
+
 function judgeGivingUp(world, calls) {
   const last = calls.at(-1);
   if (!world.diary.events.some(({ key, retryAt }) => key === last.key && retryAt === null)) return;
@@ -62,7 +72,8 @@ function judgeGivingUp(world, calls) {
   const failures = calls.filter(
     ({ isLate, fate }) => isLate || !['ok', 'bug', 'late'].includes(fate),
   );
-  if (atMostOnce || failures.length > retries || calls.some(({ fate }) => fate === 'refusal'))
+  const counted = failures.filter((call) => !isHurried(world, calls, call));
+  if (atMostOnce || counted.length > retries || calls.some(({ fate }) => fate === 'refusal'))
     return;
   if (mayHaltBeside(world, last) || isHarsh(world) || isTouched(world, last.id, INTERRUPTIONS))
     return;

@@ -9,7 +9,7 @@ const DEFAULT_HAND_OVER_MS = 5_000;
 
 /** The commands that may abort a call, or discard its result. */
 export const INTERRUPTIONS = ['retry', 'restart', 'resolve', 'giveUp', 'reopen', 'forget'];
-export const COMMANDS = [...INTERRUPTIONS, 'useOutputs', 'retryFailed'];
+export const COMMANDS = [...INTERRUPTIONS, 'useOutputs', 'retryFailed', 'runNow'];
 /** The operations after which a key may have another run, or none. */
 export const REPLACEMENTS = ['forget', 'recreate', 'rescan', 'reopen'];
 

@@ -1,7 +1,9 @@
 // After all jobs have ended, the store agrees with what callers, subscribers and feeds were told.
 import { groupBy } from '../lists.mjs';
 import { isAlive, isTouched, REPLACEMENTS } from './excuses.mjs';
+import { judgeNotices } from './notices.mjs';
 import { judgeRuns } from './runs.mjs';
+import { judgeTraces } from './traces.mjs';
 
 const SECOND_ENDINGS = [...REPLACEMENTS, 'retryFailed'];
 
@@ -13,6 +15,8 @@ export async function judgeRecords(world) {
     else if (kind.options.forgetAfterMs) world.find('retention leaves a job', name);
   }
   await judgeRuns(world, jobs);
+  judgeNotices(world, jobs);
+  await judgeTraces(world, jobs);
   await judgeAnswers(world, byName);
   await judgeDeadLetters(world);
   judgeWatches(world, byName);

@@ -3,6 +3,7 @@ import { kindOf } from '../plan/jobs.mjs';
 import { UNKNOWN_LIMIT } from '../users/cluster.mjs';
 import { endOf, isDisturbed, isHarsh, isTouched, REPLACEMENTS } from './excuses.mjs';
 import { nameOf, timeOf } from './names.mjs';
+import { judgeRunNow } from './run-now.mjs';
 
 const NO_ACTIVE_JOB = /finished|halted|not_found|forgotten/;
 const NO_OPEN_STEP = /finished|halted|not_found|unexpected|threw/;
@@ -18,6 +19,7 @@ const REFUSALS = {
   retry: NO_ACTIVE_JOB,
   restart: NO_ACTIVE_JOB,
   retryFailed: /unexpected|not_found/,
+  runNow: /finished|halted|not_found|forgotten|unexpected/,
   useOutputs: /halted|unexpected/,
   resolve: NO_OPEN_STEP,
   giveUp: NO_OPEN_STEP,
@@ -31,6 +33,7 @@ const REFUSALS = {
 const EFFECTS = {
   recreate: judgeReplacement,
   retryFailed: judgeRetryOfFailed,
+  runNow: judgeRunNow,
   cancel: judgeEnding,
   abort: judgeEnding,
   forget: judgeEnding,

@@ -1,5 +1,5 @@
 // The random choices of a plan. Each seed omits many features, so that the others meet more often.
-import { FEATURES, TARGETS, THEMES } from './features.mjs';
+import { DRAWN, TARGETS, THEMES } from './features.mjs';
 
 export function createDraw(random) {
   const below = (bound) => Math.floor(random.float() * bound);
@@ -8,7 +8,7 @@ export function createDraw(random) {
   const theme = chance(0.5) ? pick(Object.values(THEMES)) : {};
   const share = pick([0.4, 0.6, 0.8]);
   // An operation exempts its jobs from some rules, so operations are rarer.
-  const enabled = FEATURES.filter((name) => chance(name in TARGETS ? share / 2 : share));
+  const enabled = DRAWN.filter((name) => chance(name in TARGETS ? share / 2 : share));
   const has = (name) => (theme[name] ? theme[name].length > 0 : enabled.includes(name));
   const choose = (name, values) => pick(theme[name] ?? values);
   const maybe = (name, values = [true]) =>

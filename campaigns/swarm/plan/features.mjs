@@ -1,5 +1,5 @@
 // The features and faults that a plan can have. A feature is named after the operation, part, fate
-// or option that stands for it in the plan. A change of these lists changes the plans of all seeds.
+// or option that stands for it in the plan. A change of `DRAWN` changes the plans of all seeds.
 
 /** How a call of a step can go wrong. */
 export const FATES = ['error', 'refusal', 'retryAfter', 'hang', 'late', 'bug'];
@@ -24,7 +24,11 @@ export const TARGETS = {
   retryFailed: ['failed'],
 };
 
-export const FEATURES = [
+/** The features that plan/additions.mjs adds, and that 0.7.0 lacks. */
+export const SINCE_1_0 = ['ifFailed', 'runNow', 'trace', 'steady'];
+
+/** The features that `createDraw` enables. */
+export const DRAWN = [
   ...FATES,
   ...PARTS,
   ...Object.keys(TARGETS),
@@ -38,6 +42,8 @@ export const FEATURES = [
   ...['visit', 'lostAnswers', 'presence', 'largeView'],
   ...['publish', 'setMetadata'],
 ];
+
+export const FEATURES = [...DRAWN, ...SINCE_1_0];
 
 /** The features that 0.6.0 lacks. Without `visit`, its options are gone too. */
 export const SINCE_0_7 = [

@@ -1,6 +1,7 @@
 // Draws the plan of a seed, as JSON. A plan stays playable without any of its operations, faults,
 // fates or options, which shrink.mjs relies on.
 import { times } from '../lists.mjs';
+import { withAdditions } from './additions.mjs';
 import { createDraw } from './draw.mjs';
 import { GENTLE, HARSH, without } from './features.mjs';
 import { drawKind, drawLimit } from './kinds.mjs';
@@ -21,10 +22,9 @@ export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1
     keptShares: [true],
   });
   const faults = drawFaults(draw, operations, workers);
-  return without({ seed, workers, options, limits, kinds, operations, faults }, [
-    ...lacks,
-    ...omitted,
-  ]);
+  const plan = { seed, workers, options, limits, kinds, operations, faults };
+  const further = createDraw(seededRandom(seed).fork('additions'));
+  return without(withAdditions(further, plan), [...lacks, ...omitted]);
 }
 
 /** Each fault begins near an operation, where it has something to disturb. */

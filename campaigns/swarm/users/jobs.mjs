@@ -54,6 +54,10 @@ const CALLS = {
   retryFailed: ({ jobs, key }) => jobs.retry(key, { failed: true }),
   useOutputs: ({ jobs, key }) => jobs.retry(key, { outputs: 'use' }),
   restart: ({ jobs, key }) => jobs.retry(key, { restart: true }),
+  async runNow({ jobs, key }) {
+    const hasEffect = await jobs.retry(key, { now: true });
+    return { hasEffect, after: await jobs.get(key).snapshot() };
+  },
   resolve: (call) => resolve(call, { output: {} }),
   giveUp: (call) => resolve(call, { error: 'planned resignation' }),
   forget: ({ jobs, key }) => jobs.forget(key),

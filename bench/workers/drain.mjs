@@ -21,6 +21,7 @@ export const sum = (numbers) => numbers.reduce((total, each) => total + each, 0)
  * Runs a warm-up and `rounds` rounds, in which the variants take turns. Returns the figures of each
  * round by variant. A variant has these fields:
  * - `workers`, and the options of its `kind` for node.mjs.
+ * - `kinds`: the number of such kinds, which share the jobs and one limit. Default: 1.
  * - `parts`: the build of a release, from `ofRelease`.
  * - `flags`: options for Node.js.
  * - `isDistant`: a proxy adds a millisecond in each direction.
@@ -60,7 +61,7 @@ class Fleet {
   #start;
   #serverPid;
 
-  constructor(clusterName, { kind, parts, flags }, boot, server) {
+  constructor(clusterName, { kind, kinds = 1, parts, flags }, boot, server) {
     const env = ['env'];
     if (parts) env.push(`BENCH_DIST=${new URL('.', parts)}`);
     if (flags) env.push(`NODE_OPTIONS=${process.env.NODE_OPTIONS ?? ''} ${flags}`);
@@ -69,7 +70,7 @@ class Fleet {
       const nodeName = `${clusterName}-${this.#nodes.length}`;
       const node = boot(nodeName, NODE, env);
       this.#nodes.push(node);
-      return node.ask('start', { ...CONFIG, clusterName, nodeName }, postgres, { jobs: kind });
+      return node.ask('start', { ...CONFIG, clusterName, nodeName }, postgres, kind, kinds);
     };
   }
 
@@ -79,12 +80,12 @@ class Fleet {
 
   async drain(round, jobs, meanwhile = () => {}) {
     const [first] = this.#nodes;
-    await first.ask('add', 'jobs', round, jobs);
+    await first.ask('add', round, jobs);
     const before = await this.#usage();
-    await first.ask('resume', 'jobs');
+    await first.ask('resume');
     await meanwhile();
     await until(async () => sum(await this.#askAll('called')) >= jobs);
-    await until(async () => (await first.ask('active', 'jobs')) === 0);
+    await until(async () => (await first.ask('active')) === 0);
     const after = await this.#usage();
     const calls = (await this.#askAll('takeCalls')).flat();
     checkOnce(calls, jobs);

@@ -1,4 +1,4 @@
-// A worker of the benchmark. It serves kinds of one-step jobs, each under a limit of the same name.
+// A worker of the benchmark. It serves kinds of one-step jobs, which share one limit.
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { runCommands } from '../durable/commands.mjs';
@@ -6,11 +6,12 @@ import { LocalCluster, limit, load, sequence, systemPorts } from '../support/bui
 import { aroundSwaps } from './swaps.mjs';
 
 const { defineKind, entities, limits, postgresStore } = await load('durable/index.js');
+const LIMIT = 'jobs';
 const GROUPS = 10;
 const PATIENCE = { timeoutMs: 120_000 };
 
 const cluster = new LocalCluster({ ...systemPorts(), allowPortZero: true });
-const handles = {};
+const handles = [];
 const now = () => performance.timeOrigin + performance.now();
 const calls = [];
 let writes = 0;
@@ -22,7 +23,7 @@ async function countWrite(send, { tag }) {
 }
 
 runCommands({
-  async start(config, postgres, kinds) {
+  async start(config, postgres, { jobMs, hasGroups, ...options }, kinds) {
     // A lost lease or an interrupted attempt explains a repeated job.
     cluster.events$.subscribe(({ type, error }) => {
       if (error) console.error(`${config.nodeName}: ${type}: ${error.message}`);
@@ -31,7 +32,8 @@ runCommands({
       ...config,
       store: aroundSwaps(postgresStore(new pg.Pool(postgres)), countWrite),
     });
-    for (const [name, { jobMs, hasGroups, ...options }] of Object.entries(kinds)) {
+    const shared = limit(LIMIT, options);
+    for (let index = 0; index < kinds; index += 1) {
       const work = async ({ input: { key }, attempt }) => {
         const from = now();
         if (jobMs) await sleep(jobMs);
@@ -39,20 +41,24 @@ runCommands({
       };
       const grouping = hasGroups && { group: ({ input }) => `${input.n % GROUPS}` };
       const machine = sequence()
-        .step('work', work, { limit: limit(name, options), ...grouping })
+        .step('work', work, { limit: shared, ...grouping })
         .done();
-      handles[name] = entities(cluster, defineKind({ name, machine }));
+      handles.push(entities(cluster, defineKind({ name: `jobs-${index}`, machine })));
     }
-    await Promise.all(Object.values(handles).map(({ started }) => started));
+    await Promise.all(handles.map(({ started }) => started));
   },
   /** Queues jobs under a pause. */
-  async add(name, prefix, length) {
-    await limits(cluster).pause(name);
+  async add(prefix, length) {
+    await limits(cluster).pause(LIMIT);
     const inputs = Array.from({ length }, (_, n) => ({ key: `${prefix}-${n}`, n }));
-    await Promise.all(inputs.map((input) => handles[name].create(input.key, input, PATIENCE)));
+    const create = (input) => handles[input.n % handles.length].create(input.key, input, PATIENCE);
+    await Promise.all(inputs.map(create));
   },
-  resume: (name) => limits(cluster).resume(name),
-  active: (name) => handles[name].count({ status: 'active' }),
+  resume: () => limits(cluster).resume(LIMIT),
+  async active() {
+    const counts = await Promise.all(handles.map((kind) => kind.count({ status: 'active' })));
+    return counts.reduce((total, count) => total + count, 0);
+  },
   called: () => calls.length,
   writes: () => writes,
   takeCalls: () => calls.splice(0),

@@ -5,6 +5,7 @@
 //   crowd    the rate of 20 workers, beside the ideal rate
 // With processes and PostgreSQL:
 //   rates    the rate, CPU time and memory of one and three workers, beside 0.6.0
+//   release  the rate of three workers with one kind and with ten, beside 0.7.0
 //   slots    the use of ten slots with a distant database, beside 0.6.0
 //   ceiling  the rate under limits that write their row for each job
 //   cpu      the CPU time under `perNode`, beside `concurrency`
@@ -18,8 +19,8 @@ import { drainOnCrowd, NODES, SLOTS } from './crowd.mjs';
 import { inTurns, sum, whileJoining } from './drain.mjs';
 import { backlogMs, meanWaitMs } from './simulated.mjs';
 
-const PARTS = { waits, crowd, rates, slots, ceiling, cpu, join };
-const RELEASE = '7119e738';
+const PARTS = { waits, crowd, rates, release, slots, ceiling, cpu, join };
+const RELEASES = { '0.6.0': '7119e738', '0.7.0': '3e7ea980' };
 const TEN = { concurrency: 10 };
 /** The heap limits for a container of 512 MiB. */
 const SMALL_HEAP = '--max-old-space-size=256 --max-semi-space-size=1';
@@ -79,6 +80,19 @@ async function rates({ jobs = 1_500 }) {
   ].flat();
 }
 
+async function release({ jobs = 3_000 }) {
+  const goals = [];
+  // Each pair has its own processes and server, so that the other's idle nodes take no CPU time.
+  for (const [name, kinds] of Object.entries({ 'one kind': 1, 'ten kinds': 10 })) {
+    const variants = withRelease({ name, workers: 3, kind: TEN, kinds }, '0.7.0');
+    const compare = await measure(variants, jobs);
+    goals.push(
+      ...compare('jobsPerS', name, `${name} of 0.7.0`, { atLeast: 0.95, ofRelease: true }),
+    );
+  }
+  return goals;
+}
+
 async function slots({ jobs = 600 }) {
   const three = { name: 'three', workers: 3, kind: { ...TEN, jobMs: 20 }, isDistant: true };
   const compare = await measure(withRelease(three), jobs);
@@ -112,8 +126,9 @@ async function join({ jobs = 10_000 }) {
   return goals;
 }
 
-function withRelease(variant) {
-  return [variant, ...ofRelease([{ ...variant, name: `${variant.name} of 0.6.0` }], RELEASE)];
+function withRelease(variant, version = '0.6.0') {
+  const name = `${variant.name} of ${version}`;
+  return [variant, ...ofRelease([{ ...variant, name }], RELEASES[version])];
 }
 
 function summaryOf(values) {

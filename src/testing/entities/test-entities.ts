@@ -50,6 +50,10 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
  * Starts the kinds on one node with a virtual clock and a store in memory. The date begins at
  * 1 January 2026, and does not advance between the calls of the test.
  *
+ * Each awaited call takes virtual time, because it waits until the node is idle. A `create` takes
+ * about 60 ms, so 1,000 awaited creations take a minute, in which a limit's `rate` admits further
+ * attempts. To create jobs at one moment, await them together with `Promise.all`.
+ *
  * @example
  * ```ts
  * import { defineKind } from 'chartmesh/durable';

@@ -306,3 +306,19 @@ test('fakes are typed', () => {
     }),
   ).returns.resolves.toHaveProperty('skip');
 });
+
+test('an awaited create takes 60 ms, and concurrent ones share that time', SLOW, async () => {
+  const startsMs: number[] = [];
+  const machine = createMachine({
+    entry: assign(() => {
+      startsMs.push(now());
+      return {};
+    }),
+  });
+  const kind = defineKind({ name: 'jobs', machine });
+  const { of } = await started({ kinds: [kind] });
+  for (const key of ['a', 'b']) await of(kind).create(key);
+  await Promise.all(['c', 'd', 'e'].map((key) => of(kind).create(key)));
+  const [first = 0] = startsMs;
+  expect(startsMs.map((ms) => Math.round((ms - first) / 30) * 30)).toEqual([0, 60, 120, 120, 120]);
+});

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 import { servedIn } from '../store/served.ts';
 import { hasFixedLease, leaseMsOf } from './lease.ts';
@@ -163,12 +164,14 @@ function isSame(known: Watched | undefined, row: LeaseRow): boolean {
   return known !== undefined && servesSameKinds(known.row.serves, row.serves);
 }
 
-/** True if both lists have the same kinds with the same versions, retentions, feeds and events. */
+/** True if both lists have the same kinds with the same versions and settings. */
 export function servesSameKinds(some: LeaseRow['serves'], others: LeaseRow['serves']): boolean {
   if (some === others) return true;
   if (some.length !== others.length) return false;
-  return some.every(({ kind, version, forgetAfterMs, keepHistoryMs, feeds, events, yields }) => {
+  return some.every((served) => {
+    const { kind, version, forgetAfterMs, keepHistoryMs, feeds, limits, events, yields } = served;
     const other = servedIn(others, kind);
+    if (limits !== other?.limits && !isDeepStrictEqual(limits, other?.limits)) return false;
     const hasSameFeeds = other?.feeds?.join('/') === feeds?.join('/');
     const keepsSame =
       other?.forgetAfterMs === forgetAfterMs && other?.keepHistoryMs === keepHistoryMs;

@@ -274,15 +274,16 @@ export class Ownership {
     kind: string,
     version: number,
     gracePeriodMs = this.#timing.gracePeriodMs,
-    settings: Pick<Served, 'forgetAfterMs' | 'keepHistoryMs' | 'feeds'> = {},
+    settings: Pick<Served, 'forgetAfterMs' | 'keepHistoryMs' | 'feeds' | 'limits'> = {},
   ): void {
-    const { forgetAfterMs = null, keepHistoryMs = null, feeds = [] } = settings;
+    const { forgetAfterMs = null, keepHistoryMs = null, feeds = [], limits = {} } = settings;
     this.#handOver.setGracePeriod(gracePeriodMs, kind);
     this.#registration.serve(kind, {
       version,
       forgetAfterMs,
       keepHistoryMs,
       ...(feeds.length > 0 && { feeds }),
+      ...(Object.keys(limits).length > 0 && { limits }),
     });
     void this.#register();
   }

@@ -9,7 +9,7 @@ import { isOld, rankOf } from './ranks.ts';
 import type { ReachWatch } from './reach-watch.ts';
 import type { OwnershipTiming } from './timing.ts';
 
-type Announced = Pick<Served, 'version' | 'forgetAfterMs' | 'keepHistoryMs' | 'feeds'>;
+type Announced = Pick<Served, 'version' | 'forgetAfterMs' | 'keepHistoryMs' | 'feeds' | 'limits'>;
 
 export interface RegistrationNeeds {
   readonly node: string;

@@ -44,6 +44,7 @@ import { hasMoveMarks } from '../store/move-marks.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { LargeStates } from './large-states.ts';
 import { MoveGuard } from './move-guard.ts';
+import { PeerChecks } from './peer-checks.ts';
 
 export interface ServerHost {
   readonly mesh: EntityMesh;
@@ -199,6 +200,13 @@ export class StoreParts {
       ownership,
     );
     this.moves = hasMoveMarks(opened) ? new MoveGuard(name, opened, clock) : null;
+    const peerChecks = new PeerChecks({
+      node: nodeId,
+      sharingRisk: sharingRiskIn(opened),
+      isOwn: (lease) => host.leaseIds.has(lease),
+      warn,
+      troubled,
+    });
     this.ownership = new Ownership({
       node: nodeId,
       store,
@@ -225,7 +233,10 @@ export class StoreParts {
       unmet: (other) => nodeRun.warn?.([missingLinkWarning(nodeId, other, name)]),
       overridden: (other, leaseMs) => warn(fixedLeaseWarning(other, leaseMs)),
       yielded: (kind, type, other) => troubled(kind, new NewEventError(kind, type, other)),
-      renewed: (leases) => retentions.renewed(leases),
+      renewed: (leases) => {
+        retentions.renewed(leases);
+        peerChecks.renewed(leases);
+      },
       stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
       stepsSince: (sinceMs) => host.blocks.stepsSince(sinceMs),
       lengthened: warn,
@@ -284,4 +295,10 @@ export class StoreParts {
     this.#host.mesh.routes.learn(kind, shard, node, epoch);
     this.#routed();
   }
+}
+
+/** Only a session of SQLite has this property, so it is not part of `StoreSession`. */
+function sharingRiskIn(session: StoreSession): string | undefined {
+  const risk: unknown = Reflect.get(session, 'sharingRisk');
+  return typeof risk === 'string' ? risk : undefined;
 }

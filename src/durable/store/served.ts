@@ -37,6 +37,11 @@ export interface Served {
   /** The feeds that this node declares, if any. Releases up to 0.2.0 neither read nor write it. */
   readonly feeds?: readonly string[];
   /**
+   * The name of each step's fixed limit, by the step's path (`limitNamesIn`), if there is any.
+   * Releases up to 0.7.0 neither read nor write it.
+   */
+  readonly limits?: Readonly<Record<string, string>>;
+  /**
    * The event types of this node's machine (`ownership/event-lists.ts`). Releases up to 0.4.0
    * neither read nor write it, nor the next two fields.
    */

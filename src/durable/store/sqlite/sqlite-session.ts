@@ -16,6 +16,7 @@ import { type Operation, TableSession, type Tables } from '../table-session.ts';
 import type { Connection } from './connection.ts';
 import { failure, failureOf } from './failure.ts';
 import { FileWatch } from './file-watch.ts';
+import { sharingRiskOf } from './sharing-risk.ts';
 import { FeedScheduler } from './sqlite-feeds.ts';
 import { SqliteTables } from './sqlite-tables.ts';
 import { Transactions } from './transactions.ts';
@@ -32,6 +33,7 @@ export interface OpenFile {
 }
 
 export class SqliteSession extends TableSession {
+  readonly sharingRisk: string | undefined;
   readonly #connection: Connection;
   readonly #tables: SqliteTables;
   readonly #transactions: Transactions;
@@ -47,6 +49,7 @@ export class SqliteSession extends TableSession {
     super(NAME, id);
     this.#connection = connection;
     this.#wal = wal;
+    this.sharingRisk = wal === null ? undefined : sharingRiskOf(connection);
     this.#watch = new FileWatch(connection);
     this.#tables = new SqliteTables(connection, cluster, id);
     this.#transactions = new Transactions(connection, clock);

@@ -33,13 +33,15 @@ test.for([1, 256, 257, 600])('resolve settles %i of them', { tags: 'slow' }, asy
   expect(await site.run(resolve())).toBeUndefined();
   expect(calls).toEqual(['a']);
   expect(await site.letters()).toEqual([]);
+  const reported = site.troubles.map((text) => Number(/(\d+) waiting creation/.exec(text)?.[1]));
+  expect(reported).toEqual({ 1: [1], 256: [256], 257: [255, 2], 600: [510, 90] }[count]);
   await add('a');
   expect(calls).toEqual(['a', 'a']);
 });
 
 test.for([
   [256, 'replaceFinished', 1],
-  [300, 'replaceFinished', 2],
+  [300, 'replaceFinished', 1],
   [300, 'keep', 1],
 ] as const)(
   'after forget, %i with %s start %i runs',
@@ -52,6 +54,28 @@ test.for([
     expect(calls.slice(1)).toHaveLength(runs);
   },
 );
+
+test('the event for dropped creations has the key and the count', async () => {
+  const { site, add, resolve } = await halted();
+  const events: unknown[] = [];
+  site.sim.node('n1').cluster.events$.subscribe((event) => events.push(event));
+  await add('a', 3);
+  await site.run(resolve());
+  expect(events).toMatchObject([
+    {
+      type: 'entity.troubled',
+      code: 'CREATIONS_DROPPED',
+      entity: 'refunds/r',
+      error: { key: 'r', count: 3 },
+    },
+  ]);
+});
+
+test('a resolve that drops no creation reports nothing', async () => {
+  const { site, resolve } = await halted();
+  await site.run(resolve());
+  expect(site.troubles).toEqual([]);
+});
 
 test('a creation with another input runs', async () => {
   const { site, calls, add, resolve } = await halted();

@@ -94,6 +94,15 @@ test('`send cancel` names the jobs that continue, and passes --strict', async ()
   expect(aborted.stderr + (await cli('show', 'mails/m1')).stdout).not.toContain('continue');
 });
 
+test('halted jobs are not active, and `retry --event` aborts them without a call', async () => {
+  const { cli, mails, sent } = await started();
+  await cli('send', 'mails', ABORT, '--status', 'active', '--yes');
+  expect(await mails.count({ status: 'halted' })).toBe(1);
+  await cli('retry', 'mails', '--halted', '--event', ABORT, '--yes');
+  expect([await mails.get('m3').result(), sent()]).toEqual([{ outcome: 'cancelled' }, []]);
+  expect((await cli('show', 'mails/m3')).stdout).toMatch(/1 attempt;.*from chartmesh:ada/s);
+});
+
 test('the console runs jobs now, and never resumes a halted one that way', async () => {
   const { ops, sent } = await started();
   const runNow = (key: string) => ops.api('run-now', { ...MAILS, key }, { body: {} });

@@ -8,6 +8,7 @@ import { type JobTrace, UNKNOWN_TRACE } from '../../../src/inventory/job-trace.t
 import { isSecretName } from '../../../src/inventory/redaction.ts';
 import { type StepArgs, sequence } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
+import { explore } from '../../../src/testing/index.ts';
 import { KindSite } from '../entities/kind-site.ts';
 
 const QUICK = { minDelayMs: 10, maxDelayMs: 10 };
@@ -132,6 +133,24 @@ test('a long secret that only the input of the step has is hidden before the err
     .done();
   const { trace } = await started(machine);
   expect((await trace())?.steps[0]?.error).toBe('Error: [hidden] is refused for [hidden]');
+});
+
+test('explore treats jobs that differ only in their trace as equal', { tags: 'slow' }, async () => {
+  const machine = sequence()
+    .step('charge', () => {})
+    .step('ship', () => {})
+    .done();
+  const kind = defineKind({ name: 'jobs', machine });
+  const result = await explore(
+    {
+      kinds: [kind],
+      steps: { charge: () => {}, ship: () => {} },
+      start: ({ of }) => of(kind).create('j'),
+      atEnd: { 'it is done': ({ state }) => state(kind, 'j')?.value === 'done' },
+    },
+    { faults: 2 },
+  );
+  expect(result).toMatchObject({ runs: 732, fallback: null });
 });
 
 function tracedWith(error: unknown) {

@@ -77,10 +77,16 @@ async function work() {
   }
 }
 
-function search({ name, entities }, file, from, to) {
+function search({ name, entities, gathering }, file, from, to) {
   return runSeeds({
     ...{ file, from, to, processes: 1, hangMs: HANG_MS },
-    task: { nodes: undefined, isServing: entities === true, shrinkRuns: 0, tail: 0 },
+    task: {
+      nodes: undefined,
+      isServing: entities === true,
+      isGathering: gathering,
+      shrinkRuns: 0,
+      tail: 0,
+    },
     seen: ({ seed, breach }) => {
       if (breach === null) return true;
       found.set(name, { seed, breach });

@@ -5,6 +5,7 @@
 //   npm run sim -- --seeds 5..80     a range; `--count 500` for the first ones
 //   npm run sim -- --nodes 20        clusters of that size
 //   npm run sim -- --entities        only the seeds whose nodes serve entities
+//   npm run sim -- --gathering       only the scenarios for `waitForNodes`, for every seed
 //   npm run sim -- --mistake 'no backoff'   with a planted bug, see sim/mutants.mjs
 //   npm run sim -- --record          writes docs/figures
 //
@@ -41,6 +42,11 @@
 //   E5   messages between entities arrive once and in order
 //   E6   a shard has one owner after another, and no node loses its shards without a reason
 //   E7   every node reaches every entity once the faults are over
+//   W1   a node with `waitForNodes` runs only once it has that many nodes and their names
+//   W2   a waiting node takes no work
+//   W3   a restart of the only seed loses no acknowledged event of a room
+//   W4   without a seed, absent nodes are redialled quickly, for ten minutes and unless they reject
+//   W5   a waiting node warns once after ten seconds, and a stop ends the wait
 //   S0   the program fails
 //   S1 to S3  an unexplained status, warning or name conflict
 import { mkdirSync } from 'node:fs';
@@ -61,6 +67,7 @@ const options = readOptions({
   nodes: whole(undefined, { min: 3, max: 100 }),
   tail: whole(40),
   entities: flag,
+  gathering: flag,
   mistake: text(undefined, 'part of the name of one mistake that is known', (part) =>
     Boolean(mistakeOf(part)),
   ),
@@ -88,9 +95,11 @@ const SUMMED = [
 const { nodes } = options;
 const mistake = mistakeOf(options.mistake);
 const isServing = options.entities || mistake?.entities === true;
+const isGathering = options.gathering || mistake?.gathering === true;
 const again = [
   nodes === undefined ? '' : ` --nodes ${nodes}`,
   options.entities ? ' --entities' : '',
+  options.gathering ? ' --gathering' : '',
   mistake === undefined ? '' : ` --mistake '${mistake.name}'`,
 ].join('');
 mkdirSync('.tmp/sim', { recursive: true });
@@ -115,7 +124,7 @@ async function replay(seed) {
     if (breach !== null) process.exitCode = 1;
     return true;
   };
-  const task = { nodes, shrinkRuns: 0, tail: -1 };
+  const task = { nodes, shrinkRuns: 0, tail: -1, isGathering };
   const once = { file: FILE, from: seed, to: seed, processes: 1, task, seen };
   await runSeeds(once);
   await runSeeds(once);
@@ -152,7 +161,7 @@ async function campaign(from, to) {
     console.log(`\nstopped; to go on: npm run sim -- --seeds ${next}..${to}${again}`);
     process.exit(130);
   });
-  const task = { nodes, shrinkRuns: SHRINK_RUNS, tail: options.tail, isServing };
+  const task = { nodes, shrinkRuns: SHRINK_RUNS, tail: options.tail, isServing, isGathering };
   await runSeeds({ file: FILE, from, to, processes: availableParallelism(), task, seen });
   tell(from, to, sums, failures, (performance.now() - startedMs) / 1_000);
 }
@@ -163,7 +172,7 @@ function rate(seeds, sinceMs) {
 
 function tell(from, to, sums, failures, seconds) {
   // The time is recorded only for the usual seeds. On a busy machine the time says nothing.
-  const isUsual = from === 1 && to === 1_000 && !isServing;
+  const isUsual = from === 1 && to === 1_000 && !isServing && !isGathering;
   const isTimed = options.record && isUsual && nodes === undefined;
   const broken = failures.map(({ seed, breach }) => `${breach.rule} (seed ${seed})`).join(', ');
   report({
@@ -203,7 +212,8 @@ function tell(from, to, sums, failures, seconds) {
         'are pauses. A third serve entities, with faults for 80 seconds. In one of ten a node ' +
         'fails permanently, and one of ten uses the phi accrual failure detector: these run for ' +
         'ten minutes. Seeds with entities and one in ten of the rest have a secret, with real ' +
-        'keys and an intruder; the others exchange cheap keys.',
+        'keys and an intruder; the others exchange cheap keys. One seed in five also runs a ' +
+        'scenario for `waitForNodes`.',
     ],
   });
 }

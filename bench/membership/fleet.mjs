@@ -1,15 +1,19 @@
 // Starts node processes and sends them commands. Every wait has a time limit.
 import { once } from 'node:events';
 import { fork } from '../../campaigns/support/child-process.mjs';
+import { distOf } from '../support/beside.mjs';
 
 const PROGRAM = new URL('node.mjs', import.meta.url);
 const DEADLINE_MS = 30_000;
 
 export class BenchNode {
-  constructor(name) {
+  constructor(name, dist = distOf()) {
     this.name = name;
     this.messages = [];
-    this.process = fork(PROGRAM, { execArgv: [], stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
+    this.process = fork(PROGRAM, [dist], {
+      execArgv: [],
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    });
     this.process.on('message', (message) => this.messages.push(message));
   }
 
@@ -46,8 +50,8 @@ export class BenchNode {
 }
 
 /** Starts node 0 first, then all other nodes at the same moment, with node 0 as their seed. */
-export async function startFleet(size, config) {
-  const nodes = Array.from({ length: size }, (_, index) => new BenchNode(`n${index}`));
+export async function startFleet(size, config, dist) {
+  const nodes = Array.from({ length: size }, (_, index) => new BenchNode(`n${index}`, dist));
   await Promise.all(nodes.map((node) => node.message(({ type }) => type === 'ready')));
   const [first, ...others] = nodes;
   const base = { host: '127.0.0.1', port: 0, ...config };

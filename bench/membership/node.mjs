@@ -1,7 +1,8 @@
 // One node of the benchmark. Runs the commands of its parent process, and reports events with times
 // of the machine's clock.
 import { setTimeout as wait } from 'node:timers/promises';
-import { createTestCluster } from '../../dist/testing/index.js';
+
+const { createTestCluster } = await import(`${process.argv[2]}testing/index.js`);
 
 /** Between two looks for a name. */
 const POLL_MS = 2;

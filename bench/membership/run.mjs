@@ -1,11 +1,13 @@
 // Benchmark of membership: the time to form a mesh, the time to notice a loss, and the costs of an
 // idle node and of guests.
 //   node bench/membership/run.mjs [--rounds 5] [--idle-seconds 10] [--only guests] [--json file]
+//     [--release 3e7ea980], which the part `idle` then measures too
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { createGuest } from '../../dist/index.js';
+import { distOf, releaseOption } from '../support/beside.mjs';
 import { machine } from '../support/machine.mjs';
 import { BenchNode, endFleet, startFleet } from './fleet.mjs';
 
@@ -16,7 +18,8 @@ const PARTS = {
   guests: ['Guests, milliseconds until one has joined', measureGuests],
 };
 
-const { rounds, json, only, ...rest } = readOptions({
+const { rounds, json, only, release, ...rest } = readOptions({
+  release: releaseOption(undefined),
   rounds: whole(5, { max: 1_000 }),
   'idle-seconds': whole(10, { max: 3_600 }),
   only: text(undefined, Object.keys(PARTS).join(' or '), (name) => Object.hasOwn(PARTS, name)),
@@ -86,29 +89,36 @@ async function measureDetection() {
 async function measureIdle() {
   const bare = await bareProcessBytes();
   for (const size of [2, 5, 10]) {
-    // With one heartbeat per second, a short window holds enough heartbeats.
-    const beats = { heartbeatIntervalMs: 1_000, heartbeatMissThreshold: 5 };
-    const { nodes } = await startFleet(size, { clusterSecret: SECRET, ...beats });
-    // Waits for the end of the joining and of the checks of advertised addresses.
-    await wait(3_000);
-    const before = await usageOf(nodes);
-    await wait(idleMs);
-    const after = await usageOf(nodes);
-    const elapsedMs = after[0].at - before[0].at;
-    const sum = (field) =>
-      after.reduce((total, use, i) => total + use[field] - before[i][field], 0);
-    const row = {
-      processes: size,
-      heartbeatMs: 1_000,
-      cpuPercentPerNode: Math.round((sum('cpuMs') / elapsedMs / size) * 10_000) / 100,
-      rssMiBPerNode: Math.round(Math.max(...after.map(({ rssBytes }) => rssBytes)) / 2 ** 20),
-      bareNodeMiB: Math.round(bare / 2 ** 20),
-      bytesPerHeartbeat: Math.round(sum('bytesOut') / sum('recordsOut')),
-    };
-    results.idle.push(row);
-    print(row);
-    await endFleet(nodes);
+    // The clusters of both builds run at the same time, so a busy moment affects both.
+    const builds = release ? [undefined, release] : [undefined];
+    const rows = await Promise.all(builds.map((build) => idleRow(size, build, bare)));
+    for (const row of rows) print(row);
+    results.idle.push(...rows);
   }
+}
+
+async function idleRow(size, build, bare) {
+  // With one heartbeat per second, a short window holds enough heartbeats.
+  const beats = { heartbeatIntervalMs: 1_000, heartbeatMissThreshold: 5 };
+  const { nodes } = await startFleet(size, { clusterSecret: SECRET, ...beats }, distOf(build));
+  // Waits for the end of the joining and of the checks of advertised addresses.
+  await wait(3_000);
+  const before = await usageOf(nodes);
+  await wait(idleMs);
+  const after = await usageOf(nodes);
+  const elapsedMs = after[0].at - before[0].at;
+  const sum = (field) => after.reduce((total, use, i) => total + use[field] - before[i][field], 0);
+  const row = {
+    ...(release && { build: build ?? 'today' }),
+    processes: size,
+    heartbeatMs: 1_000,
+    cpuPercentPerNode: Math.round((sum('cpuMs') / elapsedMs / size) * 10_000) / 100,
+    rssMiBPerNode: Math.round(Math.max(...after.map(({ rssBytes }) => rssBytes)) / 2 ** 20),
+    bareNodeMiB: Math.round(bare / 2 ** 20),
+    bytesPerHeartbeat: Math.round(sum('bytesOut') / sum('recordsOut')),
+  };
+  await endFleet(nodes);
+  return row;
 }
 
 /** Guests join one after the other. Each of them blocks for the slow hash of its secret. */

@@ -2,10 +2,12 @@
 // raw connection and release 1a1867f.
 //   node bench/messaging/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--only handler,release]
 //     [--payloads small,1k,64k,1m] [--phases one,64,256,sends] [--json file]
+//     [--release 3e7ea980]
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { certificates } from '../../campaigns/support/certificates.mjs';
 import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { releaseOption } from '../support/beside.mjs';
 import { showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';
@@ -16,6 +18,7 @@ const values = readOptions({
   rounds: whole(5, { max: 100 }),
   ms: whole(1_000, { min: 50, max: 60_000 }),
   unpinned: flag,
+  release: releaseOption('1a1867f'),
   /** Selects the variants whose name begins with one of these texts. */
   only: text('', 'beginnings of names, with commas', () => true),
   payloads: text('small,1k,64k,1m', 'names with commas', () => true),
@@ -54,7 +57,10 @@ const RELEASE = [
   { name: 'release', ...ours, target: 'handler' },
   { name: 'release, machine', ...ours, target: 'machine', only: SMALL },
 ];
-const VARIANTS = [...TODAY.filter(isWanted), ...ofRelease(RELEASE.filter(isWanted))];
+const VARIANTS = [
+  ...TODAY.filter(isWanted),
+  ...ofRelease(RELEASE.filter(isWanted), values.release),
+];
 
 const { rounds, ms, unpinned, json } = values;
 const payloads = values.payloads.split(',');

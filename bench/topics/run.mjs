@@ -1,13 +1,15 @@
 // Topics beside Redis pub/sub and NATS: one process publishes, and the others subscribe. Needs the
-// programs redis-server and nats-server, which it starts on loopback.
+// programs redis-server and nats-server, which it starts on loopback. With `--release`, it
+// measures that release in their place.
 //
-//   npm run bench -- topics [--rounds 5] [--ms 1000]
+//   npm run bench -- topics [--rounds 5] [--ms 1000] [--release 3e7ea980]
 import { spawnSync } from 'node:child_process';
 import { on, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { fork, spawn } from '../../campaigns/support/child-process.mjs';
 import { freePort } from '../../campaigns/support/free-port.mjs';
 import { readOptions, whole } from '../../campaigns/support/options.mjs';
+import { distOf, releaseOption } from '../support/beside.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion, startNatsServer } from '../support/nats-server.mjs';
@@ -22,20 +24,18 @@ const LOADS = [
   { name: '3 processes, 10 kB', processes: 3, textBytes: 10_000, batch: 50 },
 ];
 const TIMED_MESSAGES = 300;
-const { rounds, ms } = readOptions({ rounds: whole(5), ms: whole(1_000) });
+const { rounds, ms, release } = readOptions({
+  rounds: whole(5),
+  ms: whole(1_000),
+  release: releaseOption(undefined),
+});
 
-const redisVersion = spawnSync('redis-server', ['--version'], { encoding: 'utf8' }).stdout;
-if (!redisVersion || !natsServerVersion()) throw new Error('install redis-server and nats-server');
-const packages = new Packages(fileURLToPath(new URL('../../.tmp/topic-rivals', import.meta.url)));
-const problem = packages.has(IOREDIS) ? null : packages.install(IOREDIS);
-if (problem) throw new Error(`${IOREDIS} cannot be installed: ${problem}`);
-const servers = {
-  importer: packages.importer(),
-  redisPort: await startRedis(),
-  natsAddress: await startNatsServer(),
-};
-
-console.log(machine(), redisVersion.trim(), natsServerVersion());
+const variantOf = (system) => ({ name: system, system, dist: distOf() });
+const variants = release
+  ? [variantOf('chartmesh'), { name: release, system: 'chartmesh', dist: distOf(release) }]
+  : Object.keys(SYSTEMS).map(variantOf);
+console.log(machine());
+const servers = release ? {} : await startServers();
 const results = [];
 for (const load of LOADS) results.push(await measure(load));
 console.table(
@@ -49,9 +49,18 @@ console.table(
 const [[own, ...rivals]] = results;
 const bestRate = Math.max(...rivals.map(({ rate }) => rate));
 const bestLatency = Math.min(...rivals.map(({ latencyUs }) => latencyUs));
+const [other, ofRelease] = release ? [`release ${release}`, true] : ['the best rival', false];
 showGoals([
-  judged('rate beside the best rival', { measured: own.rate / bestRate }, { atLeast: 1.5 }),
-  judged('latency beside the best rival', { measured: own.latencyUs / bestLatency }, { atMost: 1 }),
+  judged(
+    `rate beside ${other}`,
+    { measured: own.rate / bestRate },
+    { atLeast: release ? 1 : 1.5, ofRelease },
+  ),
+  judged(
+    `latency beside ${other}`,
+    { measured: own.latencyUs / bestLatency },
+    { atMost: 1, ofRelease },
+  ),
 ]);
 // The servers end with this process.
 process.exit();
@@ -59,8 +68,9 @@ process.exit();
 /** The systems take turns in each round. The first round only warms them up. */
 async function measure(load) {
   const groups = [];
-  for (const system of Object.keys(SYSTEMS)) {
-    groups.push({ system, members: await startGroup(system, load), rates: [], latencies: [] });
+  for (const { name, ...variant } of variants) {
+    const members = await startGroup(variant, load);
+    groups.push({ system: name, members, rates: [], latencies: [] });
   }
   for (let round = 0; round <= rounds; round += 1) {
     for (const { system, members, rates, latencies } of groups) {
@@ -83,11 +93,11 @@ async function measure(load) {
   }));
 }
 
-async function startGroup(system, load) {
+async function startGroup(variant, load) {
   const ports = await Promise.all(Array.from({ length: load.processes }, () => freePort()));
   const members = [];
   for (const index of ports.keys())
-    members.push(await startMember({ ...servers, ...load, system, ports, index }));
+    members.push(await startMember({ ...servers, ...load, ...variant, ports, index }));
   await Promise.all(members.map(({ call }) => call('ready')));
   return members;
 }
@@ -107,6 +117,21 @@ async function startMember(options) {
       return answer();
     },
     end: () => child.kill('SIGKILL') && once(child, 'exit'),
+  };
+}
+
+async function startServers() {
+  const redisVersion = spawnSync('redis-server', ['--version'], { encoding: 'utf8' }).stdout;
+  if (!redisVersion || !natsServerVersion())
+    throw new Error('install redis-server and nats-server');
+  const packages = new Packages(fileURLToPath(new URL('../../.tmp/topic-rivals', import.meta.url)));
+  const problem = packages.has(IOREDIS) ? null : packages.install(IOREDIS);
+  if (problem) throw new Error(`${IOREDIS} cannot be installed: ${problem}`);
+  console.log(redisVersion.trim(), natsServerVersion());
+  return {
+    importer: packages.importer(),
+    redisPort: await startRedis(),
+    natsAddress: await startNatsServer(),
   };
 }
 

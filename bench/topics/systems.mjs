@@ -3,8 +3,8 @@
 import { filter, firstValueFrom } from 'rxjs';
 
 export const SYSTEMS = {
-  async chartmesh({ index, ports }, onGap) {
-    const { Cluster } = await import('../../dist/index.js');
+  async chartmesh({ dist, index, ports }, onGap) {
+    const { Cluster } = await import(`${dist}index.js`);
     const topics = { data: Cluster.topic('data'), acks: Cluster.topic('acks') };
     topics.data.gaps$.subscribe(onGap);
     await Cluster.start({

@@ -70,6 +70,7 @@ export const COMMANDS = {
     peers: 'bench/peers/run.mjs',
     profile: 'bench/messaging/profile.mjs',
     queues: 'bench/queues/run.mjs',
+    redials: 'bench/membership/redials.mjs',
     'round-trips': 'bench/round-trips/run.mjs',
     rooms: 'bench/rooms/run.mjs',
     scan: 'bench/finished/scan.mjs',

@@ -4,6 +4,7 @@
  */
 import { createSimulation, type Simulation, seededRandom } from '../../src/testing/index.ts';
 import { type Ledger, Observer } from './observer.ts';
+import { playScript, SCRIPT, SEED } from './script.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const EPISODES = 6;
@@ -37,13 +38,17 @@ class Scenario {
     this.#random = seededRandom(seed).fork('topics');
     this.#sim = createSimulation({
       seed,
-      nodes: NAMES.map((name) => ({ name, seeds: NAMES.filter((other) => other !== name) })),
+      nodes: [
+        ...NAMES.map((name) => ({ name, seeds: NAMES.filter((other) => other !== name) })),
+        { name: SCRIPT, seeds: [SEED] },
+      ],
       config: { limits: LIMITS, reconnectMaxDelayMs: 4_000 },
       ports: (node, { actors }) => {
         actors.runStarts.add(({ self }) => observers.get(node.id)?.begin(self.uid));
         return {};
       },
       onStart: (node) => {
+        if (node.name === SCRIPT) return;
         const observer = new Observer(node, this.#ledger);
         observers.set(node.id, observer);
         this.#all.push(observer);
@@ -57,6 +62,7 @@ class Scenario {
       for (let left = this.#pick([1, 2, 3, 5, 8]); left > 0; left -= 1) this.#disturb();
       finding = this.#recover();
     }
+    finding ??= playScript(this.#sim, NAMES, (choices) => this.#pick(choices));
     finding ??= this.#deploy();
     const [delivered, gaps] = [this.#total('delivered'), this.#total('gaps')];
     return { finding, delivered, gaps, unknowable: this.#unknowable };
@@ -100,7 +106,7 @@ class Scenario {
     sim.thaw();
     sim.run(this.#pick([0, 20_000]) + 1);
     const isSilent = this.#isLossUnreported();
-    sim.start();
+    sim.start(NAMES);
     // Metadata changes while the nodes are in their handshakes.
     for (let step = 0; step < 12; step += 1) {
       sim.run(1);

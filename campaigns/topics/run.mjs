@@ -1,5 +1,5 @@
 // Topics and metadata in simulated clusters, through resets, cuts, stalls, full outboxes, joins,
-// stops and crashes. Then each rule gets a planted bug, which the same seeds have to find.
+// stops, crashes and short-lived publishers. Then each rule gets a planted bug, which the same seeds have to find.
 //
 //   npm run campaign -- topics [--seeds 1..500] [--no-bugs] [--record]
 import { rmSync } from 'node:fs';
@@ -53,6 +53,6 @@ report({
   rows,
   notes: [
     `${delivered} messages were delivered, and ${gaps} gaps reported.`,
-    `${unknowable} messages came from a run that ended without ever reaching the subscriber, which no gap can report.`,
+    `${unknowable} messages came from a run that ended without ever reaching the subscriber, so no gap can name their publisher.`,
   ],
 });

@@ -3,18 +3,21 @@
 // command instead of silently planting nothing.
 import { edit } from './bundle.mjs';
 import { ENTITY_MUTANTS } from './entity-mutants.mjs';
+import { GATHERING_MUTANTS } from './gathering-mutants.mjs';
 
 /**
  * @typedef {object} Mutant
  * @property {string} name
  * @property {readonly import('./bundle.mjs').Edit[]} edits
  * @property {boolean} [entities] Only simulations whose nodes serve entities can find the bug.
+ * @property {boolean} [gathering] Only the scenarios for `waitForNodes` can find the bug.
  * @property {{ file: string, title: string }} [test] Must find a bug that the seeds do not reach.
  *
  * @type {readonly Mutant[]}
  */
 export const MUTANTS = [
   ...ENTITY_MUTANTS,
+  ...GATHERING_MUTANTS,
   {
     name: 'handshake: simultaneous dials between two nodes have no tie-break',
     edits: [

@@ -3,6 +3,7 @@ import { edit } from './bundle.mjs';
 
 const PUBLISHER = 'src/actors/topics/publisher.ts';
 const RECEIVER = 'src/actors/topics/receiver.ts';
+const LOST = 'src/actors/topics/lost-publishers.ts';
 const IS_INCOMPLETE = 'counts.final !== counts.received';
 
 const bug = (name, file, find, replace = ';') => ({ name, edits: [edit(file, find, replace)] });
@@ -35,6 +36,30 @@ export const TOPIC_MUTANTS = [
     'a starting node drops its gaps',
     'src/actors/topics/subscribers.ts',
     'this.#heldGaps.add(from);',
+  ),
+  bug('the loss of a publisher is not passed on', LOST, 'this.#sendSoon();'),
+  bug(
+    'the crash of a publisher is not passed on',
+    RECEIVER,
+    'counts.final ?? counts.received',
+    'counts.final ?? 0',
+  ),
+  bug('each notice of one publisher causes a gap', LOST, 'this.#cover(uid, count);'),
+  bug(
+    'a node that has met the publisher gets a gap, too',
+    LOST,
+    'this.#cover(association.uid, Number.POSITIVE_INFINITY);',
+  ),
+  bug('a full outbox drops the notice', LOST, 'return this.#retry.plan();', 'return;'),
+  bug(
+    'a replaced link drops the notice',
+    LOST,
+    'cursor.next = Math.min(cursor.next, Math.max(cursor.first, this.#oldest));',
+  ),
+  bug(
+    'a publisher that met nobody does not warn',
+    'src/node/node.ts',
+    'warn([unheardWarning(published, unreached)]);',
   ),
   bug(
     'a small message overtakes a large one',

@@ -6,7 +6,7 @@ import type { ClusterPorts } from './config/cluster-ports.ts';
 
 /**
  * Publish and subscribe among the nodes of a cluster. A subscriber gets each message of a node
- * once and in order, or later a gap with that node's id. Nothing is stored or sent again.
+ * once and in order, or later a gap. Nothing is stored or sent again.
  *
  * Subscriptions may precede `start`, and survive a restart. They emit only while the node is
  * `running`: a starting node buffers 1,000 messages for them, and reports further ones as a gap.
@@ -40,7 +40,8 @@ export interface Topic<T = unknown> {
    * - when a replaced link, a full send queue or the publisher's stop has dropped messages;
    * - when this node connects to a node that has published before;
    * - when a node is lost without a goodbye, and again when it or its next run connects;
-   * - after a restart of this node, for itself and for its former peers.
+   * - after a restart of this node, for itself and for its former peers;
+   * - when a peer loses a publisher that this node has never met. The gap has that peer's id.
    *
    * A graceful stop that has delivered all messages causes none. During an outage, a gap can take
    * until the node is reported as down. If a publisher stays unreachable for good, no further gap

@@ -62,6 +62,42 @@ describe('membership', () => {
   });
 });
 
+describe('seeds', () => {
+  async function startWaiting() {
+    const [nodePort, httpPort] = [await freePort(), await freePort()];
+    const seed = `127.0.0.1:${nodePort}`;
+    const own = {
+      HOST: '127.0.0.1',
+      NODE_PORT: `${nodePort}`,
+      HTTP_PORT: `${httpPort}`,
+      SEEDS: seed,
+    };
+    const files = { 'main.ts': blockOf('docs/cluster/seeds.md', '// server.ts') };
+    const program = runFiles(files, 'main.ts', { env: { ...env, ...own } });
+    const probe = (path: string) => fetch(`http://127.0.0.1:${httpPort}${path}`);
+    const readiness = async () => (await probe('/readyz')).text();
+    await expect.poll(() => readiness().catch(String)).toContain('waiting for other nodes');
+    return { httpPort, probe, program, seed };
+  }
+
+  test('a waiting node is live but not ready, and announces its port after the wait', async () => {
+    const { httpPort, probe, seed } = await startWaiting();
+    expect([(await probe('/livez')).status, (await probe('/readyz')).status]).toEqual([200, 503]);
+    const { cluster } = await LocalNode.start({ nodeName: 'b', seeds: [seed], clusterSecret });
+    await expect.poll(async () => (await probe('/readyz')).status).toBe(200);
+    await expect
+      .poll(() => cluster.getConnectedNodes().map(({ metadata }) => metadata))
+      .toEqual([{ httpPort: `${httpPort}` }]);
+  });
+
+  test('a signal ends the wait, and the process', async () => {
+    const { program } = await startWaiting();
+    program.child.kill('SIGTERM');
+    expect(await program.exit()).toBe(1);
+    expect(program.stderr).toContain('stop() was called before the node was running');
+  });
+});
+
 test('a frozen node is suspected, reported as down, and reconnects when it resumes', async () => {
   const [a, b] = await startNodes(blockOf('docs/cluster/failures.md', '// watch.ts'), 'a', 'b');
   if (!a || !b) throw new Error('two nodes are expected');

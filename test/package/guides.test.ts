@@ -105,9 +105,9 @@ describePostgres('the guide', () => {
   });
 
   /** Runs the server in pm2. `reload` calls `request` until each process has been replaced. */
-  async function startPm2(server: string) {
+  async function startPm2(server: string, config = blockOf('docs/guides/pm2.md', 'exec_mode')) {
     const [app, port] = [await frameworkProject(tarball.path), await freePort()];
-    app.writeBlocks(server, blockOf('docs/guides/pm2.md', 'exec_mode'));
+    app.writeBlocks(server, config);
     app.write('order.js', ORDER);
     app.env.PORT = `${port}`;
     const pm2 = (...args: readonly string[]) => app.run('node_modules/pm2/bin/pm2', ...args);
@@ -149,6 +149,17 @@ describePostgres('the guide', () => {
       await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
       await expect.poll(() => get(port)).toBe('peers: 1');
     }
+  });
+
+  test('for pm2 starts and reloads processes that wait for each other', LONG, async () => {
+    const offset = (await freePort()) - 4001;
+    const server = blockOf('docs/guides/pm2.md', 'lastPort')
+      .replace(/40\d\d/g, (at) => `${Number(at) + offset}`)
+      .replace('stopOnSignals', 'waitForNodes: 2, stopOnSignals');
+    const config = blockOf('docs/guides/pm2.md', 'exec_mode').replace('wait_ready: true,', '');
+    const { port, reload } = await startPm2(server, config);
+    await expect.poll(() => get(port).catch(String)).toBe('peers: 1');
+    await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
   });
 
   test('for pm2 answers every request to an entity during a reload', LONG, async () => {

@@ -1,5 +1,6 @@
 /** A sample of the campaign; `test/long/sim.test.ts` runs more of it, and `npm run sim` all. */
 import { expect, it } from 'vitest';
+import { gather } from './gathering.ts';
 import { planOf } from './plan.ts';
 import { simulate } from './run.ts';
 
@@ -8,3 +9,13 @@ it('a small cluster keeps its invariants under random faults', { tags: 'slow' },
   expect(breach).toBeNull();
   expect(virtualMs).toBeGreaterThanOrEqual(60_000);
 });
+
+it.for([1, 2, 3, 4])(
+  'nodes with waitForNodes keep their rules in scenario %i',
+  { tags: 'slow' },
+  async (seed) => {
+    const { breach, virtualMs } = await gather(seed);
+    expect(breach).toBeNull();
+    expect(virtualMs).toBeGreaterThanOrEqual(20_000);
+  },
+);

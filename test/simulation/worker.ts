@@ -1,4 +1,5 @@
 /** Runs seeds for `scripts/sim.mjs`, in a process of its own. */
+import { gather } from './gathering.ts';
 import { type Plan, planOf } from './plan.ts';
 import { type Outcome, simulate } from './run.ts';
 import { described, shrink } from './shrink.ts';
@@ -9,6 +10,8 @@ interface Task {
   readonly nodes: number | undefined;
   /** Leaves out the seeds whose nodes serve no entities. */
   readonly isServing?: boolean;
+  /** Runs only the scenarios for `waitForNodes`, and does so for every seed. */
+  readonly isGathering?: boolean;
   /** How many runs may be spent on shrinking a failure; 0 disables shrinking. */
   readonly shrinkRuns: number;
   /** How many lines of the trace are reported for a failure. */
@@ -22,8 +25,19 @@ process.on('message', (task: Task) => {
   });
 });
 
-async function run({ from, to, nodes, isServing, shrinkRuns, tail }: Task): Promise<void> {
+async function run(task: Task): Promise<void> {
+  const { from, to, nodes, isGathering, isServing, shrinkRuns, tail } = task;
   for (let seed = from; seed <= to; seed += 1) {
+    // One seed in five also runs a scenario for `waitForNodes`, which is reported only if it fails.
+    const gathered = isGathering || (seed % 5 === 0 && !isServing) ? await gather(seed) : null;
+    if (gathered && (isGathering || gathered.breach)) {
+      const { breach, trace } = gathered;
+      const text =
+        breach &&
+        [`${breach.rule}: ${breach.what}`, ...(tail > 0 ? trace.slice(-tail) : [])].join('\n');
+      process.send?.({ seed, events: 0, ...gathered, text, trace: tail < 0 ? trace : null });
+      continue;
+    }
     const plan = planOf(seed, { nodes });
     if (isServing && !plan.entities) continue;
     const outcome = await outcomeOf(plan);

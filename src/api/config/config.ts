@@ -54,8 +54,9 @@ export interface ClusterConfig {
    * Addresses of nodes to join, as `name@host:port` or `host:port`. A string may hold several
    * addresses, separated by commas, semicolons or white space. Blank entries are skipped.
    *
-   * One reachable seed is enough. An unreachable seed is dialled again with backoff, and its name
-   * is resolved for each dial. After a minute without any seed, the node warns with
+   * A node joins through any one reachable seed. Without one it acts as the whole cluster, so list
+   * all nodes, or set `waitForNodes`. An unreachable seed is dialled again with backoff, and its
+   * name is resolved for each dial. After a minute without any seed, the node warns with
    * `CHARTMESH_ALONE`.
    *
    * A seed may be a load balancer, a headless service, or a name with several addresses. The nodes

@@ -13,13 +13,11 @@ const { nodes } = readOptions({
 const SEEDS = ['n1', 'n2', 'n3'];
 const MINUTE_MS = 60_000;
 
-const rows = [];
 for (const size of nodes.split(',').map(Number)) {
-  for (const wereUp of [true, false]) {
-    for (const waitForNodes of [1, 4]) rows.push(await measure(size, waitForNodes, wereUp));
+  for (const waitForNodes of [4, 1]) {
+    for (const wereUp of [true, false]) console.log(await measure(size, waitForNodes, wereUp));
   }
 }
-console.table(rows);
 
 /** If the seeds never were up, the other nodes have not met, and cannot know how many they are. */
 async function measure(size, waitForNodes, wereUp) {
@@ -45,19 +43,10 @@ async function measure(size, waitForNodes, wereUp) {
     await sim.waitForConvergence({ withinMs: 10 * MINUTE_MS });
     sim.kill(SEEDS);
   }
-  const rateIn = (minutes) => {
-    dials = 0;
-    sim.run(minutes * MINUTE_MS);
-    return Math.round((dials / minutes / 60) * 10) / 10;
-  };
-  const [first, following] = [rateIn(1), rateIn(8)];
-  sim.run(2 * MINUTE_MS);
-  return {
-    nodes: size,
-    '3 seeds': wereUp ? 'crashed' : 'never up',
-    waitForNodes,
-    'dials/s, minute 1': first,
-    'minutes 2 to 9': following,
-    'minute 12': rateIn(1),
-  };
+  // Skip the first dials, which are frequent with the usual backoff too.
+  sim.run(MINUTE_MS / 2);
+  dials = 0;
+  sim.run(MINUTE_MS / 2);
+  const seeds = wereUp ? 'have crashed' : 'were never up';
+  return `${size} nodes, waitForNodes: ${waitForNodes}, 3 seeds that ${seeds}: ${(dials / 30).toFixed(1)} dials/s`;
 }

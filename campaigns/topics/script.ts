@@ -45,13 +45,13 @@ export function playScript(sim: Simulation, names: readonly string[], pick: Pick
   sim.run(4_000);
   cluster.topic('of the script').publish('done');
   sim.run(pick([100, 500]));
-  if (trouble === 'full outbox' || trouble === 'replaced link')
-    sim.stall(SEED, victim, { oneWay: true });
+  if (trouble === 'full outbox') sim.stall(SEED, victim, { oneWay: true });
+  if (trouble === 'replaced link') sim.cut(SEED, victim, { oneWay: true });
   if (sink) fill(sim, sink);
   if (trouble === 'crash') sim.kill(SCRIPT);
   else sim.stop(SCRIPT);
-  // After a silence of two heartbeats, the nodes replace their link.
-  sim.run(trouble === 'replaced link' ? 14_000 : 1_000);
+  // After a silence of two heartbeats, the nodes replace their link, which loses what it holds.
+  sim.run(trouble === 'replaced link' ? pick([7_000, 9_000]) : 1_000);
   sim.restore();
   sim.run(20_000);
   sim.kill(SCRIPT);

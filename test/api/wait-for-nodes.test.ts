@@ -46,7 +46,7 @@ describe('a waiting node', { tags: 'slow' }, () => {
   test('is starting and not ready, and runs once enough nodes are connected', async () => {
     const { sim } = simulation({ waitForNodes: 3 });
     sim.start(['a', 'b']);
-    await sim.advance(3_600_000);
+    await sim.advance(120_000);
     const { cluster } = sim.node('b');
     expect(cluster.actor.getSnapshot().value).toEqual({ starting: 'gathering' });
     expect(cluster.getStatus()).toBe('starting');

@@ -19,6 +19,7 @@ export async function gather(
   const world = new GatheringWorld(seed, scenario === restartSeed);
   const { sim } = world;
   try {
+    if (seed % 40 === 0) await startSeedFirst(world);
     sim.start();
     await sim.waitForConvergence();
     await sim.advance(1_000);
@@ -36,6 +37,14 @@ export async function gather(
     trace: sim.trace,
     virtualMs: sim.clock.now(),
   };
+}
+
+/** Only here could a waiting node get entities, because no other node holds a lease yet. */
+async function startSeedFirst({ applications, sim }: GatheringWorld): Promise<void> {
+  sim.start(SEED);
+  await sim.advance(100);
+  applications.get(SEED)?.call();
+  await sim.advance(3_000);
 }
 
 /** The seed restarts without a network at first, while its application already makes calls. */

@@ -37,6 +37,42 @@ export const SWARM_MUTANTS = [
     ],
   },
   {
+    name: 'a backlog keeps its share',
+    rule: 'a steady service falls behind a backlog',
+    seed: 50,
+    edits: [edit('src/durable/permits/turns.ts', 'return queued > capacity;', 'return false;')],
+  },
+  {
+    name: 'retry with now keeps the backoff',
+    rule: 'a backoff outlasts now',
+    seed: 1,
+    edits: [edit('src/durable/entity/commands/retry.ts', 'execution.endBackoffs(ready);', '')],
+  },
+  {
+    name: 'a trace does not count the successful attempt',
+    rule: 'a trace miscounts attempts',
+    seed: 129,
+    edits: [
+      edit(
+        'src/durable/executor/logic/job-tracer.ts',
+        'Math.max(attempts, step.failedAttempt)',
+        'step.failedAttempt',
+      ),
+    ],
+  },
+  {
+    name: 'ifFailed starts nothing',
+    rule: 'a failure starts no job',
+    seed: 1,
+    edits: [
+      edit(
+        'src/durable/sequence/sequence-machine.ts',
+        "isCancelling || end?.outcome !== 'failed'",
+        'true',
+      ),
+    ],
+  },
+  {
     name: 'a new peer gets no count of messages',
     rule: 'a message is lost without a gap',
     seed: 3,

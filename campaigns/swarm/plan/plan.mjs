@@ -24,7 +24,8 @@ export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1
   const faults = drawFaults(draw, operations, workers);
   const plan = { seed, workers, options, limits, kinds, operations, faults };
   const further = createDraw(seededRandom(seed).fork('additions'));
-  return without(withAdditions(further, plan), [...lacks, ...omitted]);
+  const whole = lacks.length > 0 ? plan : withAdditions(further, plan);
+  return without(whole, [...lacks, ...omitted]);
 }
 
 /** Each fault begins near an operation, where it has something to disturb. */

@@ -5,11 +5,13 @@ import { follow, request } from './request.mjs';
 
 const SEARCHES = 6;
 const SEARCH_GAP_MS = 5_000;
+const FAILURE_WITHIN_MS = 60_000;
 
 export async function operateOnJobs(world, operation) {
   const { type, number, options } = operation;
   const kind = kindOf(world.plan, operation.kind);
   if (!kind || (type === 'note' && !kind.options.chart)) return;
+  if (operation.awaitsFailure) await nextBackoff(world, kind);
   for (const job of await targetsOf(world, operation)) {
     const inbox = options.inbox || type === 'rescan';
     void act(world, type, kind, job, {
@@ -19,6 +21,15 @@ export async function operateOnJobs(world, operation) {
     });
     if (options.gapMs) await world.sleep(options.gapMs);
   }
+}
+
+/** Most backoffs are shorter than the gap between two searches, so the operator watches the log. */
+async function nextBackoff(world, { name }) {
+  const from = world.now();
+  const isBackoff = ({ entity, retryAt, at }) =>
+    retryAt && at >= from && entity.startsWith(`${name}/`);
+  do await world.sleep(300);
+  while (!world.diary.events.some(isBackoff) && world.now() < from + FAILURE_WITHIN_MS);
 }
 
 /** A single list would rarely meet a halted or failed job, so the operator keeps looking. */

@@ -63,7 +63,7 @@ export const SWARM_MUTANTS = [
   {
     name: 'ifFailed starts nothing',
     rule: 'a failure starts no job',
-    seed: 1,
+    seed: 3,
     edits: [
       edit(
         'src/durable/sequence/sequence-machine.ts',

@@ -1,8 +1,8 @@
 /** A node warns of the mistakes that XState ignores, and the machine still behaves as in XState. */
 import { describe, expect, test } from 'vitest';
 import { type AnyStateMachine, and, createMachine, enqueueActions, not, raise } from 'xstate';
-import { defineKind } from '../../../src/durable/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { defineKind } from '../../../../src/durable/index.ts';
+import { KindSite } from '../../entities/kind-site.ts';
 
 /** Sends `go` to two orders, whose machine has this transition for it. */
 async function run(go: object, implementations: object = {}) {

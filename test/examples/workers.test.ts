@@ -234,7 +234,7 @@ describeSqlite('the example', () => {
       await picture('trace');
       // This would also reach every job of the other albums that had kept its backoff.
       await open('entities/thumbnails?status=delayed');
-      await button('Run now').click();
+      await button('Run all now').click();
       await button('Run 196 entities').waitFor();
       await picture('run-all-now');
       await confirm('Run 196 entities');

@@ -17,8 +17,8 @@ export type TroubleCode =
   /** A step of a halted entity has succeeded, and its output is not used. Ask its provider. */
   | 'OUTPUT_DISCARDED'
   /**
-   * A `retry`, `repair` or `resolve` has dropped the creations with the same input that waited behind
-   * a halt. The error has the `key` and the `count`. Create the entity again if it should run again.
+   * A `retry`, `repair` or `resolve` has dropped the creations with the same input that waited
+   * behind a halt. The error has the `key` and the `count`. Call `create` for a further run.
    */
   | 'CREATIONS_DROPPED'
   /** A stop has cut off an attempt. Raise `handOverMs`. */

@@ -93,7 +93,7 @@ export class MistakeWatch {
     this.#slots.push({ holder, key, original, observer });
   }
 
-  /** `resolve` returns the snapshot, the action's parameters, and the actions that were enqueued. */
+  /** `resolve` returns the snapshot, the action's parameters, and the enqueued actions. */
   #observedResolve(resolve: Callable): Callable {
     return (...args) => {
       const result = resolve(...args);

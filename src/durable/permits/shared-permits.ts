@@ -78,7 +78,7 @@ interface Permit {
   timer: Timer;
   /** On the monotonic clock. */
   readonly grantedAt: number;
-  /** When the ledger granted the permit. It is earlier than `grantedAt` if the permit was reused. */
+  /** When the ledger granted the permit. For a reused permit, that is before `grantedAt`. */
   readonly swappedAt: number;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Settles the waiting creations that ask for a run which is about to start or to resume. They have
- * met an unfinished entity. But a short run may finish before they are read from the inbox, and they
- * would then run it a second time. So the write that starts or resumes the run deletes them.
+ * met an unfinished entity. But a short run may finish before they are read from the inbox, and
+ * they would then run it a second time. So the write that starts or resumes the run deletes them.
  */
 import { CreationsDroppedError } from '../../../errors/dropped-creations.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -12,12 +12,13 @@ import type { InboxRow } from '../../store/entity-store.ts';
 import { NO_PARTS, OutdatedError, type StoredEntity } from '../storage/stored-entity.ts';
 import type { Batch } from './batch.ts';
 
-/** After this many pages the batch starts over, unless it is a command whose caller has given up. */
+/** After this many pages the batch starts over, unless a command's caller has given up. */
 const MAX_PAGES = 64;
 
 /**
- * Settles the creations that have waited behind a halt, for a batch that resumes the entity. Returns
- * how many of them the batch's write deletes, for `reportDropped`. It reports the others itself.
+ * Settles the creations that have waited behind a halt, for a batch that resumes the entity.
+ * Returns how many of them the batch's write deletes, for `reportDropped`. It reports the others
+ * itself.
  *
  * @throws the errors of `StoredEntity.rewrite`
  */

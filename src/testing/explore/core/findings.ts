@@ -8,7 +8,7 @@ import type { ExploreResult } from './scenario.ts';
 type Transition = NonNullable<StateNode['always']>[number];
 
 export class Findings {
-  /** For each kind, the first invariant that has read one of its entities after that had expired. */
+  /** For each kind, the first invariant that has read one of its expired entities. */
   readonly expiredReads = new Map<string, string>();
   readonly #states = new Set<string>();
   readonly #transitions = new Map<Transition, string>();

@@ -26,13 +26,16 @@ const PASSED_ON = [
   'StoreError',
   'StoreSetupError',
 ];
+/** This reason is traced before its error is reported. */
+const TRACED = ['StepError', "'interrupted'"];
 /** All reasons of these classes share a row. */
 const GROUPED = ['FeedError', 'StoreError'];
 
 function codesInSource(): readonly string[] {
   const classes = sourceOf('src/errors').split('export class ');
   const reported = [...sourceOf('src/durable').matchAll(REPORTED)].map((match) => match.slice(1));
-  return [...reported, ...PASSED_ON.map((name) => [name])].flatMap(([name = '', args = '']) => {
+  const all = [...reported, TRACED, ...PASSED_ON.map((name) => [name])];
+  return all.flatMap(([name = '', args = '']) => {
     const body = classes.find((each) => each.startsWith(`${name} `)) ?? '';
     const code = /readonly code = '(\w+)'/.exec(body)?.[1] ?? `no code in ${name}`;
     if (GROUPED.includes(name)) return `${code}_*`;

@@ -1,6 +1,6 @@
 /** The warnings about a step's function. A node reports each of them once for each step. */
+import { ChangingCheckpointError } from '../../../errors/checkpoints.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
-import { ClusterError } from '../../../errors.ts';
 import { STEPS } from '../../../limits/steps.ts';
 import type { EffectHost } from './effects.ts';
 import type { PlainResult } from './plain-result.ts';
@@ -50,18 +50,6 @@ export function warnOfLateSuccess(host: EffectHost, step: string, tookMs: number
     `A call of the step '${step}' succeeded after ${Math.round(tookMs / 1_000)} s, but the default timeout is ${STEPS.timeoutMs / 1_000} s, so a retry may repeat its work`,
     "Set the step's option `timeoutMs` to more than its longest call takes.",
   );
-}
-
-class ChangingCheckpointError extends ClusterError {
-  readonly code = 'CHECKPOINT_ALWAYS_CHANGES';
-  readonly hint =
-    'Report a checkpoint only when the work has advanced, and keep times and random values out of it. Or set the option `retries`, which then counts every failed attempt.';
-
-  constructor(step: string) {
-    super(
-      `The step '${step}' has failed ${STEPS.excusedBeforeWarning} times in a row, each time with a new checkpoint. Such attempts do not use up the default \`retries\`, so the step may run more than ${STEPS.maxExcusedAttempts.toLocaleString('en')} times`,
-    );
-  }
 }
 
 /** Call it for each failed attempt that its new checkpoint has kept from using up a retry. */

@@ -25,7 +25,7 @@ const MUTANTS = [
     name: 'an output that comes after the halt is not stored',
     rule: 'the output of a call was lost',
     seed: 15,
-    edits: [edit(HALTING, 'else if (outputs) await', 'else if (false) await')],
+    edits: [edit(HALTING, 'else if (outputs || !isTraced) await', 'else if (!isTraced) await')],
   },
   {
     name: 'a halted entity is unloaded while an attempt runs',

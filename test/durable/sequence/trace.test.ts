@@ -135,6 +135,25 @@ test('a long secret that only the input of the step has is hidden before the err
   expect((await trace())?.steps[0]?.error).toBe('Error: [hidden] is refused for [hidden]');
 });
 
+function tracedError(message: string, secrets: readonly string[]) {
+  const tracer = new JobTracer(UNKNOWN_TRACE, isSecretName);
+  tracer.failed({ step: 'send', key: 'k', attempt: 1, error: new Error(message) }, DATE, secrets);
+  return tracer.trace.steps[0]?.error;
+}
+
+test('an error that quotes 20,000 secrets is traced with its start', () => {
+  const secrets = Array.from({ length: 20_000 }, (_, index) => `account-${index}-of-ada`);
+  const expected = `Error: ${'[hidden], '.repeat(49)}...`;
+  expect(tracedError(secrets.join(', '), secrets)).toBe(expected);
+});
+
+test('no part of a secret is stored if a long message is cut within it', () => {
+  const secrets = ['a', 'b', 'c', 'd'].map((letter) => letter.repeat(900));
+  expect(tracedError(`${secrets.join(' ')} are refused`, secrets)).toBe(
+    'Error: [hidden] [hidden] [hidden] [hidden]...',
+  );
+});
+
 test('explore treats jobs that differ only in their trace as equal', { tags: 'slow' }, async () => {
   const machine = sequence()
     .step('charge', () => {})

@@ -14,8 +14,11 @@ const MAX_BYTES = { steps: 1_850, by: 100, name: 100, key: 1_030, error: 500, fr
 const STEP_OVERHEAD_BYTES = 40;
 /** Older errors are shortened to this size before a step is dropped. */
 const OLD_ERROR_BYTES = 100;
-/** Only this much of a message is searched for secrets by their form. Far less is stored. */
-const MAX_SEARCHED_LENGTH = 10_000;
+/**
+ * Only about this much of a message is searched for secrets, and far less is stored. The search
+ * would block the event loop for seconds if an error quoted a thousand addresses of its job.
+ */
+const MAX_SEARCHED_LENGTH = 2_000;
 
 export type TracedFailure = Pick<FailedAttempt, 'step' | 'key' | 'attempt' | 'error'>;
 
@@ -39,7 +42,7 @@ export class JobTracer {
    */
   failed({ step, key, attempt, error }: TracedFailure, at: number, secrets: readonly string[]) {
     const hide = (text: string) =>
-      redactedText(withoutQuoted(text, secrets).slice(0, MAX_SEARCHED_LENGTH), this.#isSecret);
+      redactedText(withoutQuoted(searchedPart(text, secrets), secrets), this.#isSecret);
     const frame = applicationFrameOf(error);
     const added: TracedStep = {
       ...identityOf(step, key),
@@ -64,6 +67,28 @@ export class JobTracer {
     );
     this.trace = { ...this.trace, steps };
   }
+}
+
+/**
+ * The start of a text. A secret that crosses the cut moves it, because its first part would stay
+ * visible otherwise. The words after such a secret are kept too, since they may name the cause.
+ */
+function searchedPart(text: string, secrets: readonly string[]): string {
+  if (text.length <= MAX_SEARCHED_LENGTH) return text;
+  const cut = endOfSecretsAt(MAX_SEARCHED_LENGTH, text, secrets);
+  const end = endOfSecretsAt(cut + MAX_BYTES.error, text, secrets);
+  return end < text.length ? text.slice(0, end) + ELLIPSIS : text;
+}
+
+/** The end of the secrets that cross this index of the text, or the index if there are none. */
+function endOfSecretsAt(index: number, text: string, secrets: readonly string[]): number {
+  let end = index;
+  for (const secret of secrets) {
+    const from = Math.max(0, index - secret.length + 1);
+    const at = text.slice(from, index + secret.length - 1).lastIndexOf(secret);
+    if (at >= 0) end = Math.max(end, from + at + secret.length);
+  }
+  return end;
 }
 
 type Identity = Pick<TracedStep, 'name' | 'key'>;

@@ -120,7 +120,7 @@ const MUTANTS = [
   {
     name: 'shares: a node keeps its share beside one without permits',
     test: shares('yields to a newcomer'),
-    edits: [edit(TURNS, 'short.length === 0', 'true')],
+    edits: [edit(TURNS, 'if (short.length === 0) return granted', 'if (true) return granted')],
   },
   {
     name: 'shares: a turn counts from the reply',
@@ -135,7 +135,7 @@ const MUTANTS = [
   {
     name: 'shares: a node wants a surplus beside one below its share',
     test: shares('leaves its surplus'),
-    edits: [edit(TURNS, 'shortBeside(own, members).length === 0', 'true')],
+    edits: [edit(TURNS, 'short.length === 0 || yieldsShare(own, members)', 'true')],
   },
   {
     name: 'shares: a node that holds back is not notified',

@@ -115,6 +115,26 @@ describe('a waiting node', { tags: 'slow' }, () => {
     },
   );
 
+  test('holds its calls to entities until the wait ends, or until they time out', async () => {
+    const { sim } = simulation({ waitForNodes: 2 });
+    sim.start('a');
+    const states = { open: { on: { pay: 'paid' } }, paid: {} };
+    const machine = createMachine({ initial: 'open', states });
+    const carts = entities(sim.node('a').cluster, defineKind({ name: 'carts', machine }));
+    const created = carts.create('c1');
+    carts.get('c1').send({ type: 'pay' });
+    await expect(
+      sim.settle(carts.create('c2', undefined, { timeoutMs: 500 })),
+    ).rejects.toMatchObject({
+      reason: 'not_served',
+      cause: { message: expect.stringContaining('waitForNodes') },
+    });
+    sim.start('b');
+    await sim.settle(created);
+    await sim.advance(1_000);
+    expect(await sim.settle(carts.get('c1').snapshot())).toMatchObject({ value: 'paid' });
+  });
+
   test('runs no schedule, and starts it after the wait', async () => {
     const runs: number[] = [];
     const machine = createMachine({ entry: () => void runs.push(1) });

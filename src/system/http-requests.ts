@@ -55,11 +55,14 @@ export class HttpRequests {
   /**
    * Counts the responses that will end by themselves. Servers such as Hono hide the content type of
    * a page's stream, so that stream is recognized by its request. An application may have a similar
-   * route, so no more responses are left out than the web handlers have streams.
+   * route, so no more responses are left out than the web handlers have hidden streams.
    */
   #countFinite(): number {
-    const running = [...this.#running].filter((response) => !isEventStream(response));
-    return running.length - Math.min(running.filter(answersWatch).length, openPageStreams());
+    const all = [...this.#running];
+    const running = all.filter((response) => !isEventStream(response));
+    const visible = all.filter((response) => isEventStream(response) && answersWatch(response));
+    const hidden = Math.max(0, openPageStreams() - visible.length);
+    return running.length - Math.min(running.filter(answersWatch).length, hidden);
   }
 
   #closeServers(): void {

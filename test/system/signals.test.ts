@@ -125,23 +125,49 @@ app.post('/own/watch', (c) => streamSSE(c, async (stream) => {
 const server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port: 0 }, ({ port }) => console.log('port ' + port));
 `;
 
-test("behind Hono, the stop waits for the application's own stream, but not for a page's", {
-  tags: 'slow',
-}, async () => {
-  const { child, exit, url, output } = await launch('none', HONO);
-  const post = (path: string) =>
-    fetch(url + path, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ entities: [{ kind: 'games', key: 'g' }], poll: false }),
-    });
-  const [page, own] = [await post('/api/watch'), await post('/own/watch')];
-  child.kill('SIGTERM');
-  expect(await own.text()).toBe('data: first\n\ndata: last\n\n');
-  await expect(page.text()).rejects.toThrow('terminated');
-  expect(await exit).toEqual([0, null]);
-  expect(output()).not.toContain('CHARTMESH_REQUESTS_CUT_OFF');
-});
+/** The page's stream shows its content type, and `/own/watch` ends after a while. */
+const NODE_HTTP = `
+import { createServer } from 'node:http';
+import { setTimeout } from 'node:timers/promises';
+import { createTestCluster } from 'chartmesh/testing';
+import { rooms } from 'chartmesh/sharding';
+import { expose, toNode, web } from 'chartmesh/web';
+import { createMachine } from 'xstate';
+const cluster = createTestCluster();
+await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true });
+const games = expose(rooms(cluster, { name: 'games', machine: createMachine({}) }), { read: () => true, view: () => ({}) });
+const api = toNode(web({ caller: () => ({ id: 'ann' }), kinds: { games } }));
+const server = createServer(async (request, response) => {
+  if (request.url !== '/own/watch') return api(request, response);
+  response.write('first ');
+  while (server.listening) await setTimeout(20);
+  await setTimeout(300);
+  response.end('last');
+}).listen(0, '127.0.0.1', () => console.log('port ' + server.address().port));
+`;
+
+test.for([
+  ['Hono', HONO, 'data: first\n\ndata: last\n\n'],
+  ['node:http', NODE_HTTP, 'first last'],
+])(
+  "behind %s, the stop waits for the application's own stream, but not for a page's",
+  { tags: 'slow' },
+  async ([, program, expected]) => {
+    const { child, exit, url, output } = await launch('none', program);
+    const post = (path: string) =>
+      fetch(url + path, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ entities: [{ kind: 'games', key: 'g' }], poll: false }),
+      });
+    const [page, own] = [await post('/api/watch'), await post('/own/watch')];
+    child.kill('SIGTERM');
+    expect(await own.text()).toBe(expected);
+    await expect(page.text()).rejects.toThrow('terminated');
+    expect(await exit).toEqual([0, null]);
+    expect(output()).not.toContain('CHARTMESH_REQUESTS_CUT_OFF');
+  },
+);
 
 test('a second signal ends the process at once', { tags: 'slow' }, async () => {
   const { child, exit, prints, url } = await launch();

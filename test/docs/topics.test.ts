@@ -113,6 +113,18 @@ describe('feature flags', () => {
     expect(valuesOf('search')).toEqual([true, true, true]);
   });
 
+  test('a copy that exceeds the limits of a message is logged instead of thrown', {
+    tags: 'slow',
+  }, async () => {
+    const { flags, advance, start } = await startFlags('n1');
+    const logged = vi.spyOn(console, 'error').mockImplementation(() => {});
+    onTestFinished(() => logged.mockRestore());
+    for (let flag = 0; flag < 8_000; flag++) flags.get('n1').set(`flag-${flag}`, true);
+    await start('n2');
+    await advance(500);
+    expect(logged).toHaveBeenCalledWith('the flags could not be shared:', expect.any(Error));
+  });
+
   test('a message of another form is logged, and later messages still arrive', async () => {
     const { sim, flags, advance, valuesOf } = await startFlags('n1', 'n2');
     const logged = vi.spyOn(console, 'error').mockImplementation(() => {});

@@ -135,7 +135,7 @@ const MUTANTS = [
   {
     name: 'shares: a node wants a surplus beside one below its share',
     test: shares('leaves its surplus'),
-    edits: [edit(TURNS, 'short.length === 0 || yieldsShare(own, members)', 'true')],
+    edits: [edit(TURNS, 'short.length === 0 || yieldsShare(own, members, isDraining)', 'true')],
   },
   {
     name: 'shares: a node that holds back is not notified',

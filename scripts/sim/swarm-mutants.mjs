@@ -40,7 +40,13 @@ export const SWARM_MUTANTS = [
     name: 'a backlog keeps its share',
     rule: 'a steady service falls behind a backlog',
     seed: 50,
-    edits: [edit('src/durable/permits/turns.ts', 'return queued > capacity;', 'return false;')],
+    edits: [
+      edit(
+        'src/durable/permits/turns.ts',
+        'return queued > PERMITS.backlogRounds * capacity;',
+        'return false;',
+      ),
+    ],
   },
   {
     name: 'retry with now keeps the backoff',

@@ -95,6 +95,11 @@ export const PERMITS = {
   maxUnstarted: 256,
   /** How long a node may reuse permits without a read. Other nodes and `pause` wait for that. */
   turnMs: 250,
+  /**
+   * A node has a backlog if more than this many times `concurrency` steps wait on it. A steady
+   * service reaches a smaller number whenever long attempts of other nodes hold the permits.
+   */
+  backlogRounds: 4,
   /** A node whose permits are all this old competes for more, whatever its share. */
   stalledMs: 1_500,
   /** At least this many entities at the head of a queue are loaded ahead, in shared reads. */

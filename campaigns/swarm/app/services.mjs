@@ -5,7 +5,7 @@ import { times } from '../lists.mjs';
 export const SERVICES = {
   concurrency: 12,
   chats: { callMs: 2_000, perSecond: 3, count: 36 },
-  summaries: { callMs: 400, count: 260 },
+  summaries: { callMs: 400, count: 420 },
 };
 
 export function serveServices(world, node) {

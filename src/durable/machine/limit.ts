@@ -115,9 +115,10 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * numbers of permits. While a node waits below its share, the others request no more than theirs.
  * If no permit is free, they also keep at most one more than it has, and none if it has none.
  *
- * A node has a backlog if more steps wait on it than `concurrency`. It gives up its share while a
- * node without a backlog holds its own share and waits for more, so that a steady service keeps up.
- * After a burst larger than `concurrency`, that service has a backlog too, and gets only its share.
+ * A node gives up its share if more than four times `concurrency` steps wait on it, it starts at
+ * least three for each that arrives, and another node with at most `concurrency` running and
+ * waiting steps needs more than its share. So a steady service keeps up beside a backlog, but not
+ * after a burst of its own that is larger than `concurrency`.
  *
  * If steps wait on a node whose attempts have all run for 1.5 s, shares are suspended until it gets
  * another permit. That takes only 250 ms if a step was added after those attempts began, since one

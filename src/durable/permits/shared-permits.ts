@@ -27,6 +27,7 @@ import {
   type Rules,
 } from './ledger-state.ts';
 import { type GroupRoom, groupCapsOf, startableIn, withinSlots } from './node-share.ts';
+import { QueueTrend } from './queue-trend.ts';
 import { type LedgerHost, type Sight, StoredLedger } from './stored-ledger.ts';
 import {
   allowsTurns,
@@ -127,6 +128,7 @@ export class SharedPermits extends Permits {
   /** The result of `groupCapsOf` for the last ledger. It is null without `perNode`. */
   #groupCaps: GroupRoom | null = null;
   readonly #alarm: Alarm;
+  readonly #trend = new QueueTrend();
   #starts = 0;
   /** When the last attempt entered the queue, on the monotonic clock. */
   #enteredAt = Number.NEGATIVE_INFINITY;
@@ -232,6 +234,7 @@ export class SharedPermits extends Permits {
 
   enter(ticket: Ticket): boolean {
     this.queue.add(ticket);
+    this.#trend.arrived();
     this.#enteredAt = this.#host.clock.now();
     this.#changed();
     return false;
@@ -311,7 +314,7 @@ export class SharedPermits extends Permits {
 
   #startTurn(sight: Sight, granted: number): void {
     const isInDoubt = this.#mustRead || this.#entry.phase === 'unknown';
-    this.#turn = isInDoubt ? null : turnOf(this.#id, sight, granted);
+    this.#turn = isInDoubt ? null : turnOf(this.#id, sight, granted, this.#trend.isDraining);
   }
 
   /** A second set of options may be stricter, and must apply before it is in the ledger. */
@@ -519,6 +522,7 @@ export class SharedPermits extends Permits {
   #give(group: string, swappedAt?: number): void {
     const ticket = this.#held.size < this.#perNode ? this.queue.take(group) : undefined;
     if (ticket === undefined) return;
+    this.#trend.started();
     const now = this.#host.clock.now();
     this.#held.set(ticket, {
       phase: 'granted',
@@ -559,7 +563,9 @@ export class SharedPermits extends Permits {
     };
     if (ledger === null || room <= 0 || this.#held.size >= this.#perNode) return report;
     const sharesPermits = takesTurns && hasRivals(this.#id, ledger) && this.#mayTakeTurns;
-    const most = sharesPermits ? Math.min(room, mostWantedBy(report, ledger)) : room;
+    const most = sharesPermits
+      ? Math.min(room, mostWantedBy(report, ledger, this.#trend.isDraining))
+      : room;
     const lanes = this.#wantedLanes(ledger, report, most, now);
     const urgent = lanes.filter(([, priority]) => priority > 0);
     const wants = [...merged(lanes.map(([group, , count]) => [group, count]))];

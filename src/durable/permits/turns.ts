@@ -72,23 +72,30 @@ function shortBeside(own: Report, members: readonly Member[]): readonly Member[]
   return waitingBeside(own, members).filter((each) => heldBy(each) < share);
 }
 
-/** Whether more steps wait on the member than the whole limit can run at once. */
+/** Whether the whole limit could run all of the member's running and waiting steps at once. */
+function fitsLimit(member: Report, capacity: number): boolean {
+  return heldBy(member) + (member.queued ?? 0) <= capacity;
+}
+
 function isBacklogged({ queued = 0 }: Report, capacity: number): boolean {
-  return queued > capacity;
+  return queued > PERMITS.backlogRounds * capacity;
 }
 
 /**
- * A member with a backlog gives up its share while a member without one holds its own share and
- * waits for more. Otherwise a steady service that needs more than its share would fall further
- * behind for as long as the backlog lasts. Members that all have backlogs keep their shares, which
- * saves most writes of the ledger and protects short attempts from long ones.
+ * A member that is draining a backlog gives up its share while a member with few steps holds its
+ * own share and waits for more. Otherwise a steady service that needs more than its share would
+ * fall further behind for as long as the backlog lasts.
+ *
+ * In all other cases members keep their shares, which saves most writes of the ledger and protects
+ * short attempts from long ones. In particular, a member whose queue is not draining may itself be
+ * a steady service, which would never catch up without its share.
  */
-function yieldsShare(own: Report, members: readonly Member[]): boolean {
+function yieldsShare(own: Report, members: readonly Member[], isDraining: boolean): boolean {
   const capacity = capacityOf(members);
-  if (!isBacklogged(own, capacity)) return false;
+  if (!isDraining || !isBacklogged(own, capacity)) return false;
   const share = shareOf(members);
   return waitingBeside(own, members).some(
-    (each) => heldBy(each) >= share && !isBacklogged(each, capacity),
+    (each) => heldBy(each) >= share && fitsLimit(each, capacity),
   );
 }
 
@@ -102,12 +109,17 @@ function capacityOf(members: readonly Member[]): number {
  * The turn of the member `id`, to which the sight's statement has `granted` new permits. The turn
  * counts from before that statement, so that it ends within `turnMs` of any later write.
  */
-export function turnOf(id: number, { ledger, time, sentAt }: Sight, granted: number): Turn | null {
+export function turnOf(
+  id: number,
+  { ledger, time, sentAt }: Sight,
+  granted: number,
+  isDraining = false,
+): Turn | null {
   const own = ledger.members.find((member) => member.id === id);
   // On so slow a store, a turn would be over before the read that renews it has returned.
   const isSlow = time.latest - time.earliest >= PERMITS.turnMs;
   if (own === undefined || isSlow || !allowsTurns(ledger)) return null;
-  const yields = yieldsShare(own, ledger.members);
+  const yields = yieldsShare(own, ledger.members, isDraining);
   const permits = yields ? heldBy(own) : Math.min(heldBy(own), mostKeptBy(own, ledger, granted));
   return { endsAt: sentAt + PERMITS.turnMs, permits, yieldsShare: yields };
 }
@@ -129,16 +141,15 @@ function mostKeptBy(own: Member, { members }: Ledger, granted: number): number {
 
 /**
  * How many more permits a member that takes turns may request. It wants no surplus while another
- * is below its share, since its swaps would compete with those of that member. A member without a
- * backlog does not hold back for members that have one, because they may be below their shares
+ * is below its share, since its swaps would compete with those of that member. A member with few
+ * steps does not hold back for members that have a backlog, because they may be below their shares
  * only to make room for it.
  */
-export function mostWantedBy(own: Report, { members }: Ledger): number {
+export function mostWantedBy(own: Report, { members }: Ledger, isDraining = false): number {
   const short = shortBeside(own, members);
-  if (short.length === 0 || yieldsShare(own, members)) return Number.POSITIVE_INFINITY;
+  if (short.length === 0 || yieldsShare(own, members, isDraining)) return Number.POSITIVE_INFINITY;
   const capacity = capacityOf(members);
-  const goesFirst =
-    !isBacklogged(own, capacity) && short.every((each) => isBacklogged(each, capacity));
+  const goesFirst = fitsLimit(own, capacity) && short.every((each) => isBacklogged(each, capacity));
   return goesFirst ? Number.POSITIVE_INFINITY : shareOf(members) - heldBy(own);
 }
 

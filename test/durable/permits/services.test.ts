@@ -13,6 +13,8 @@ interface Service {
   /** Default: true. */
   readonly isLimited?: boolean;
   readonly group?: string;
+  /** If true, each call that ends creates a new job. */
+  readonly isEndless?: boolean;
 }
 
 /** Serves one kind of job for each service. A statement of the store takes 2 to 4 ms. */
@@ -33,7 +35,7 @@ async function startServices<TName extends string>(
     nodes: names.map((name) => ({ name, seeds: names })),
     store: { latencyMs: { min: 2, max: 4 } },
     onStart: ({ cluster, clock, name }) => {
-      for (const [kind, { nodes, callMs, isLimited = true, group }] of all) {
+      for (const [kind, { nodes, callMs, isLimited = true, group, isEndless }] of all) {
         if (!nodes.includes(names.indexOf(name) + 1)) continue;
         const call = async ({ input }: { readonly input: { readonly at: number } }) => {
           const count = waitsMs.get(kind)?.push(sim.clock.now() - input.at) ?? 0;
@@ -42,6 +44,7 @@ async function startServices<TName extends string>(
           const ms = typeof callMs === 'number' ? callMs : callMs(count);
           await new Promise<void>((resolve) => clock.setTimeout(resolve, ms));
           running -= 1;
+          if (isEndless) void create(kind as TName, false);
         };
         const options = {
           ...(isLimited && { limit: provider }),
@@ -123,6 +126,35 @@ describe('a steady service beside a backlog', { tags: 'slow' }, () => {
     const waitsMs = await feed('searches', 100, 10);
     expect(waitsMs.length).toBeGreaterThan(900);
     expect(Math.max(...waitsMs.slice(-100))).toBeLessThan(1_000);
+  });
+});
+
+describe('short jobs keep their share beside a steady flow of long ones', { tags: 'slow' }, () => {
+  const services = {
+    mails: { nodes: [1], callMs: 100 },
+    exports: {
+      nodes: [2],
+      isEndless: true,
+      callMs: (call: number) => 2_000 + ((call * 1_613) % 2_000),
+    },
+  };
+
+  test('so that a steady service catches up after a burst', async () => {
+    const { add, feed } = await startServices(12, services);
+    await feed('mails', 40, 1);
+    await add('exports', 11);
+    await feed('mails', 40, 3);
+    await add('mails', 100);
+    const waitsMs = await feed('mails', 40, 15);
+    expect(waitsMs.length).toBeGreaterThan(820);
+    expect(Math.max(...waitsMs.slice(-40))).toBeLessThan(1_500);
+  });
+
+  test('so that a backlog keeps its rate if the long jobs want the whole limit', async () => {
+    const { add, rateOf } = await startServices(12, services);
+    await add('mails', 800);
+    await add('exports', 16);
+    expect(await rateOf('mails', 4_000, 6_000)).toBeGreaterThan(45);
   });
 });
 

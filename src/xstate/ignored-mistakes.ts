@@ -28,7 +28,16 @@ interface Slot {
   readonly observer: unknown;
 }
 
+/** Every transition is observed until a machine has made this many. */
+const FIRST_TRANSITIONS = 1_000;
+/**
+ * Replacing a function costs about 0.3 µs. So later transitions of a large machine are sampled,
+ * such that about this many functions are replaced for each transition on average.
+ */
+const SLOTS_PER_TRANSITION = 16;
+
 export class MistakeWatch {
+  #transitions = 0;
   readonly #slots: Slot[] = [];
   /** The listener of the transition that is being computed, if there is one. */
   #report: ((mistake: IgnoredMistake) => void) | null = null;
@@ -55,6 +64,10 @@ export class MistakeWatch {
   during<T>(compute: () => T, report: (mistake: IgnoredMistake) => void): T {
     // A machine that spawns itself computes the child's first transition within its own.
     if (this.#slots.length === 0 || this.#report !== null) return compute();
+    this.#transitions += 1;
+    const interval = Math.ceil(this.#slots.length / SLOTS_PER_TRANSITION);
+    if (this.#transitions > FIRST_TRANSITIONS && this.#transitions % interval !== 0)
+      return compute();
     this.#report = report;
     // Leave a property alone if the program has replaced it, as a test does with a mock.
     for (const { holder, key, original, observer } of this.#slots) {

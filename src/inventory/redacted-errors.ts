@@ -30,9 +30,15 @@ export function unquotedView<TView extends InstanceView>(view: TView, secrets: r
   const notes = view.notes?.map((note) =>
     note.error ? { ...note, error: withoutQuoted(note.error, secrets) } : note,
   );
-  const trace = view.trace && withErrors(view.trace, (text) => withoutQuoted(text, secrets));
+  const trace = view.trace && unquotedTrace(view.trace, secrets);
   const optional = { ...(notes && { notes }), ...(trace && { trace }) };
   return { ...view, halted: hide(view.halted), invocations, ...optional };
+}
+
+/** The option `key` of a step may build its idempotency key from a secret, such as an address. */
+function unquotedTrace(trace: JobTrace, secrets: readonly string[]): JobTrace {
+  const steps = trace.steps.map((step) => ({ ...step, key: withoutQuoted(step.key, secrets) }));
+  return withErrors({ ...trace, steps }, (text) => withoutQuoted(text, secrets));
 }
 
 /** A trace is stored without secrets, but `secretNames` may have grown since. */

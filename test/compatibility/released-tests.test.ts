@@ -18,7 +18,10 @@ const ALIASES: Record<string, string> = {};
 const CHANGED_INTERNALS: Record<string, string> = {};
 
 /** Tests that expect a wrong result, each with that result. The changelog has its correction. */
-const EXEMPTIONS: Record<string, string> = {};
+const EXEMPTIONS: Record<string, string> = {
+  "test/api/reports/alarms.test.ts > a refusal that leaves the node without peers is not printed for 'peer.refused' 'auth' 'inbound'":
+    'the only seed is silent about its wrong secret',
+};
 
 /**
  * Files that assume that a millisecond passes between two reads of the clock. On a fast machine

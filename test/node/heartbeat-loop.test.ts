@@ -62,6 +62,7 @@ function loop(phase = 0) {
       pings: { send: () => true },
       renewals: { begin: nothing, sweep: nothing },
       seeds: { sweep: nothing },
+      fastRedials: { sweep: nothing },
       rotation: { sweep: nothing },
       dialAddresses: { spread: nothing },
       damper: { sweep: nothing },

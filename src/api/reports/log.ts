@@ -244,9 +244,11 @@ export class Alarms {
   readonly #warn: (message: string, code: string) => void;
   readonly #reported = new Set<ConnectReason>();
   /** False once this node has met a node, or has warned about its secret. */
-  #doubtsSecret = true;
+  #doubtsSecret: boolean;
 
-  constructor(warn: (message: string, code: string) => void) {
+  /** A node with a store dials its peers, and so has its own warning for a wrong secret. */
+  constructor(warn: (message: string, code: string) => void, hasStore = false) {
+    this.#doubtsSecret = !hasStore;
     this.#warn = warn;
   }
 

@@ -86,7 +86,7 @@ export class Reports implements CoreOwner {
         : null;
     // A node that fails to bind its port never gets an id.
     this.inspector.attach(chart, inspect, () => this.#lists()?.self.id ?? nodeName);
-    this.#alarms = new Alarms(this.#ports.warn);
+    this.#alarms = new Alarms(this.#ports.warn, hasStore);
     this.troubles.clear();
     this.#isMuted = false;
     this.#isHeld = true;

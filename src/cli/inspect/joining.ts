@@ -2,6 +2,7 @@
  * What `doctor` says about the way in which nodes find each other. None of these notes changes the
  * exit code, because each of the conditions can be intended or temporary.
  */
+import { ClusterError } from '../../errors.ts';
 import { waitingText } from '../../inspect/diagnosis.ts';
 import type { Examined } from '../../operations/inventory/examined.ts';
 
@@ -37,7 +38,7 @@ export function splitNotes(visits: readonly Visit[]): readonly Note[] {
   const lines = [
     `the seeds lead to ${clusters.length} separate clusters`,
     ...clusters.map(({ seeds, nodes }) => `  through ${seeds.join(', ')}: ${nodes.join(', ')}`),
-    '  Each runs its own rooms and singletons, and only that of the first seed was examined. If they should be one cluster, check the network between them, and give the nodes seeds in both.',
+    '  Each runs its own rooms and singletons, unless its nodes are still waiting for peers. Only the cluster of the first seed was examined. If they should be one cluster, check the network between them, and give the nodes seeds in both.',
   ];
   return [{ lines, record: { clusters } }];
 }
@@ -52,19 +53,24 @@ export function waitingNotes(nodes: readonly Examined[]): readonly Note[] {
   );
 }
 
-/** One note for each seed that some node cannot reach. */
-export function seedNotes(nodes: readonly Examined[]): readonly Note[] {
+class UnreachedSeedError extends ClusterError {
+  readonly code = 'SEED_UNREACHED';
+  readonly hint =
+    'A node that restarts cannot join through it. Unless the address is a spare one, start a node there, or correct the seeds.';
+}
+
+/**
+ * One note for each seed that some node cannot reach. A healthy cluster may have such a seed, so
+ * these notes go to standard error, and leave the output that scripts read unchanged.
+ */
+export function seedNotes(nodes: readonly Examined[]): readonly ClusterError[] {
   const failures = nodes.flatMap(({ id, unreachedSeeds = [] }) =>
     unreachedSeeds.map(({ seed, failure }) => ({ seed, node: id, failure })),
   );
   return [...new Set(failures.map(({ seed }) => seed))].sort().map((seed) => {
     const from = failures
       .filter((each) => each.seed === seed)
-      .map(({ node, failure }) => ({ node, failure }));
-    const lines = [
-      `the seed ${seed} cannot be reached from ${from.map(({ node, failure }) => `${node} (${failure})`).join(', ')}`,
-      '  A node that restarts cannot join through it. Start a node there, or correct the seeds.',
-    ];
-    return { lines, record: { unreachedSeed: seed, from } };
+      .map(({ node, failure }) => `${node} (${failure})`);
+    return new UnreachedSeedError(`the seed ${seed} cannot be reached from ${from.join(', ')}`);
   });
 }

@@ -19,7 +19,7 @@ const SCANNED_PER_PAGE = 1_000;
 
 class ScanNote extends ClusterError {
   readonly code = 'SCANNING';
-  readonly hint = 'To read fewer entities, add --status or --key-prefix, or declare an index.';
+  readonly hint = 'That takes longer the more entities the other filters select.';
 }
 
 export class CommandScan {

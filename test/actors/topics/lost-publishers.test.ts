@@ -1,13 +1,13 @@
 /** The bounds of the notices about lost publishers. The campaign `topics` covers whole clusters. */
 import { expect, test } from 'vitest';
-import type { Association } from '../../src/actors/association/association.ts';
-import { LostPublishers } from '../../src/actors/topics/lost-publishers.ts';
-import { TopicSubscribers } from '../../src/actors/topics/subscribers.ts';
-import { OverloadedError } from '../../src/errors/actors.ts';
-import { NodeId } from '../../src/membership/node-id.ts';
-import { createCounters } from '../../src/system/counters.ts';
-import { TestClock } from '../../src/testing/clock/clock.ts';
-import { seededRandom } from '../../src/testing/clock/random.ts';
+import type { Association } from '../../../src/actors/association/association.ts';
+import { LostPublishers } from '../../../src/actors/topics/lost-publishers.ts';
+import { TopicSubscribers } from '../../../src/actors/topics/subscribers.ts';
+import { OverloadedError } from '../../../src/errors/actors.ts';
+import { NodeId } from '../../../src/membership/node-id.ts';
+import { createCounters } from '../../../src/system/counters.ts';
+import { TestClock } from '../../../src/testing/clock/clock.ts';
+import { seededRandom } from '../../../src/testing/clock/random.ts';
 
 const PEER = NodeId.parse('b@10.0.0.2:4369');
 

@@ -53,8 +53,15 @@ describe('a refusal that leaves the node without peers', () => {
     expect(said).toEqual([expect.stringContaining(remedy)]);
   });
 
+  it('is printed for a wrong secret of an inbound node only until a node has been met', () => {
+    const [alone, joined] = [alarms(), alarms()];
+    joined.all.check({ type: 'node.up', nodeId: 'c@10.0.0.3:4369' });
+    for (const { all } of [alone, joined]) all.check(refused('auth', 'inbound'));
+    expect(alone.said).toEqual([expect.stringMatching(/^CHARTMESH_SECRET_MISMATCH/)]);
+    expect(joined.said).toEqual([]);
+  });
+
   it.each([
-    refused('auth', 'inbound'),
     refused('wrong_peer', 'outbound'),
     refused('protocol', 'outbound'),
     { type: 'timer.late', lagMs: 300 } as const,

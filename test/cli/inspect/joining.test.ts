@@ -58,8 +58,9 @@ test('`doctor` lists a seed that a node cannot reach, and exits with 0', async (
   const gone = `127.0.0.1:${await freePort()}`;
   const a = await LocalNode.start({ nodeName: 'a' });
   const b = await LocalNode.start({ nodeName: 'b', seeds: [a.id, gone] });
-  const { code, stdout } = await callProgram(['doctor', '--strict', '--seed', a.id]);
-  expect(stdout.match(/^the seed .*/gm)).toEqual([
+  const { code, stdout, stderr } = await callProgram(['doctor', '--strict', '--seed', a.id]);
+  expect(stdout).toMatch(/^no problem found.*\n$/);
+  expect(stderr.match(/the seed \d.*/g)).toEqual([
     `the seed ${gone} cannot be reached from ${b.id} (refused)`,
   ]);
   expect(code).toBe(0);

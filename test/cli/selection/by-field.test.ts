@@ -75,6 +75,14 @@ test.each(['context.input.taem', 'context.input', 'context.input.constructor.nam
   },
 );
 
+test('a bare field name that is no index gets the advice to use a path', async () => {
+  const { ls } = await mailsWith({ a: { team: 'bolt' } });
+  expect(await ls('--where', 'team=bolt')).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/has no index, so none is called "team".*give its path/s),
+  });
+});
+
 test('a kind without entities refuses no field', async () => {
   const { ls } = await mailsWith({});
   expect(await ls('--where', 'context.input.team=bolt')).toMatchObject({ code: 0 });

@@ -233,3 +233,9 @@ test.each([1, 30, 60, 5_000])('with strings of %i characters, it stays within 2 
     expect(tracer.trace.steps.at(-1)?.key).toMatch(new RegExp(`^${index}`));
   }
 });
+
+test('a secret of the job is hidden in the idempotency key that a trace shows', async () => {
+  const machine = jobOf(failsUntil(2), { ...QUICK, key: () => 'welcome-ann@example.com' });
+  const { trace } = await started(machine, { email: 'ann@example.com' });
+  expect((await trace())?.steps.map(({ key }) => key)).toEqual(['welcome-[hidden]']);
+});

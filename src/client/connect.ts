@@ -56,6 +56,12 @@ export function connect<TApi extends { readonly '~kinds'?: unknown }>(
   options?: ConnectOptions,
 ): Client<NonNullable<TApi['~kinds']>>;
 export function connect(url: string, options: ConnectOptions = {}): object {
+  const { whenHidden = 'poll' } = options;
+  if (whenHidden !== 'poll' && whenHidden !== 'stream') {
+    // The server's error classes are too large for a page, so only their code is shared.
+    const error = new TypeError("`whenHidden` must be 'poll' or 'stream'");
+    throw Object.assign(error, { code: 'INVALID_WEB_OPTION' });
+  }
   /** `entity` returns the same actor for as long as anything references it. */
   const known = new Map<string, WeakRef<Entity>>();
   /** An initial state keeps its actor alive, since a new actor would revert to that state. */
@@ -66,7 +72,7 @@ export function connect(url: string, options: ConnectOptions = {}): object {
   const server = serverAt(url, options, () => {
     for (const each of [...known.values()]) each.deref()?.drop();
   });
-  const connection = connectionTo(server);
+  const connection = connectionTo(server, whenHidden);
   /** The login for which the page was rendered. */
   const firstLogin = server.login;
 

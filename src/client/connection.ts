@@ -14,8 +14,8 @@ import type { Server } from './server.ts';
  * a request, and `live` while the stream is open.
  *
  * It is `polling` every 2 s behind a buffering proxy or in a fifth tab, and every 15 s in a hidden
- * page. A fifth tab polls because HTTP/1.1 allows six connections. Only pages on HTTPS or localhost
- * can count their tabs.
+ * page without `whenHidden: 'stream'`. A fifth tab polls because HTTP/1.1 allows six connections.
+ * Only pages on HTTPS or localhost can count their tabs.
  *
  * It is `offline` after a failed request, which is retried with a backoff that starts at up to 250
  * ms, and doubles up to 1 s for events and 5 s for streams. A request to a process that hangs takes
@@ -26,7 +26,13 @@ import type { Server } from './server.ts';
  */
 export interface ConnectionState {
   readonly status: 'idle' | 'connecting' | 'live' | 'polling' | 'offline';
-  /** Why the handler refused the request. Absent after a network failure. */
+  /**
+   * Why the handler refused the request. Absent after a network failure.
+   *
+   * With the status `live` or `polling`, it is `too_large` if the page watches more entities than
+   * the handler's `entitiesPerStream`. Those that the page subscribed to first stay up to date. The
+   * others are `unavailable`, or `stale` if they already have a state.
+   */
   readonly reason?: Reason;
   /**
    * The first error from `headers` or `fetch`, or the end of the stream. Together with a `reason`,
@@ -64,11 +70,17 @@ export interface Connection {
   refresh(): void;
 }
 
-export function connectionTo(server: Server): Connection {
+export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Connection {
   const { clock, page } = server;
   const [state, setState] = cell<ConnectionState>({ status: 'idle' }, clock);
-  /** The entities of the request, each with whether it still has subscribers. */
+  /** The entities in their order of subscription, each with whether it still has subscribers. */
   const watchers = new Map<Watcher, boolean>();
+  /** The same entities, beginning with the one that has waited longest for an initial state. */
+  const queue = new Set<Watcher>();
+  /** How many entities the handler serves in one request, according to its last response. */
+  let limit = Infinity;
+  /** False after a slow poll, so that a page on a slow network does not send each poll twice. */
+  let arePollsQuick = true;
   let running: AbortController | undefined;
   let listening: AbortController | undefined;
   let lingering: unknown;
@@ -96,18 +108,22 @@ export function connectionTo(server: Server): Connection {
     const unwanted = [...watchers.keys()].filter((watcher) => !watchers.get(watcher));
     for (const watcher of unwanted) {
       watchers.delete(watcher);
+      queue.delete(watcher);
       watcher.markStale();
     }
   }
 
   /**
-   * Moves an entity to the end of the list. If a slow stream ends early, the next one then begins
-   * with the entities that got no state.
+   * The entities in the order of the next request. If a slow stream has ended early, the next one
+   * begins with the entities that got no state. Those beyond the limit always come last, so that
+   * the same ones are served each time.
    */
-  function moveToEnd(watcher: Watcher): void {
-    const isWanted = watchers.get(watcher) === true;
-    if (watchers.delete(watcher)) watchers.set(watcher, isWanted);
+  function inOrder(): Watcher[] {
+    const excess = new Set([...watchers.keys()].slice(limit));
+    return [...[...queue].filter((watcher) => !excess.has(watcher)), ...excess];
   }
+
+  const pollsRarely = () => whenHidden === 'poll' && page?.isHidden();
 
   function restart(firstPauseMs: number = CLIENT.gatherMs): void {
     isUpToDate = false;
@@ -162,34 +178,42 @@ export function connectionTo(server: Server): Connection {
     const { signal, renew, end } = deadline(clock, CLIENT.attemptMs, outer);
     let poll = true;
     let quietMs = 0;
+    const beganAt = clock.wallNow();
+    /** Whether this poll is given up early, so that its caller stays present if it is lost. */
+    const isImpatient = pollsRarely() && arePollsQuick;
+    const allowSilence = (ms: number) => renew(isImpatient ? CLIENT.hiddenSilenceMs : ms);
     /** The entities whose initial state this request has not delivered yet. */
     let awaited: Set<Watcher> | undefined;
     try {
-      if (!page?.isHidden() && clock.wallNow() >= pollUntil) {
+      if (!pollsRarely() && clock.wallNow() >= pollUntil) {
         poll = page !== undefined && !(await page.takeSlot(signal));
       }
-      if (!poll) renew(CLIENT.helloMs);
-      const asked = [...watchers.keys()];
+      allowSilence(poll ? CLIENT.attemptMs : CLIENT.helloMs);
+      const asked = inOrder();
       awaited = new Set(asked);
       unfinished += 1;
       isRefreshDue = false;
       for (const watcher of asked) watcher.begin();
-      const entities = asked.map(({ kind, key }) => ({ kind, key }));
+      // One entity beyond the limit makes the handler log it. More could exceed its `bodyBytes`.
+      const entities = asked.slice(0, limit + 1).map(({ kind, key }) => ({ kind, key }));
       client ??= server.random.bytes(8).join('-');
-      const body = { entities, poll, client, patches: true, changes: true };
+      const body = { entities, poll, client, patches: true, changes: true, partial: true };
       const response = await server.post('watch', () => body, signal);
       for await (const frame of framesOf(response)) {
         signal.throwIfAborted();
         if (!frame) {
           // A buffering proxy passes on only full buffers, and may hold back the last initial
           // states.
-          renew(!poll && awaited.size > 0 ? CLIENT.helloMs : quietMs || CLIENT.attemptMs);
+          allowSilence(!poll && awaited.size > 0 ? CLIENT.helloMs : quietMs || CLIENT.attemptMs);
           continue;
         }
         if (frame.type === 'bye') {
           for (const watcher of awaited) watcher.markStale();
           if (!poll) return CLIENT.gatherMs;
-          return page?.isHidden() ? CLIENT.hiddenPollMs : CLIENT.pollMs;
+          const tookMs = Math.max(clock.wallNow() - beganAt, 0);
+          arePollsQuick = tookMs < CLIENT.hiddenSilenceMs;
+          // Presence counts from the start of a poll, however long another entity delays its end.
+          return Math.max(pollsRarely() ? CLIENT.hiddenPollMs - tookMs : 0, CLIENT.pollMs);
         }
         if (frame.type === 'hello') {
           quietMs = 2 * frame.pingMs;
@@ -197,11 +221,17 @@ export function connectionTo(server: Server): Connection {
           const nowAheadMs = clock.wallNow() - frame.now;
           if (Math.abs(nowAheadMs - aheadMs) > CLIENT.clockSlackMs) aheadMs = nowAheadMs;
           server.setCaller(frame.caller);
-          report(poll ? 'polling' : 'live');
+          limit = frame.limit ?? Infinity;
+          const excess = asked.slice(Math.min(limit, entities.length));
+          for (const watcher of excess) {
+            awaited.delete(watcher);
+            watcher.take({ status: 'unavailable' });
+          }
+          report(poll ? 'polling' : 'live', excess.length > 0 ? 'too_large' : undefined);
         } else if (frame.type === 'state') {
           for (const watcher of asked) {
             if (watcher.kind !== frame.kind || watcher.key !== frame.key) continue;
-            if (awaited.delete(watcher)) moveToEnd(watcher);
+            if (awaited.delete(watcher) && queue.delete(watcher)) queue.add(watcher);
             if (awaited.size === 0) unfinished = 0;
             isUpToDate = !poll && awaited.size === 0 && !signal.aborted;
             watcher.take(frame.state);
@@ -223,11 +253,17 @@ export function connectionTo(server: Server): Connection {
               );
           }
         }
-        renew(quietMs);
+        allowSilence(quietMs);
       }
       throw new Error('The stream was cut off');
     } catch (error) {
-      const isHeldBack = !poll && awaited?.size && signal.aborted && !outer.aborted;
+      const isTimeout = signal.aborted && !outer.aborted;
+      if (isImpatient && isTimeout) {
+        // The network may only be slow, so nothing is reported before a full attempt has failed.
+        arePollsQuick = false;
+        return 0;
+      }
+      const isHeldBack = !poll && awaited?.size && isTimeout;
       if (!isHeldBack) throw error;
       pollUntil = clock.wallNow() + CLIENT.pollInsteadMs;
       for (const watcher of [...watchers.keys()]) watcher.markStale();
@@ -247,6 +283,7 @@ export function connectionTo(server: Server): Connection {
     want(watcher, isWanted) {
       const isNew = !watchers.has(watcher);
       watchers.set(watcher, isWanted);
+      queue.add(watcher);
       // A new entity needs a new request, since the handler keeps no state between requests.
       if (isNew) refresh();
       if (isWanted) return;

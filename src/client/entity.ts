@@ -6,8 +6,8 @@ import { cell, type Readable } from './cell.ts';
 import type { Connection, Watcher } from './connection.ts';
 import { deadline } from './deadline.ts';
 import { deliver } from './delivery.ts';
-import { unchanged } from './json.ts';
 import { CLIENT } from './limits.ts';
+import { checkMerge, copyOf, type Merge, merged } from './outgoing.ts';
 import { aborted } from './platform.ts';
 import type { State } from './protocol.ts';
 import type { Server } from './server.ts';
@@ -30,6 +30,22 @@ export interface AskOptions {
    * its clock.
    */
   readonly timeoutMs?: number;
+}
+
+export interface SendOptions<TEvent> extends AskOptions {
+  /**
+   * Combines this event with the last one in the queue, so that frequent events do not pile up
+   * behind a slow connection. Return one event of the same type, or `undefined` to send both.
+   *
+   * It is called only if both events have the same type, were sent under one login with `merge`
+   * and without `once`, and the earlier one has not left the page yet. The result replaces that
+   * event in `pending`, and takes the later of the two deadlines. Both arguments are frozen.
+   *
+   * If `merge` throws or returns anything else, the new event fails with `bad_request` and a
+   * `cause`, and the waiting one is sent unchanged. Keep the result below the handler's
+   * `bodyBytes`, or all events in it fail together with `too_large`.
+   */
+  readonly merge?: ((waiting: TEvent, next: TEvent) => TEvent | undefined) | undefined;
 }
 
 /**
@@ -57,7 +73,10 @@ export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapsh
   readonly kind: string;
   readonly key: string;
   /** Sends an event. Never throws: an error appears as `failure` in the snapshot. */
-  send(event: TShape['event'], options?: AskOptions): void;
+  send<TType extends TShape['event']['type']>(
+    event: { type: TType } & TShape['event'],
+    options?: SendOptions<{ type: NoInfer<TType> } & TShape['event']>,
+  ): void;
   /** Resolves when the event is stored and the snapshot shows it. @throws AskError */
   ask<TType extends TShape['event']['type']>(
     event: { type: TType } & TShape['event'],
@@ -96,6 +115,8 @@ export function entityOf(
   let hasBegun = false;
   /** Resolves one task after the last request that the client refused without sending it. */
   let refusalTask: unknown;
+  /** Merges an event into the last request, and returns whether it could. Set while that waits. */
+  let mergeIntoLast: ((next: object, merge: Merge, timeoutMs: number) => boolean) | undefined;
 
   const [readable, publish] = cell(snapshotOf(parts), server.clock, (subscribers) =>
     connection.want(entity, subscribers > 0),
@@ -172,32 +193,55 @@ export function entityOf(
     action: 'ask' | 'create',
     given: object,
     options?: AskOptions,
+    merge?: Merge,
   ): Promise<unknown> {
     // Accept `null` too. An error here would be swallowed by `send`, since only `try` reports
     // failures.
     const { once, timeoutMs = server.timeoutMs } = options ?? {};
     const { login } = server;
-    const { signal, end } = deadline(server.clock, timeoutMs);
-    const endsAt = server.clock.wallNow() + timeoutMs;
+    const { signal, renew, end } = deadline(server.clock, timeoutMs);
+    let endsAt = server.clock.wallNow() + timeoutMs;
     const before = lastRequest;
     let event: object | undefined;
     const others = () => parts.pending.filter((each) => each !== event);
     try {
       const body = { kind, key, once: once ?? server.random.bytes(16).join('-'), ...copyOf(given) };
+      checkMerge(merge);
+      // An event with the page's own idempotency key must keep its content.
+      const mayMerge = merge && body.once !== once;
+      if (mayMerge && body.event && mergeIntoLast?.(body.event, merge, timeoutMs)) return;
       if (parts.pending.length >= CLIENT.maxPending) {
         throw new AskError({ reason: 'too_many_requests', delivered: 'no' });
       }
       event = body.event;
       lastRequest = before.then(() => aborted(signal));
+      const late = deadline(server.clock, timeoutMs * CLIENT.waitShare, signal);
+      const absorb: typeof mergeIntoLast = (next, combine, nextTimeoutMs) => {
+        const isOpen = login === server.login && !late.signal.aborted;
+        const both = isOpen && merged(event, next, combine);
+        if (!both) return false;
+        const nextEndsAt = server.clock.wallNow() + nextTimeoutMs;
+        if (nextEndsAt > endsAt) {
+          endsAt = nextEndsAt;
+          renew(nextTimeoutMs);
+          late.renew(nextTimeoutMs * CLIENT.waitShare);
+        }
+        const pending = parts.pending.map((each) => (each === event ? both : each));
+        event = both;
+        update({ pending, failure: undefined });
+        return true;
+      };
+      mergeIntoLast = mayMerge ? absorb : undefined;
       update({ pending: event ? [...parts.pending, event] : parts.pending, failure: undefined });
-      const late = deadline(server.clock, timeoutMs * CLIENT.waitShare, signal).signal;
-      await Promise.race([before, aborted(late)]);
+      await Promise.race([before, aborted(late.signal)]);
+      // All attempts share one idempotency key, so the event must not change from here on.
+      if (mergeIntoLast === absorb) mergeIntoLast = undefined;
       // Do not send just before the deadline, or every event of a burst that times out would end as
       // `maybe`.
-      if (late.aborted) await aborted(signal);
+      if (late.signal.aborted) await aborted(signal);
       const framesBefore = frames;
       const bases = new Map(answered);
-      const sent = { ...body, has: [...bases.keys()] };
+      const sent = { ...body, event, has: [...bases.keys()] };
       const outcome = await deliver(server, login, [action, sent], signal, endsAt);
       const { caller, answer, tag, since, patch } = outcome;
       const state = since ? changed(bases.get(since), patch, outcome.state) : outcome.state;
@@ -237,8 +281,6 @@ export function entityOf(
     }
   }
 
-  const ask = (event: object, options?: AskOptions) => request('ask', { event }, options);
-
   // The actor's functions reference this object, which keeps it alive as long as the actor.
   const entity: Entity & Watcher = {
     kind,
@@ -265,8 +307,9 @@ export function entityOf(
       id: `${kind}/${key}`,
       kind,
       key,
-      ask,
-      send: (event: object, options?: AskOptions) => void ask(event, options).catch(() => {}),
+      ask: (event: object, options?: AskOptions) => request('ask', { event }, options),
+      send: (event: object, options?: SendOptions<object>) =>
+        void request('ask', { event }, options, options?.merge).catch(() => {}),
       create: async (data?: unknown, options?: AskOptions) =>
         void (await request('create', { data }, options)),
     },
@@ -287,18 +330,4 @@ function changed(last: State | undefined, patch: unknown, fields: object): State
 function withoutIssues(failure: AskError | undefined): AskError | undefined {
   if (!failure?.issues) return failure;
   return new AskError({ reason: failure.reason, delivered: failure.delivered });
-}
-
-/**
- * Copies the body, so that each retry sends the same data even if the page mutates its object. The
- * copy is frozen, since the page sees it in `pending`.
- *
- * @throws AskError
- */
-function copyOf(body: object): { readonly event?: object } {
-  try {
-    return reusing(null, JSON.parse(JSON.stringify(body, unchanged)));
-  } catch (cause) {
-    throw new AskError({ reason: 'bad_request', delivered: 'no' }, { cause });
-  }
 }

@@ -19,6 +19,8 @@ export const CLIENT = {
   waitShare: 0.99,
   /** Streams across all tabs. HTTP/1.1 allows six connections; two stay free for other requests. */
   slots: 4,
+  /** Hidden tabs leave this many of those streams to visible tabs. */
+  visibleSlots: 2,
   /**
    * A stream that stalls this long before or during its first frames is assumed to be buffered by a
    * proxy.
@@ -28,8 +30,13 @@ export const CLIENT = {
   pollInsteadMs: 60_000,
   /** Polling interval of a visible page. */
   pollMs: 2_000,
-  /** Polling interval of a hidden page. */
+  /** Polling interval of a hidden page, from the start of one poll to the start of the next. */
   hiddenPollMs: 15_000,
+  /**
+   * A hidden page repeats a poll that is silent for this long. Its first poll must arrive within
+   * the 5 s for which a caller stays present after its stream has ended.
+   */
+  hiddenSilenceMs: 3_000,
   /** A closing tab is hidden first. If it polled at once, its caller would stay present. */
   firstHiddenPollMs: 900,
   /** Batching window: the components of one render subscribe within it and share a request. */

@@ -54,18 +54,20 @@ export function pageOf(url: string): Page | undefined {
       scope.addEventListener('online', changed, { signal });
     },
     async takeSlot(signal) {
-      // Web Locks exist only in secure contexts. Without them, streams are not limited.
+      // Web Locks exist only in secure contexts. Without them, tabs cannot be counted, so only
+      // visible ones stream. Hidden tabs could otherwise take all connections.
       const { locks } = navigator;
-      if (!locks) return true;
-      for (let slot = 0; slot < CLIENT.slots; slot += 1) {
+      const { hidden } = document;
+      if (!locks) return !hidden;
+      for (let slot = hidden ? CLIENT.visibleSlots : 0; slot < CLIENT.slots; slot += 1) {
         const name = `chartmesh ${new URL(url, location.href).host} ${slot}`;
         const isTaken = await new Promise((resolve) => {
           const hold = (lock: unknown) => {
             resolve(lock);
             return lock && aborted(signal);
           };
-          // A sandboxed frame is denied locks, and streams without one.
-          locks.request(name, { ifAvailable: true }, hold).catch(() => resolve(true));
+          // A sandboxed frame is denied locks, so the same rule applies to it.
+          locks.request(name, { ifAvailable: true }, hold).catch(() => resolve(!hidden));
         });
         if (isTaken) return true;
       }

@@ -117,6 +117,11 @@ export type Frame =
       readonly caller: string;
       readonly now: number;
       readonly pingMs: number;
+      /**
+       * The handler ignores the entities of the request beyond this number. Only a request with
+       * `partial: true` gets this field. Any other is refused if it has too many entities.
+       */
+      readonly limit?: number;
     }
   | { readonly type: 'state'; readonly kind: string; readonly key: string; readonly state: State }
   /** Replaces these fields in the last state of the response. Earlier clients skip the frame. */

@@ -12,6 +12,17 @@ export interface ConnectOptions {
   readonly credentials?: 'omit' | 'same-origin' | 'include';
   /** Timeout of an event in milliseconds, including retries. Default: 30,000. */
   readonly timeoutMs?: number;
+  /**
+   * What a hidden tab does. With `'poll'`, the default, it reads its states every 15 s. With
+   * `'stream'`, it stays up to date, for example to alert a player whose turn has come.
+   *
+   * HTTP/1.1 allows a browser six connections to a host, so at most two hidden tabs stream. Further
+   * ones poll every 2 s, and so do all hidden tabs of a page that is neither on HTTPS nor on
+   * localhost. A browser may still freeze a hidden tab, especially on a phone.
+   *
+   * Any other value makes `connect` throw a `TypeError` with the code `INVALID_WEB_OPTION`.
+   */
+  readonly whenHidden?: 'poll' | 'stream' | undefined;
   /** Replaces the global `fetch`. */
   fetch?(url: string, init: RequestInit): Promise<Response>;
   /** For tests: the clock of a simulation. */

@@ -8,12 +8,12 @@ import type { Caller } from './caller.ts';
 import { checkNames, type Exposure, exposureOf } from './expose.ts';
 
 /**
- * The limits of one process. A request beyond one is refused at once.
+ * The limits of one process.
  *
  * - `bodyBytes` (65,536): the size of a request body.
  * - `bodyDepth` (32): the nesting of objects and arrays.
  * - `bodyMs` (10,000): the time to receive a whole body.
- * - `entitiesPerStream` (100): the watched entities of one page. One more fails them all.
+ * - `entitiesPerStream` (100): the watched entities of one page. Further ones are `unavailable`.
  * - `streamsPerCaller` (20): the open streams of one caller.
  * - `streams` (20,000): the open streams of all callers.
  * - `stateBytesPerCaller` (33,554,432): the memory of the states that one caller watches.

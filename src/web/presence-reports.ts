@@ -42,6 +42,8 @@ interface Roster {
   /** The content of the last report, and when it must be repeated. */
   reported: string;
   renewAt: number;
+  /** When a report last differed from the one before it. */
+  changedAt: number;
   timer: Timer;
   timerAt: number;
   /** One report is sent at a time, so that they arrive in order. */
@@ -77,8 +79,10 @@ export class PresenceReports {
     roster.life = life;
     const visitor = roster.visitors.get(caller) ?? { watches: new Set(), until: 0 };
     visitor.watches.add(watch);
+    // The first arrival after a quiet time is reported at once, and those behind it are gathered.
+    const isQuiet = this.#live.clock.now() - roster.changedAt >= PRESENCE.gatherMs;
+    this.#plan(roster, isQuiet && !roster.visitors.has(caller) ? 0 : PRESENCE.gatherMs);
     roster.visitors.set(caller, visitor);
-    this.#plan(roster, PRESENCE.gatherMs);
   }
 
   /** Ends a watch. The caller still counts for `stayMs`, or as long as it has another watch. */
@@ -102,7 +106,7 @@ export class PresenceReports {
       throw new PresenceLimitError(this.#live.name, `${PRESENCE.maxKeys} keys`);
     }
     const unreported = { reported: '', renewAt: 0, timer: null, timerAt: Infinity, sending: null };
-    const roster: Roster = { key, life, visitors: new Map(), ...unreported };
+    const roster: Roster = { key, life, visitors: new Map(), changedAt: -Infinity, ...unreported };
     this.#rosters.set(key, roster);
     this.#detach ??= this.#attach();
     this.#plan(roster, 0);
@@ -164,6 +168,7 @@ export class PresenceReports {
     const isLast = this.#isClosed || isStopping(actors);
     const callers = [...visitors.keys()];
     const content = JSON.stringify([roster.life, isLast, callers]);
+    if (content !== roster.reported) roster.changedAt = now;
     if (content !== roster.reported || now >= roster.renewAt) {
       roster.reported = content;
       roster.renewAt = now + PRESENCE.renewMs;

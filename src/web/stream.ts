@@ -58,6 +58,8 @@ interface StreamMode {
   readonly isPoll: boolean;
   readonly takesPatches: boolean;
   readonly takesChanges: boolean;
+  /** Whether the client accepts that only its first entities are served. */
+  readonly takesPart: boolean;
 }
 
 const encoder = new TextEncoder();
@@ -85,6 +87,7 @@ export class Stream {
   /** The entities that travel as changes. One whose view has not fitted stays out. */
   #withChanges = new Set<Wanted>();
   #isPoll = false;
+  #takesPart = false;
   #hasGreeted = false;
   #hasSaidBye = false;
   #isPingDue = false;
@@ -118,10 +121,12 @@ export class Stream {
   }
 
   /** A poll ends after the first state of each entity. */
-  begin(wanted: readonly Wanted[], { isPoll, takesPatches, takesChanges }: StreamMode): void {
+  begin(wanted: readonly Wanted[], mode: StreamMode): void {
+    const { isPoll, takesPatches, takesChanges, takesPart } = mode;
     const { limits, live } = this.#settings;
     this.#wanted = wanted;
     this.#isPoll = isPoll;
+    this.#takesPart = takesPart;
     if (takesChanges && !isPoll) this.#withChanges = new Set(wanted);
     if (takesPatches && !isPoll) this.#patches = new ProgressPatches(this.#memory);
     const longestMs = limits.streamMs * (1 - live.random.float() * WEB.jitterShare);
@@ -248,7 +253,8 @@ export class Stream {
       this.#hasGreeted = true;
       const now = live.clock.wallNow();
       const hello: Frame = { type: 'hello', caller: this.#caller.id, now, pingMs: limits.pingMs };
-      return JSON.stringify(hello);
+      const limit = this.#takesPart && { limit: limits.entitiesPerStream };
+      return JSON.stringify({ ...hello, ...limit } satisfies Frame);
     }
     // The timer may be late, and the date may jump.
     if (remainingMs(this.#caller, live.clock) <= 0) this.end();

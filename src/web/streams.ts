@@ -12,11 +12,17 @@ import { type Memory, Stream, type Wanted } from './stream.ts';
 import type { Views } from './views.ts';
 import { isKey } from './writes.ts';
 
-type Limit = 'streams' | 'streamsPerCaller' | 'stateBytes' | 'stateBytesPerCaller';
+type Limit =
+  | 'entitiesPerStream'
+  | 'streams'
+  | 'streamsPerCaller'
+  | 'stateBytes'
+  | 'stateBytesPerCaller';
 
 const TOO_LARGE = 'so further entities are unavailable. Watch fewer or smaller entities';
 const NO_PATCHES = 'so its page gets progress reports only when they are stored';
 const CONSEQUENCES: Readonly<Record<Limit, string>> = {
+  entitiesPerStream: 'so further entities are unavailable. Watch fewer entities in one page',
   streams: 'so further streams are refused',
   streamsPerCaller:
     'so further streams are refused. Behind a proxy that does not pass on a disconnect, each closed page counts until `streamMs` is over',
@@ -61,11 +67,12 @@ export class Streams {
   /** @throws Refusal */
   open(
     caller: Caller,
-    { entities, poll, client, patches, changes }: Readonly<Record<string, unknown>>,
+    { entities, poll, client, patches, changes, partial }: Readonly<Record<string, unknown>>,
     request: Request,
   ): ReadableStream<Uint8Array> {
     const { id } = caller;
-    const wanted = this.#wanted(entities);
+    const takesPart = partial === true;
+    const wanted = this.#wanted(this.#served(entities, id, takesPart));
     const clientId = clientIdOf(client);
     // A client has one stream at a time, and some proxies do not pass on that it closed the last.
     this.#byCaller.get(id)?.byClient.get(clientId)?.end();
@@ -92,7 +99,7 @@ export class Streams {
     request.signal.addEventListener('abort', end);
     const takes = { takesPatches: patches === true, takesChanges: changes === true };
     if (request.signal.aborted) end();
-    else stream.begin(wanted, { isPoll: poll === true, ...takes });
+    else stream.begin(wanted, { isPoll: poll === true, takesPart, ...takes });
     return stream.body;
   }
 
@@ -101,12 +108,24 @@ export class Streams {
   }
 
   /**
+   * The entities within `entitiesPerStream`. A client that has not asked for a partial response
+   * would wait for the others forever, so its request is refused.
+   *
+   * @throws Refusal
+   */
+  #served(entities: unknown, caller: string, takesPart: boolean): readonly unknown[] {
+    if (!Array.isArray(entities)) throw new Refusal('bad_request');
+    const { entitiesPerStream } = this.#settings.limits;
+    if (!takesPart && entities.length > entitiesPerStream) throw new Refusal('too_large');
+    const isWithin = this.#isWithin('entitiesPerStream', entities.length, caller);
+    return isWithin ? entities : entities.slice(0, entitiesPerStream);
+  }
+
+  /**
    * An entity that is named twice is watched once. A bad key is only a missing entity, so that it
    * spares the others of its page.
    */
-  #wanted(entities: unknown): readonly Wanted[] {
-    if (!Array.isArray(entities)) throw new Refusal('bad_request');
-    if (entities.length > this.#settings.limits.entitiesPerStream) throw new Refusal('too_large');
+  #wanted(entities: readonly unknown[]): readonly Wanted[] {
     const wanted = new Map<string, Wanted>();
     for (const [at, entity] of entities.entries()) {
       const { kind, key } = fieldsOf(entity);

@@ -21,6 +21,12 @@ export const ROOMS = {
   pageOverheadBytes: 512,
   /** A room's size is checked after this many events, and whenever their number has doubled. */
   firstSizeCheck: 8,
+  /** With `ifThrows: 'keep'`, a delay whose transition has thrown fires again after this time. */
+  retryDelayMs: 10_000,
+  /** The retries of one hour. A room that no deploy has repaired by then frees its key. */
+  maxDelayRetries: 360,
+  /** A delay that keeps failing is reported every five minutes. */
+  retriesPerWarning: 30,
   /** The rooms that subscriptions look up at once. The other pending requests are for calls. */
   maxLookups: 1_000,
   /** The backoff of a subscription that cannot reach its room. */

@@ -22,7 +22,7 @@ import type { ResolvedConfig } from '../config/config.ts';
 import { Callbacks } from './callbacks.ts';
 import { DefaultLog } from './default-log.ts';
 import { InspectorBridge } from './inspector.ts';
-import { Alarms, logEvent } from './log.ts';
+import { Alarms, logEvent, singleLine } from './log.ts';
 import { News } from './news.ts';
 import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
@@ -161,7 +161,7 @@ export class Reports implements CoreOwner {
   warn(warnings: readonly Warning[]): void {
     for (const { code, message } of warnings) {
       this.event({ type: 'warning', code, message });
-      this.#ports.warn(message, code);
+      this.#warnProcess(message, code);
     }
   }
 
@@ -169,8 +169,16 @@ export class Reports implements CoreOwner {
   failureOf(observer: string): (error: unknown) => void {
     return (error) => {
       this.event({ type: 'observer.failed', observer, error });
-      this.#ports.warn(`${observer} callback threw: ${String(error)}`, 'CHARTMESH_OBSERVER_FAILED');
+      this.#warnProcess(
+        `${observer} callback threw: ${String(error)}`,
+        'CHARTMESH_OBSERVER_FAILED',
+      );
     };
+  }
+
+  /** Escapes control characters as the log does, since a message may quote a user's key. */
+  #warnProcess(message: string, code: string): void {
+    this.#ports.warn(message.split('\n').map(singleLine).join('\n'), code);
   }
 
   /** Makes `nodes$` and `connectedNodes$` emit, if their lists have changed. */

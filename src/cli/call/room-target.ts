@@ -42,6 +42,14 @@ export function missingRoom(target: string): NotFoundError {
   );
 }
 
+/** The kinds that a guest has found to be rooms. `rooms` takes each name only once. */
+const foundKinds = new WeakMap<LocalCluster, Map<string, Rooms>>();
+
+/** The handle of a kind for which `findRoom` has reached a node. */
+export function foundRooms(guest: LocalCluster, name: string): Rooms | undefined {
+  return foundKinds.get(guest)?.get(name);
+}
+
 /** Undefined if no node serves rooms of this kind. The room itself need not exist. */
 export async function findRoom(
   guest: LocalCluster,
@@ -51,9 +59,10 @@ export async function findRoom(
 ): Promise<RoomTarget | undefined> {
   let target: RoomTarget | undefined;
   try {
-    const all = rooms(guest, { name });
+    const all = foundRooms(guest, name) ?? rooms(guest, { name });
     target = { ref: all.get(key), rooms: all };
     await RoomHandle.ownerOf(target.ref, options);
+    foundKinds.set(guest, (foundKinds.get(guest) ?? new Map()).set(name, all));
     return target;
   } catch (error) {
     // Some names are valid only for entities.

@@ -3,6 +3,7 @@
 import { isFromOlderNode } from '../../durable/routing/older-node.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
+import { siteOf } from '../../errors/throw-site.ts';
 import {
   ClusterError,
   ClusterStartError,
@@ -95,8 +96,11 @@ export function failureText(
   const causes = texts.map(hide);
   const message = error instanceof ClusterError ? error.message : textOf(error);
   const hint = hintOf(error);
-  if (isJson) return `${jsonText({ code, reason, delivered, message, hint, causes })}\n`;
+  const site = siteOf(error);
+  if (isJson)
+    return `${jsonText({ code, reason, delivered, message, hint, causes, ...(site && { site }) })}\n`;
   const lines = [`chartmesh: ${message}`, ...causes.map((cause) => `cause: ${cause}`)];
+  if (site) lines.push(`thrown ${site}`);
   if (error instanceof GroupedError) lines.push(...error.items.map((item) => `  ${item}`));
   if (hint && !message.includes(hint)) lines.push(hint);
   return lines.map((line) => `${printable(line)}\n`).join('');

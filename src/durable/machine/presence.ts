@@ -4,6 +4,7 @@
  */
 import { type ActionFunction, type EventObject, enqueueActions } from 'xstate';
 import { PRESENCE } from '../../limits/presence.ts';
+import { PRESENCE_DELAY, SEPARATES_DEPARTURES } from '../../sharding/live/departures.ts';
 import { PRESENCE_EVENT, TRACKS_PRESENCE } from '../../sharding/live/presence-event.ts';
 import { now } from './now.ts';
 
@@ -36,8 +37,6 @@ interface Tracked {
   readonly presence?: readonly Lease[];
 }
 
-const DELAY = 'chartmesh.presence';
-
 /**
  * The action for the event `presence`, at the root of a room's or an entity's machine. It keeps the
  * ids of the callers who pass the rule `present` of `expose` in `context.online`, in their order of
@@ -47,10 +46,9 @@ const DELAY = 'chartmesh.presence';
  * The context must begin with `online: []`. The action keeps its leases in `context.presence`,
  * which a `view` should not show. The machine must modify neither field, even in a rematch.
  *
- * A delay raises `viewer.left`. So if its guard or `assign` throws, as for a caller who has no
- * seat, that ends a room and halts an entity. If `viewer.joined` throws, the handler reports
- * `WEB_PRESENCE_FAILED`. Its callers who are online stay so, but no other joins through it until
- * the failing caller leaves.
+ * A delay raises `viewer.left`. So if its guard or `assign` throws, that halts an entity, and ends
+ * a room without `ifThrows: 'keep'`. If `viewer.joined` throws, that caller stays out of `online`
+ * and is retried every ten seconds, while others join. The handler reports `WEB_PRESENCE_FAILED`.
  *
  * | A caller leaves when                          | after                    |
  * | --------------------------------------------- | ------------------------ |
@@ -105,19 +103,25 @@ export function trackPresence(): unknown {
       check(context, event);
       const at = now(self);
       const leases = (context.presence ?? []).map((lease) => extended(lease, at));
+      const isSeparate = Reflect.has(self.system, SEPARATES_DEPARTURES);
+      // There, only the delay lets callers leave, so that a departure cannot fail a report.
+      const expires = !isSeparate || event.from === undefined;
       const presence = withReport(leases, event, at).filter(
-        ({ callers, until }) => callers.length > 0 && until > at,
+        ({ callers, until }) => callers.length > 0 && (until > at || !expires),
       );
       const all = [...new Set(presence.flatMap(({ callers }) => callers))];
       const left = without(context.online, all);
       const joined = without(all, context.online);
       enqueue.assign({ presence, online: [...without(context.online, left), ...joined] });
-      enqueue.cancel(DELAY);
+      enqueue.cancel(PRESENCE_DELAY);
       if (presence.length > 0) {
-        const delay = Math.min(...presence.map(({ until }) => until)) - at;
-        enqueue.raise({ type: PRESENCE_EVENT }, { id: DELAY, delay });
+        const delay = Math.max(0, Math.min(...presence.map(({ until }) => until)) - at);
+        enqueue.raise({ type: PRESENCE_EVENT }, { id: PRESENCE_DELAY, delay });
       }
-      for (const by of left) enqueue.raise({ type: 'viewer.left', by });
+      for (const by of left) {
+        if (isSeparate) enqueue.sendTo(self, { type: 'viewer.left', by });
+        else enqueue.raise({ type: 'viewer.left', by });
+      }
       for (const by of joined) enqueue.raise({ type: 'viewer.joined', by });
     },
   );

@@ -1,11 +1,19 @@
 /** Fits the running delays and invocations of a moved room to the machine of its new node. */
-import type { AnyActorRef } from 'xstate';
+import type { AnyActorRef, AnyStateMachine } from 'xstate';
 import { type Arrival, invocationName, workOf } from '../../actors/moving/movable-machine.ts';
 import { childrenOf } from '../../actors/moving/own-actors.ts';
 import { preview } from '../../errors.ts';
+import type { Warning } from '../../node/charts/node-config.ts';
 import { rename } from '../../xstate/actors.ts';
+import { slotInId } from '../../xstate/ids.ts';
 import { AFTER_PREFIX } from '../../xstate/logic.ts';
-import { activeStatesOf, type StateNode } from '../../xstate/machines.ts';
+import {
+  activeStatesOf,
+  coreOf,
+  namesInvoke,
+  type StateNode,
+  statesOf,
+} from '../../xstate/machines.ts';
 
 type Invocation = StateNode['invoke'][number];
 
@@ -68,8 +76,9 @@ function followInvocations(
 ): void {
   if (state.invoke.length === 0) return;
   const children: Record<string, AnyActorRef | undefined> = childrenOf(actor);
-  const newIds = new Map<AnyActorRef, string>();
+  const newIds = matchedByOrder(children, state, before);
   for (const [id, child] of Object.entries(children)) {
+    if (child && newIds.has(child)) continue;
     if (child?.getSnapshot().status !== 'active' || !before.has(invocationName(state.id, id)))
       continue;
     const current = state.invoke.find((each) => String(each.id) === id);
@@ -99,6 +108,53 @@ function followInvocations(
     list(child, id);
     work.add(invocationName(state.id, id));
   }
+}
+
+/**
+ * The new ids of the children that the state has invoked with the same `src` and without ids. Only
+ * their order distinguishes them, so they are matched only if their number is unchanged.
+ */
+function matchedByOrder(
+  children: Readonly<Record<string, AnyActorRef | undefined>>,
+  state: StateNode,
+  before: ReadonlySet<string>,
+): Map<AnyActorRef, string> {
+  const indexOf = ({ id }: { readonly id: string }) => {
+    const slot = slotInId(String(id));
+    return slot?.stateId === state.id ? slot.index : -1;
+  };
+  const invoked = Object.values(children).flatMap((child) =>
+    child && before.has(invocationName(state.id, child.id)) ? child : [],
+  );
+  const newIds = new Map<AnyActorRef, string>();
+  for (const src of new Set(state.invoke.map((each) => each.src))) {
+    const same = state.invoke.filter((each) => each.src === src);
+    const old = invoked.filter((child) => child.src === src);
+    if (same.length < 2 || same.length !== old.length) continue;
+    const unnamed = old.filter((child) => indexOf(child) >= 0);
+    const named = old.filter((child) => indexOf(child) < 0).map(({ id }) => String(id));
+    const free = same.filter(({ id }) => !named.includes(String(id)));
+    if (free.length !== unnamed.length) continue;
+    const current = state.invoke.filter(({ id }) => unnamed.some((child) => child.id === id));
+    if (![...current, ...same].some(hasTransitions)) continue;
+    unnamed.sort((a, b) => indexOf(a) - indexOf(b));
+    for (const [at, child] of unnamed.entries()) newIds.set(child, free[at]?.id ?? child.id);
+  }
+  return newIds;
+}
+
+/** Warns of each state whose invocations a deploy could only match by their order. */
+export function unnamedInvocations(kind: string, machines: Iterable<AnyStateMachine>): Warning[] {
+  const states = [...machines].flatMap((machine) => statesOf(coreOf(machine).root));
+  return states.flatMap(([, state]) => {
+    const sources = state.invoke.filter((_, at) => !namesInvoke(state, at)).map(({ src }) => src);
+    const repeated = sources.find((src, at) => sources.indexOf(src) !== at);
+    if (repeated === undefined) return [];
+    const message =
+      `the state ${preview(state.id)} of the rooms ${preview(kind)} invokes ${preview(repeated)} several times without an \`id\`. ` +
+      'A deploy that changes their order can cross their results, and one that changes their number can lose the rooms. Give each invocation an `id`, and keep their order in that deploy';
+    return { code: 'CHARTMESH_UNNAMED_INVOCATIONS', message };
+  });
 }
 
 function hasTransitions(invocation: Invocation | undefined): boolean {

@@ -15,7 +15,7 @@ import { isThenable } from '../../codec/realm.ts';
 import { isDelayed, isSent, raisedType, stoppedChild, unnamedChild } from '../../xstate/actions.ts';
 import { logicOf, replaceLogic } from '../../xstate/actors.ts';
 import { isStandIn } from '../../xstate/children.ts';
-import { ownInitialSnapshot } from '../../xstate/initial-context.ts';
+import { copyOf, ownInitialSnapshot } from '../../xstate/initial-context.ts';
 import { replaceInspector } from '../../xstate/inspection.ts';
 import {
   endsByCompletion,
@@ -39,8 +39,10 @@ import {
 
 export interface Guard {
   readonly clock: MachineTime;
-  /** Called before each transition of an actor. */
-  active(): void;
+  /** Called before each transition of an actor, with the type of its event. */
+  active(type: string): void;
+  /** Whether the actor has thrown on this event before. */
+  isRetry(actor: AnyActorRef, event: EventObject): boolean;
   /** Called for each event that an actor takes or raises. */
   handles(type: string): void;
   /** Called for each new actor below the room. */
@@ -48,7 +50,7 @@ export interface Guard {
   /** Returns true to drop the event that has thrown, and false to let the actor fail. */
   refuses(actor: AnyActorRef, event: EventObject, error: unknown): boolean;
   /** An action has thrown or rejected after its transition. */
-  actionFailed(name: string, error: unknown): void;
+  actionFailed(name: string, eventType: string, error: unknown): void;
   /** A `sendTo` goes to an address that only an entity can reach. */
   messageDropped(kind: string): void;
 }
@@ -113,10 +115,14 @@ function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLo
   wrapper.transition = (before, event, scope) => {
     held ??= new HeldEffects(scope, guard);
     const inner = held.begin();
-    guard.active();
+    guard.active(event.type);
     guard.handles(event.type);
     try {
-      const next = withClock(guard.clock, () => logic.transition(before, event, inner));
+      // Without the copy, each failing retry would repeat the changes that it makes in place.
+      const from = guard.isRetry(scope.self, event)
+        ? { ...before, context: copyOf(before.context) }
+        : before;
+      const next = withClock(guard.clock, () => logic.transition(from, event, inner));
       const after = held.listed(next);
       if (after.children !== before.children) checkNewChildren(before, after);
       dropFinished(after, event);
@@ -209,7 +215,7 @@ class HeldEffects {
   }
 
   #run({ type, info, params, exec }: ExecutableActionObject): void {
-    const failed = (error: unknown) => this.#guard.actionFailed(type, error);
+    const failed = (error: unknown) => this.#guard.actionFailed(type, info.event.type, error);
     try {
       const result: unknown = exec?.(info, params);
       if (isThenable(result)) result.then(undefined, failed);

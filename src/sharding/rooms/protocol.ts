@@ -5,6 +5,7 @@ import type { AnyStateMachine } from 'xstate';
 import { Ref } from '../../actors/refs/ref.ts';
 import type { Delivered } from '../../errors/actors.ts';
 import { type EntityErrorReason, isEntityErrorReason } from '../../errors/durable.ts';
+import { describeSite } from '../../errors/throw-site.ts';
 import { isPlain } from '../../fields.ts';
 import { LISTS } from '../../limits/durable.ts';
 import { ROOMS } from '../../limits/rooms.ts';
@@ -101,6 +102,8 @@ export const FAILURE = v.object({
   reason: v.custom<EntityErrorReason>(isEntityErrorReason),
   delivered: v.picklist(['no', 'yes', 'maybe']),
   cause: v.optional(v.unknown()),
+  /** Where the machine has thrown, since `cause` loses its stack. Nodes of 0.7.0 ignore it. */
+  site: v.optional(v.string()),
 });
 export type Failure = v.InferOutput<typeof FAILURE>;
 
@@ -113,6 +116,11 @@ export function failure(
   delivered: Delivered = 'no',
 ): Failure {
   return { reason, delivered, cause: typeof cause === 'string' ? new Error(cause) : cause };
+}
+
+/** The failure of a machine that has thrown `error` on an event of this type. */
+export function threw(error: unknown, eventType: string, delivered: Delivered = 'no'): Failure {
+  return { ...failure('threw', error, delivered), site: describeSite(eventType, error) };
 }
 
 /** A room on its way to the next owner. It has either a running machine or a final state. */

@@ -41,6 +41,6 @@ export class RoomCodec extends StateCodec {
       problem = failure('not_storable', thrownText(error), 'yes');
     }
     if (Array.isArray(outcome)) return this.write(problem);
-    return this.write(failure(outcome.reason, thrownText(outcome.cause), outcome.delivered));
+    return this.write({ ...outcome, cause: new Error(thrownText(outcome.cause)) });
   }
 }

@@ -2,6 +2,7 @@
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { ShardingError } from '../../errors/sharding.ts';
 import { thrownText } from '../../errors/short-text.ts';
+import { withSite } from '../../errors/throw-site.ts';
 import { preview } from '../../errors.ts';
 import { type Failure, failure } from './protocol.ts';
 
@@ -53,12 +54,13 @@ export function roomError(room: string, call: string, failed: Failure): EntityEr
   const words = WORDINGS[reason];
   // A machine's own error may hold private data, and stays in `cause`.
   const detail = cause === undefined || reason === 'threw' ? '' : `: ${thrownText(cause)}`;
-  return new EntityError(room, reason, delivered, {
+  const error = new EntityError(room, reason, delivered, {
     cause,
     subject: call === 'ask' ? undefined : `${call} of ${room}`,
     isRepeatable: call !== 'ask',
     wording: words && { text: words[0] + detail, hint: words[1] },
   });
+  return withSite(error, failed.site);
 }
 
 /** Translates the error of a keyed request, and throws any other error again. */

@@ -14,7 +14,7 @@ import { refuseXState6 } from '../../xstate/unsupported.ts';
 import { checkOptionNames, timeOption } from '../transport/options.ts';
 import type { RoomKind } from './room-types.ts';
 
-const OPTIONS = ['name', 'machine', 'input', 'schema', 'forgetAfterMs', 'requireNames'];
+const OPTIONS = ['name', 'machine', 'input', 'schema', 'forgetAfterMs', 'ifThrows', 'requireNames'];
 
 // The registered symbols with which `durable/`, a higher layer, marks its values.
 const KIND_OPTIONS = Symbol.for('chartmesh.kind');
@@ -29,7 +29,7 @@ const STORED_HELPERS = [
 export function checkedKind(given: RoomKind): RoomKind {
   const kind: RoomKind = Reflect.get(fieldsOf(given), KIND_OPTIONS) ?? given;
   checkOptionNames(kind, OPTIONS, ['input']);
-  const { name, machine, schema } = kind;
+  const { name, machine, schema, ifThrows } = kind;
   if (keyFault(name) || name.includes('/') || Buffer.byteLength(name) > ROOMS.maxNameBytes) {
     const rule = `name must be a string of 1 to ${ROOMS.maxNameBytes} bytes, without a slash`;
     throw new InvalidShardingOptionError(rule, name);
@@ -38,6 +38,9 @@ export function checkedKind(given: RoomKind): RoomKind {
     throw new InvalidShardingOptionError('schema must implement Standard Schema v1');
   }
   timeOption(kind, 'forgetAfterMs', ROOMS);
+  if (ifThrows !== undefined && ifThrows !== 'keep' && ifThrows !== 'end') {
+    throw new InvalidShardingOptionError("ifThrows must be 'keep' or 'end'", ifThrows);
+  }
   if (machine !== undefined) checkMachine(machine, name);
   return { ...kind };
 }
@@ -48,11 +51,8 @@ function checkMachine(machine: unknown, name: string): void {
     throw new InvalidShardingOptionError('machine must be a state machine of XState 5', machine);
   }
   checkXState();
-  // The loop also visits the child machines that it adds.
-  const machines = new Set([machine]);
-  for (const each of machines) {
+  for (const each of machinesIn(machine)) {
     for (const [place, part] of partsOf(coreOf(each))) {
-      if (isMachine(part)) machines.add(part);
       const helper = storedHelperIn(part);
       if (helper === undefined) continue;
       throw new InvalidShardingOptionError(
@@ -60,6 +60,16 @@ function checkMachine(machine: unknown, name: string): void {
       );
     }
   }
+}
+
+/** The machine and the child machines that it declares, at any depth. */
+export function machinesIn(machine: AnyStateMachine): ReadonlySet<AnyStateMachine> {
+  // The loop also visits the child machines that it adds.
+  const machines = new Set([machine]);
+  for (const each of machines) {
+    for (const [, part] of partsOf(coreOf(each))) if (isMachine(part)) machines.add(part);
+  }
+  return machines;
 }
 
 /** The states, actions and actors that a machine declares, each with its place. */

@@ -11,21 +11,24 @@ import { droppedEvent } from '../../actors/running/actor-facts.ts';
 import { warnOfIgnoredStarts } from '../../actors/running/ignored-starts.ts';
 import { LogicActor } from '../../actors/running/logic-actor.ts';
 import { shownAs } from '../../actors/running/shown-names.ts';
+import { describeSite } from '../../errors/throw-site.ts';
 import { preview } from '../../errors.ts';
 import { KEYED } from '../../inventory/machine-id.ts';
 import { ROOMS } from '../../limits/rooms.ts';
 import { afterIn, isAfter } from '../../xstate/ids.ts';
-import { hasTransition, isInternalEvent } from '../../xstate/logic.ts';
+import { hasTransition, INIT_EVENT, isInternalEvent } from '../../xstate/logic.ts';
 import { isErrorHandled } from '../../xstate/machines.ts';
 import { type MachineTime, withClock } from '../../xstate/running-clock.ts';
 import { resetSystemIds } from '../../xstate/systems.ts';
+import { SEPARATES_DEPARTURES } from '../live/departures.ts';
 import { PRESENCE_EVENT, tracksPresence } from '../live/presence-event.ts';
 import type { StateCarrier } from '../transport/shard-keys.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext } from '../transport/transport.ts';
 import { fitArrival } from './arrival.ts';
 import { type Guard, guardedMachine } from './guarded-logic.ts';
-import { type Failure, failure, type Outcome, type State } from './protocol.ts';
+import { type Failure, failure, type Outcome, type State, threw } from './protocol.ts';
+import { RefusedDelays } from './refused-delays.ts';
 import { objectsIn, RoomAsk } from './room-ask.ts';
 import type { CheckedRoom, RoomChecks } from './room-checks.ts';
 import { unlistedOf } from './room-children.ts';
@@ -36,14 +39,15 @@ export interface MachineOwner extends CheckedRoom {
     readonly name: string;
     readonly machine: AnyStateMachine;
     readonly checks: RoomChecks;
+    readonly ifThrows: 'keep' | 'end';
   };
   readonly carrier: StateCarrier<ShardSubscription>;
   /** One of the machine's actors takes an event. */
   used(): void;
   /** `isPresence` is true if an event of `trackPresence` has caused the change. */
   changed(isPresence: boolean): void;
-  /** The machine has ended without a call of `stop`. */
-  ended(reason: EndReason, detail: unknown): void;
+  /** The machine has ended without a call of `stop`. `note` follows an error in the warning. */
+  ended(reason: EndReason, detail: unknown, note: string): void;
 }
 
 export class RoomMachine implements Guard, ActorHost {
@@ -52,6 +56,11 @@ export class RoomMachine implements Guard, ActorHost {
   readonly #owner: MachineOwner;
   readonly #actor: AnyActor;
   readonly #local: LogicActor;
+  readonly #refusedDelays: RefusedDelays;
+  /** The event of the latest transition of any actor. */
+  #lastType = INIT_EVENT;
+  /** The latest throw that has failed an actor. Its error reaches the root under another event. */
+  #fatal: { readonly error: unknown; readonly type: string; readonly note: string } | null = null;
   #isStopped = false;
   #lastAsk = 0;
   /** The ask whose event is being processed, and the number of transitions that it has begun. */
@@ -84,6 +93,7 @@ export class RoomMachine implements Guard, ActorHost {
       fit: fitArrival,
     });
     this.clock = this.movable.clock;
+    this.#refusedDelays = new RefusedDelays(this.movable, owner.host.ifThrows === 'keep');
     const inspect = node.inspect && { inspect: shownAs(`${name}/${key}`, node.inspect) };
     this.#actor = this.#create({ input, ...inspect }, saved);
     this.#local = new LogicActor(this.#actor, this);
@@ -119,7 +129,7 @@ export class RoomMachine implements Guard, ActorHost {
   /** Why the new machine must not start, or null. `event` is the one that would create the room. */
   refusalOfStart(maxBytes: number, event: EventObject | undefined): Failure | null {
     const first = this.#actor.getSnapshot();
-    if (first.status === 'error') return failure('threw', first.error);
+    if (first.status === 'error') return threw(first.error, INIT_EVENT);
     if (event && !withClock(this.clock, () => hasTransition(first, event))) {
       return failure('no_transition', `a new room has no transition for ${preview(event.type)}`);
     }
@@ -135,6 +145,7 @@ export class RoomMachine implements Guard, ActorHost {
   start(): void {
     const { key, host } = this.#owner;
     warnOfIgnoredStarts(this.#actor);
+    if (host.ifThrows === 'keep') Reflect.set(this.#actor.system, SEPARATES_DEPARTURES, true);
     host.node.inventory?.watch(this.#actor, KEYED + host.name, key);
     this.#local.observe(() => {
       if (!this.#isStopped) this.#owner.changed(this.#isPresence);
@@ -202,7 +213,8 @@ export class RoomMachine implements Guard, ActorHost {
 
   handles(type: string): void {
     this.#events += 1;
-    if (type === PRESENCE_EVENT) this.#isPresence = tracksPresence(this.#owner.host.machine);
+    if (type === PRESENCE_EVENT || this.#refusedDelays.isDeparture(type))
+      this.#isPresence = tracksPresence(this.#owner.host.machine);
     const isEarly = this.#owner.host.checks.isEarly(type);
     if (isEarly) this.#known ??= [...pathsBelow(this.#actor)].map(([each]) => each);
     if (isEarly || this.#events >= this.#nextSizeCheck) this.#planCheck(isEarly);
@@ -212,7 +224,12 @@ export class RoomMachine implements Guard, ActorHost {
     this.#known?.push(child);
   }
 
-  active(): void {
+  isRetry(actor: AnyActorRef, event: EventObject): boolean {
+    return this.#refusedDelays.isRetry(actor, event);
+  }
+
+  active(type: string): void {
+    this.#lastType = type;
     this.#transitions += 1;
     if (this.#asking === null) this.#owner.used();
     const kept = this.#kept;
@@ -224,23 +241,31 @@ export class RoomMachine implements Guard, ActorHost {
     });
   }
 
-  refuses(actor: AnyActorRef, { type }: EventObject, error: unknown): boolean {
-    // A machine that dropped the result of its own work would wait for it forever.
-    if (!this.#asking || isInternalEvent(type) || isErrorHandled(actor, error)) return false;
+  refuses(actor: AnyActorRef, event: EventObject, error: unknown): boolean {
+    const { type } = event;
+    if (isErrorHandled(actor, error)) return false;
+    if (this.#asking) {
+      // A machine that dropped the result of its own work would wait for it forever.
+      if (isInternalEvent(type)) return this.#fails(error, type, '');
+      const isFirst = this.#transitions === 1;
+      this.#asking.refusal ??= threw(error, type, isFirst ? 'no' : 'yes');
+      if (!isFirst)
+        this.#warn(`has dropped ${preview(type)}, on which one of its actors threw`, type, error);
+    } else {
+      const verdict = this.#refusedDelays.judge(actor, event);
+      if (!verdict.isKept) return this.#fails(error, type, verdict.note);
+      if (verdict.problem) this.#warn(`${verdict.problem}, because it threw`, type, error);
+    }
     this.#isPresence = false;
-    const isFirst = this.#transitions === 1;
-    this.#asking.refusal ??= failure('threw', error, isFirst ? 'no' : 'yes');
     resetSystemIds(
       actor.system,
       [...pathsBelow(this.#actor)].map(([each]) => each),
     );
-    if (!isFirst)
-      this.#warn(`has dropped ${preview(type)}, on which one of its actors threw`, error);
     return true;
   }
 
-  actionFailed(name: string, error: unknown): void {
-    this.#warn(`keeps its new state, but its action ${preview(name)} threw`, error);
+  actionFailed(name: string, eventType: string, error: unknown): void {
+    this.#warn(`keeps its new state, but its action ${preview(name)} threw`, eventType, error);
   }
 
   messageDropped(kind: string): void {
@@ -250,8 +275,11 @@ export class RoomMachine implements Guard, ActorHost {
 
   ended(reason: EndReason, detail?: unknown): void {
     if (this.#isStopped) return;
-    if (reason === 'error' && this.#asking) this.#asking.refusal = failure('threw', detail, 'yes');
-    this.#owner.ended(reason, detail);
+    if (reason !== 'error') return this.#owner.ended(reason, detail, '');
+    const fatal = this.#fatal?.error === detail ? this.#fatal : null;
+    const type = fatal?.type ?? this.#lastType;
+    if (this.#asking) this.#asking.refusal = threw(detail, type, 'yes');
+    this.#owner.ended(reason, detail, ` (${describeSite(type, detail)})${fatal?.note ?? ''}`);
   }
 
   /** `LogicActor` calls neither of these, since events go directly to the actor. */
@@ -291,8 +319,20 @@ export class RoomMachine implements Guard, ActorHost {
       this.#owner.host.checks.check(this.#owner, this.#actor, this.movable, isEarly);
   }
 
-  #warn(problem: string, error: unknown): void {
-    this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_ROOM_THREW', problem, error);
+  #fails(error: unknown, type: string, note: string): false {
+    this.#fatal = { error, type, note };
+    return false;
+  }
+
+  #warn(problem: string, eventType: string, error: unknown): void {
+    const { key, carrier } = this.#owner;
+    carrier.warn(
+      key,
+      'CHARTMESH_ROOM_THREW',
+      problem,
+      error,
+      ` (${describeSite(eventType, error)})`,
+    );
   }
 }
 

@@ -11,7 +11,7 @@ import { NotSerializableError } from '../../errors/actors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { MOVES } from '../../limits/moves.ts';
 import { ROOMS } from '../../limits/rooms.ts';
-import { isInternalEvent } from '../../xstate/logic.ts';
+import { INIT_EVENT, isInternalEvent } from '../../xstate/logic.ts';
 import type { MeshTransport } from '../carriers/mesh.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { keyOf } from '../keys/key-options.ts';
@@ -23,7 +23,7 @@ import type { Adopter, ShardSubscription } from '../transport/shard-subscription
 import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
 import { askIf } from './conditional-ask.ts';
 import { localPage } from './local-page.ts';
-import { type Answer, ASK_IF, type AskIf, failure, type Outcome } from './protocol.ts';
+import { type Answer, ASK_IF, type AskIf, failure, type Outcome, threw } from './protocol.ts';
 import { Room, type RoomHost } from './room.ts';
 import { RoomChecks } from './room-checks.ts';
 import { RoomCodec } from './room-codec.ts';
@@ -38,6 +38,7 @@ export class RoomServer implements RoomHost, Adopter {
   readonly codec: RoomCodec;
   readonly moveCodec: RoomCodec;
   readonly checks: RoomChecks;
+  readonly ifThrows: RoomHost['ifThrows'];
   readonly rooms = new Map<string, Room>();
   readonly outwaitsRequests = true;
   readonly #kind: RoomKind;
@@ -50,6 +51,7 @@ export class RoomServer implements RoomHost, Adopter {
     this.codec = new RoomCodec(node);
     this.moveCodec = new RoomCodec(node, MOVES.maxStateValues);
     this.checks = new RoomChecks(node);
+    this.ifThrows = kind.ifThrows ?? 'end';
     this.#kind = kind;
     const forgetAfterMs = kind.forgetAfterMs ?? ROOMS.forgetAfterMs;
     const sweepMs = Math.min(Math.max(forgetAfterMs / 4, ROOMS.minSweepMs), ROOMS.maxSweepMs);
@@ -115,10 +117,14 @@ export class RoomServer implements RoomHost, Adopter {
           return this.#replace(room, value, subscription);
         return this.#withRoom(key, subscription, (each) => this.#create(each, value));
       case 'open':
-        return this.#withRoom(key, subscription, (each) => {
-          const outcome = this.#create(each, value);
-          return Array.isArray(outcome) ? [each.update] : outcome;
-        });
+        return reported(
+          key,
+          subscription,
+          this.#withRoom(key, subscription, (each) => {
+            const outcome = this.#create(each, value);
+            return Array.isArray(outcome) ? [each.update] : outcome;
+          }),
+        );
       case 'find':
         return this.#withRoom(key, subscription, (each) => {
           each.expectSubscriber();
@@ -162,7 +168,9 @@ export class RoomServer implements RoomHost, Adopter {
     if (!v.is(ASK_IF, request)) return failure('unreadable');
     return askIf(this, key, request, () => {
       this.rooms.get(key)?.used();
-      return this.#ask(key, request.event, subscription, context, request);
+      const answer = this.#ask(key, request.event, subscription, context, request);
+      // The handler itself reports a throw on its report of presence, which has no sender.
+      return request.by === undefined ? answer : reported(key, subscription, answer);
     });
   }
 
@@ -203,7 +211,8 @@ export class RoomServer implements RoomHost, Adopter {
     try {
       return use(room);
     } catch (error) {
-      return failure(error instanceof NotSerializableError ? 'not_storable' : 'threw', error);
+      if (error instanceof NotSerializableError) return failure('not_storable', error);
+      return threw(error, INIT_EVENT);
     } finally {
       room.removeIfVacant();
     }
@@ -213,6 +222,16 @@ export class RoomServer implements RoomHost, Adopter {
     this.#sweep.plan();
     return new Room(this, key, subscription);
   }
+}
+
+/** A page does not get the error of a machine, so the node reports why it has refused a request. */
+function reported(key: string, { carrier }: ShardSubscription, answer: Answer): Answer {
+  // If the event was delivered, the room has already reported the throw.
+  if ('reason' in answer && answer.reason === 'threw' && answer.delivered === 'no') {
+    const problem = 'has refused the request of a page, because it threw';
+    carrier?.warn(key, 'CHARTMESH_ROOM_THREW', problem, answer.cause, ` (${answer.site})`);
+  }
+  return answer;
 }
 
 function isOwnEvent(value: unknown): value is EventObject {

@@ -13,7 +13,10 @@ import type { Answer, Question } from '../../actors/refs/messages.ts';
 import type { StandardSchema } from '../../actors/running/standard-schema.ts';
 import type { StatePath } from '../../xstate/state-path.ts';
 
-/** The options of `defineKind` that need no store. `rooms` also takes the result of that call. */
+/**
+ * `ifThrows`, and the options of `defineKind` that need no store. `rooms` also takes the
+ * result of that call.
+ */
 export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
   /** The name of the kind, the same on all nodes. It has at most 249 bytes, and no slash. */
   readonly name: string;
@@ -54,6 +57,24 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * pending delay or a pending promise. `Infinity` keeps it. Default 3,600,000.
    */
   readonly forgetAfterMs?: number | undefined;
+  /**
+   * What happens if a guard or an `assign` throws on an `after` or on `viewer.left`. `'end'` deletes
+   * the room, which frees its key. `'keep'` refuses the transition: none of its actions run, the
+   * room stays as it was, and the node warns with `CHARTMESH_ROOM_THREW`. Default `'end'`.
+   *
+   * A refused `after` fires again every ten seconds until its state is left, also after a move, so
+   * the room continues once a fix is deployed. After an hour of failures, the room ends. Retries
+   * run on a copy of the context, but what the first attempt has changed in place stays.
+   *
+   * With `'keep'`, each `viewer.left` is a transition of its own. If it throws, it is dropped, and
+   * the caller has still left `online`. If an `always` throws on the shorter list, the departure is
+   * retried like an `after`.
+   *
+   * With either value, a room ends if it throws on another delayed event, in `onDone` or in
+   * `onError`, or does not handle the error of an invocation. A child's `after` that throws still
+   * goes to its parent's `onError`, if there is one.
+   */
+  readonly ifThrows?: 'keep' | 'end' | undefined;
   /** Has no effect on rooms. */
   readonly requireNames?: boolean | undefined;
 }

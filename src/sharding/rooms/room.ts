@@ -11,6 +11,7 @@ import { polled } from '../../actors/moving/polled.ts';
 import type { SavedState } from '../../actors/moving/state-codec.ts';
 import { MOVES } from '../../limits/moves.ts';
 import { ROOMS } from '../../limits/rooms.ts';
+import { INIT_EVENT } from '../../xstate/logic.ts';
 import { LOSSES } from '../carriers/mesh/move-reports.ts';
 import type { HeldKey } from '../transport/shard-keys.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
@@ -23,6 +24,7 @@ import {
   RECEIPTS,
   REQUEST,
   type State,
+  threw,
   type Update,
   versionOf,
 } from './protocol.ts';
@@ -123,7 +125,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     if (refusal) return refusal;
     this.#creation = { id: node.ports.random.float(), input: bytes };
     this.#start(machine);
-    return this.#end && failure('threw', this.#end.cause, 'yes');
+    return this.#end && threw(this.#end.cause, INIT_EVENT, 'yes');
   }
 
   /** Undoes the creation. A subscriber who has seen it gets `not_found` with the next update. */
@@ -290,10 +292,10 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     this.#publish?.();
   }
 
-  ended(reason: EndReason, detail: unknown): void {
+  ended(reason: EndReason, detail: unknown, note: string): void {
     if (reason === 'stopped') return this.forget();
     if (reason === 'error') {
-      this.carrier.failed(this.key, detail);
+      this.carrier.failed(this.key, detail, note);
       return this.#remove('error', detail);
     }
     this.#last = this.state;

@@ -14,11 +14,12 @@ import { preview } from '../../errors.ts';
 import { ROOMS } from '../../limits/rooms.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { type MeshCluster, MeshTransport } from '../carriers/mesh.ts';
+import { unnamedInvocations } from './arrival.ts';
 import { checkAskOptions, checkedKey } from './call-arguments.ts';
 import { Followers } from './followers.ts';
 import { LiveRooms, liveRooms } from './live-rooms.ts';
 import { RoomClient } from './room-client.ts';
-import { checkedKind } from './room-kind.ts';
+import { checkedKind, machinesIn } from './room-kind.ts';
 import { listRooms } from './room-list.ts';
 import { RoomServer } from './room-server.ts';
 import type { RoomCreateOptions, RoomKind, Rooms } from './room-types.ts';
@@ -55,7 +56,7 @@ const byCluster = new WeakMap<
  * A room differs from an entity in these ways:
  *
  * - A crash, an incompatible machine, or an unhandled error of a delay or invocation ends it. Its
- *   subscribers get `not_found`.
+ *   subscribers get `not_found`. With `ifThrows: 'keep'`, it survives an `after` that throws.
  * - It gains a new field of the context by itself, where an entity needs a migration.
  * - If an action throws, the node warns, and the new state stands.
  * - It is deleted after `forgetAfterMs` without a call, subscriber, delay or promise, by default an
@@ -107,10 +108,12 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
   const transport = new MeshTransport(internals, `rooms:${name}`, options, ROOMS.ownerWaitMs);
   const client = new RoomClient(internals, name, transport);
   const live = new LiveRooms(kind, client, followers, internals.random);
+  const warnings = machine ? unnamedInvocations(name, machinesIn(machine)) : [];
 
   async function serve(node: ActorNode): Promise<void> {
     await actors.whenStarted();
     if (!machine || node.isGuest || node.isOver || actors.isGathering) return;
+    node.host.warn?.(warnings.splice(0));
     await new RoomServer(node, kind, machine).start(transport);
   }
   function begin({ node }: NodeRun): void {

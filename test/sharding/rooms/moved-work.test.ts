@@ -218,7 +218,68 @@ describe('an invocation', () => {
     await deploy(kindOf({ invoke: [judged, played, played] }));
     expect([await keys(), warnings]).toEqual([
       [],
-      [expect.stringMatching(/STATE_LOST.*invokes "round" under other ids/)],
+      [
+        expect.stringMatching(
+          /UNNAMED_INVOCATIONS.*"lot.open" of the rooms "lots" invokes "round"/,
+        ),
+        expect.stringMatching(/STATE_LOST.*invokes "round" under other ids/),
+      ],
+    ]);
+  });
+
+  describe('that shares its `src` with another', () => {
+    const timer = createMachine({
+      context: ({ input }) => ({ ms: Number(input) }),
+      initial: 'on',
+      states: { on: { after: { own: 'over' } }, over: { type: 'final' } },
+    }).provide({ delays: { own: ({ context }) => context.ms } });
+    const timed = (invoke: object[]) => ({
+      machine: counter({ states: { open: { invoke } } }, { ...actors, timer }),
+    });
+    const short = { src: 'timer', input: 10_000, onDone: plus(1) };
+    const long = { src: 'timer', input: 30_000, onDone: plus(10) };
+    const named = [
+      { ...short, id: 'short' },
+      { ...long, id: 'long' },
+    ];
+
+    test.each([
+      ['another is put before both', [short, long], [judged, short, long], 0],
+      ['another is put between them', [short, long], [short, judged, long], 0],
+      ['the one before both is removed', [judged, short, long], [short, long], 0],
+      ['the first has already finished', [short, long], [judged, short, long], 11_000],
+      ['both get ids', [short, long], named, 0],
+      ['both have ids and change places', named, named.toReversed(), 0],
+    ])('keeps its own result when %s', async (_, before, after, waitMs) => {
+      const { create, deploy, sim, context } = await site(timed(before));
+      await create();
+      await sim.advance(waitMs);
+      await deploy(timed(after));
+      await sim.advance(11_000);
+      expect((await context()).n).toBe(1);
+      await sim.advance(20_000);
+      expect((await context()).n).toBe(11);
+    });
+
+    test('causes no warning if both have ids', async () => {
+      expect((await site(timed(named))).warnings).toEqual([]);
+    });
+  });
+});
+
+describe('a context whose parts are shared', () => {
+  const remember = assign(({ context }) => ({ past: [...(context.past ?? []), context] }));
+
+  // Without a bound, each trial and the move would visit 2 to the power of 40 values.
+  test('is counted before the trial move and the real move copy it', async () => {
+    const { ask, deploy, warnings } = await created({
+      on: { move: { actions: Array(40).fill(remember) } },
+    });
+    await ask('move');
+    await deploy();
+    expect(warnings.filter((each) => /CANNOT_MOVE|STATE_LOST/.test(each))).toEqual([
+      expect.stringMatching(/CANNOT_MOVE.*holds more than 1000000 values/),
+      expect.stringMatching(/STATE_LOST.*holds more than 1000000 values/),
     ]);
   });
 });

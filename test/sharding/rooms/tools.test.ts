@@ -7,7 +7,7 @@ import { createGuest } from '../../../src/index.ts';
 import { rooms } from '../../../src/sharding/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { counter, fail, follow } from './site.ts';
+import { counter, fail, follow, site } from './site.ts';
 
 test('the inspector, ls and show find a room by its kind and key', async () => {
   const shown: unknown[] = [];
@@ -62,6 +62,31 @@ test('doctor counts lost states, and still exits with 0', async () => {
       code: 0,
       stdout: expect.stringMatching(/lost since its start: 2\n.*lots\/bowl.*no price/),
     });
+});
+
+test("ask shows a room's error with its event and line, but without the room's secrets", async () => {
+  const { cluster, id } = await LocalNode.start({ nodeName: 'a' });
+  const actions = assign(({ context }) => {
+    throw new Error(`no seat for ${context.password}`);
+  });
+  const lots = rooms(cluster, { name: 'lots', machine: counter({ on: { sit: { actions } } }) });
+  await lots.create('vase', { password: 'swordfish-42' });
+  const { code, stderr } = await callProgram(['ask', 'lots/vase', 'sit', '--seed', id]);
+  expect(code).toBe(1);
+  expect(stderr).toMatch(/lots\/vase.*no seat for.*thrown on "sit", at .*tools\.test\.ts:\d+/s);
+  expect(stderr).not.toContain('swordfish');
+});
+
+test('a warning escapes the control characters in a key', async () => {
+  const { sim, lots } = await site(
+    { machine: counter({ on: { mail: { actions: () => fail('no mail') } } }) },
+    { maxTraceLines: 10_000 },
+  );
+  const room = await sim.settle(lots.create('\u009b31m\u202e', {}));
+  await sim.settle(room.ask({ type: 'mail' }));
+  await sim.advance(1_000);
+  const lines = sim.trace.filter((line) => line.includes('warning CHARTMESH_ROOM_THREW'));
+  expect(lines).toEqual([expect.stringContaining('"lots/\\u009b31m\\u202e"')]);
 });
 
 async function operated(guestsMayManage: boolean) {

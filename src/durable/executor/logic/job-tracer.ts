@@ -1,11 +1,12 @@
 /** Keeps the trace of a running job up to date, free of secrets, and within its size limit. */
+
+import { applicationFrameOf } from '../../../errors/application-frame.ts';
 import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { fieldsOf } from '../../../fields.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { JobTrace, TracedStep } from '../../../inventory/job-trace.ts';
 import { redactedSender, redactedText } from '../../../inventory/redacted-text.ts';
 import { type IsSecret, withoutQuoted } from '../../../inventory/redaction.ts';
-import { applicationFrameOf } from './application-frame.ts';
 
 const MAX_STEPS = 5;
 /** The limits in bytes of UTF-8. A single step with the longest strings fits into `steps`. */

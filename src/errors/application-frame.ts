@@ -1,10 +1,10 @@
 /** Finds the place in the application's own code from which an error comes. */
-import { fieldsOf } from '../../../fields.ts';
+import { fieldsOf } from '../fields.ts';
 
 const FRAME = /^\s+at (.*:\d+:\d+\)?)$/;
 const FOREIGN = /[\\/]node_modules[\\/]|(?:^|[ (])node:/;
 /** Matches the folder of chartmesh's modules in the path of this file. */
-const OWN_FOLDER = /([^ (]*[\\/])durable[\\/]executor[\\/]logic[\\/]application-frame\./;
+const OWN_FOLDER = /([^ (]*[\\/])errors[\\/]application-frame\./;
 
 /**
  * A linked or vendored copy of chartmesh is not in `node_modules`. The folder is read from a stack,
@@ -29,7 +29,7 @@ function framesOf(error: unknown): readonly string[] {
     const isQuoting = typeof message === 'string' && message.includes('\n');
     return (isQuoting ? stack.replace(message, '') : stack).split('\n');
   } catch {
-    // A getter of the thrown value has failed, which must not fail the job.
+    // A getter of the thrown value has failed, which must not prevent the report.
     return [];
   }
 }

@@ -1,0 +1,10 @@
+/** What `trackPresence` and a room with `ifThrows: 'keep'` agree on. Browsers load it too. */
+
+/** The id of the delay that expires leases, and so lets callers leave. */
+export const PRESENCE_DELAY = 'chartmesh.presence';
+
+/**
+ * Marks an actor system in which each `viewer.left` gets a transition of its own, so that it can
+ * fail alone. It is a registered symbol, because a machine may import another copy of chartmesh.
+ */
+export const SEPARATES_DEPARTURES = Symbol.for('chartmesh.separatesDepartures');

@@ -1,5 +1,6 @@
 /** Tells each key which callers are present through this handler. `trackPresence` receives that. */
 import { doneWithin } from '../actors/association/planned.ts';
+import { siteOf } from '../errors/throw-site.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { PRESENCE } from '../limits/presence.ts';
@@ -23,8 +24,9 @@ class PresenceFailedError extends ClusterError {
   readonly code = 'WEB_PRESENCE_FAILED';
   readonly hint = 'Fix what the machine does on `viewer.joined`, `viewer.left` or `presence`.';
 
-  constructor(id: string, cause: unknown) {
-    super(`${preview(id)} threw on a report of presence, so new callers do not join it`, { cause });
+  constructor(id: string, cause: unknown, site: string | undefined) {
+    const problem = 'threw on a report of presence, so a new caller may not join it';
+    super(`${preview(id)} ${problem}${site ? ` (${site})` : ''}`, { cause });
   }
 }
 
@@ -193,11 +195,26 @@ export class PresenceReports {
       await ask(event).catch(async (error: unknown) => {
         const { reason, cause = error } = fieldsOf(error);
         if (reason !== 'threw') throw error;
-        this.#failed(new PresenceFailedError(`${this.#live.name}/${key}`, cause));
+        this.#failed(new PresenceFailedError(`${this.#live.name}/${key}`, cause, siteOf(error)));
         // The whole report was refused. Without another, those who have joined would expire.
         const { online } = fieldsOf((await this.#live.read(key))?.state.context);
         const joined = new Set(Array.isArray(online) ? online : []);
-        await ask({ ...event, callers: callers.filter((id) => joined.has(id)) });
+        const taken = callers.filter((id) => joined.has(id));
+        const newcomers = callers.filter((id) => !joined.has(id));
+        await ask({ ...event, callers: taken });
+        if (isLast || newcomers.length < 2) return;
+        // Each newcomer is tried alone, so that one who is refused does not keep the others out.
+        // That ends in time for the next renewal.
+        const endAt = this.#live.clock.now() + PRESENCE.renewMs / 2;
+        for (const id of newcomers) {
+          if (this.#isClosed || this.#live.clock.now() >= endAt) return;
+          try {
+            await ask({ ...event, callers: [...taken, id] });
+            taken.push(id);
+          } catch (refusal) {
+            if (fieldsOf(refusal).reason !== 'threw') throw refusal;
+          }
+        }
       });
     } catch (error) {
       const { reason } = fieldsOf(error);

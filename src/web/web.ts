@@ -1,5 +1,6 @@
 /** The handler: it checks where a request comes from and who makes it, and then routes it. */
 import { inspect } from 'node:util';
+import { singleLine } from '../api/reports/log.ts';
 import type { FirstState } from '../client/protocol.ts';
 import type { Exposed } from '../client/shape.ts';
 import { shortened } from '../errors/short-text.ts';
@@ -222,7 +223,7 @@ function refused({ failure, status }: Refusal): Response {
 
 /** Warns on a single line, since the error may quote a key or an event from the caller. */
 function warn(error: unknown, id: string): void {
-  const text = JSON.stringify(shortened(describe(error)));
+  const text = singleLine(JSON.stringify(shortened(describe(error))));
   process.emitWarning(`A web request failed (${id}): ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
 }
 

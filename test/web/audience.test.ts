@@ -65,6 +65,17 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(await doorAfter(30_000)).toBe('ann in, bob in');
   });
 
+  test('admits a caller who arrives behind one whose arrival throws', async () => {
+    const { page, doorAfter, errors } = await openClub(engine);
+    page('seatless');
+    await doorAfter(1_000);
+    page('ann');
+    page('bob');
+    expect(await doorAfter(2_000)).toBe('ann in, bob in');
+    expect(await doorAfter(60_000)).toBe('ann in, bob in');
+    expect(errors[0]).toContain('threw on a report of presence');
+  });
+
   test('gives the pages of a closed handler 20 s to return', async () => {
     const { watch, on, doorAfter } = await openClub(engine);
     await watch('ann');

@@ -17,7 +17,7 @@ export interface Receipt {
 
 export class Receipts {
   /** All collections have the oldest receipt first. */
-  readonly #all = new Set<Receipt>();
+  readonly #all = new Map<string, Receipt>();
   readonly #byCaller = new Map<string, Receipt[]>();
   readonly #large = new Set<Receipt>();
   #largeBytes = 0;
@@ -27,7 +27,7 @@ export class Receipts {
   }
 
   find(caller: string, once: string): Receipt | undefined {
-    return this.#byCaller.get(caller)?.find((each) => each.once === once);
+    return this.#all.get(idOf({ caller, once }));
   }
 
   /** A receipt displaces only one of its own caller, or another's event could run twice. */
@@ -40,14 +40,14 @@ export class Receipts {
     const receipt = { ...fields, outcome: null };
     const own = this.#byCaller.get(receipt.caller) ?? [];
     this.#byCaller.set(receipt.caller, own);
-    this.#all.add(receipt);
+    this.#all.set(idOf(receipt), receipt);
     if (own.push(receipt) > ROOMS.receiptsPerCaller) this.#removeOldestOf(receipt.caller);
     return receipt;
   }
 
   /** Drops the oldest large outcomes if necessary. Their receipts still prevent a second run. */
   record(receipt: Receipt, outcome: Uint8Array): void {
-    if (!this.#all.has(receipt)) return;
+    if (this.#all.get(idOf(receipt)) !== receipt) return;
     // A copy, since a view would retain its whole buffer.
     receipt.outcome = new Uint8Array(outcome);
     if (outcome.length <= ROOMS.smallOutcomeBytes) return;
@@ -60,7 +60,7 @@ export class Receipts {
   }
 
   expire(now: number): void {
-    for (const { caller, until } of this.#all) {
+    for (const { caller, until } of this.#all.values()) {
       if (until > now) return;
       this.#removeOldestOf(caller);
     }
@@ -70,7 +70,7 @@ export class Receipts {
   save(maxBytes: number, now: number): MovedReceipt[] {
     this.expire(now);
     const count = Math.max(0, Math.floor(maxBytes / ROOMS.receiptBytes));
-    const newest = [...this.#all].reverse().slice(0, count);
+    const newest = [...this.#all.values()].reverse().slice(0, count);
     let freeBytes = maxBytes - newest.length * ROOMS.receiptBytes;
     const moved = newest.map(({ caller, once, event, until, outcome }): MovedReceipt => {
       const extraBytes = Math.max(0, (outcome?.length ?? 0) - ROOMS.reservedOutcomeBytes);
@@ -83,6 +83,7 @@ export class Receipts {
 
   restore(moved: readonly MovedReceipt[], savedAt: number): void {
     for (const [caller, once, event, leftMs, outcome] of moved) {
+      if (this.find(caller, once)) continue;
       const receipt = this.add({ caller, once, event, until: savedAt + leftMs });
       if (outcome) this.record(receipt, outcome);
     }
@@ -93,7 +94,7 @@ export class Receipts {
     const oldest = own.shift();
     if (own.length === 0) this.#byCaller.delete(caller);
     if (!oldest) return;
-    this.#all.delete(oldest);
+    this.#all.delete(idOf(oldest));
     this.#dropOutcome(oldest);
   }
 
@@ -101,4 +102,9 @@ export class Receipts {
     if (this.#large.delete(receipt)) this.#largeBytes -= receipt.outcome?.length ?? 0;
     receipt.outcome = null;
   }
+}
+
+/** A space cannot occur in base64, so different pairs have different ids. */
+function idOf({ caller, once }: Pick<Receipt, 'caller' | 'once'>): string {
+  return `${caller} ${once}`;
 }

@@ -195,6 +195,8 @@ export function serialized(part: Part): string {
 
 /** Serializes a view or an answer, and throws for an object that JSON turns into `{}`. */
 export function jsonOf(shown: object): string {
+  // A replacer makes `JSON.stringify` several times slower, and plain data needs none.
+  if (isPlainData(shown, 0)) return JSON.stringify(shown);
   return JSON.stringify(shown, (name, value: unknown) => {
     const emptied = emptiedByJson(value);
     if (emptied === undefined) return value;
@@ -202,4 +204,16 @@ export function jsonOf(shown: object): string {
     const remedy = 'use an array, a string or a plain object in the view or the answer';
     throw new InvalidWebOptionError(`${fault}: ${remedy}`);
   });
+}
+
+function isPlainData(value: unknown, depth: number): boolean {
+  if (!isLiteral(value, depth)) return false;
+  if (typeof value !== 'object' || value === null) return true;
+  if (Array.isArray(value)) {
+    for (const item of value) if (!isPlainData(item, depth + 1)) return false;
+    return true;
+  }
+  const fields = value as Readonly<Record<string, unknown>>;
+  for (const name in fields) if (!isPlainData(fields[name], depth + 1)) return false;
+  return true;
 }

@@ -77,6 +77,15 @@ class UnknownStateError extends ClusterError {
   }
 }
 
+/** The parts of a state's view that are the same for all callers. */
+interface Delivery {
+  readonly seen: Seen;
+  readonly tags: readonly string[];
+  readonly delays: Readonly<Record<string, number>>;
+  /** Whether the machine takes each type of event, if its guards did not read `event.by`. */
+  readonly takes: Map<string, boolean>;
+}
+
 export class Views {
   readonly exposure: Exposure;
   readonly audience: Audience;
@@ -86,6 +95,7 @@ export class Views {
   /** Overloads have their own rate, so that they hide no other error. */
   readonly #reportedAt = { overload: Number.NEGATIVE_INFINITY, other: Number.NEGATIVE_INFINITY };
   #isExplaining = false;
+  #delivery: Delivery | undefined;
 
   constructor(exposure: Exposure, report: Report) {
     this.exposure = exposure;
@@ -159,24 +169,19 @@ export class Views {
   }
 
   #visible(caller: Caller, key: string, seen: Seen): Omit<Visible, 'revision'> | undefined {
-    const { maySend, view, events, delays, live } = this.exposure;
+    const { maySend, view, events } = this.exposure;
     const { status, context, halted } = seen.state;
     const value = seen.state.value as StateValue;
     if (!this.#mayRead(caller, key, seen)) return undefined;
-    const { tags } = this.#snapshotOf(seen, value);
+    const delivery = this.#deliveryOf(seen);
+    // The rule `send` gets the caller itself, so its result is never shared.
     const isAllowed = (event: EventObject) =>
       maySend({ caller, key, value, context: quickContext(context), event });
     const isPossible = (type: string) => {
       const known = { type, by: caller.id };
       const hasData = events.get(type) !== null;
-      const forGuards = hasData ? known : { ...live.withDefaults(type), by: caller.id };
-      const isTaken = (event: EventObject) => {
-        const snapshot = this.#snapshotOf(seen, value, type);
-        // A web request cannot wait, so the entity refuses an event that its state defers.
-        return snapshot.can(event) && !defers(snapshot, event);
-      };
       try {
-        return mayHold(known, hasData, isAllowed) && mayHold(forGuards, hasData, isTaken);
+        return mayHold(known, hasData, isAllowed) && this.#takes(delivery, known, hasData);
       } catch (error) {
         // Nobody clicks a disabled button, so no request would report this error.
         this.failed(error);
@@ -184,19 +189,60 @@ export class Views {
       }
     };
     const isActive = status === 'active';
-    const shownDelays = seen.delays.filter(({ name }) => delays.has(name));
     return {
       status: isActive ? 'active' : 'done',
       life: seen.life,
       value,
       context: view({ caller, key, value, context: ownContext(context) }),
-      tags: [...tags],
+      tags: delivery.tags,
       can: isActive && halted === undefined ? [...events.keys()].filter(isPossible) : [],
+      delays: delivery.delays,
+    };
+  }
+
+  /**
+   * The viewers who get a state in one synchronous run share a delivery. It is not kept longer,
+   * because a guard may read the time, and a later viewer of the same state needs a new result.
+   */
+  #deliveryOf(seen: Seen): Delivery {
+    if (this.#delivery?.seen === seen) return this.#delivery;
+    const { events, delays } = this.exposure;
+    // All snapshots of a state have the same tags, so this takes one that `can` needs anyway.
+    const [firstType] = events.keys();
+    const { tags } = this.#snapshotOf(seen, firstType);
+    const shownDelays = seen.delays.filter(({ name }) => delays.has(name));
+    if (!this.#delivery) {
+      void Promise.resolve().then(() => {
+        this.#delivery = undefined;
+      });
+    }
+    this.#delivery = {
+      seen,
+      tags: [...tags],
       // Of two delays with one name, the later entry stays: the one that ends first.
       delays: Object.fromEntries(
         shownDelays.sort((a, b) => b.due - a.due).map(({ name, due }) => [name, due]),
       ),
+      takes: new Map(),
     };
+    return this.#delivery;
+  }
+
+  /** Whether the machine may take this caller's event. Throws if a guard does. */
+  #takes({ seen, takes }: Delivery, known: { type: string; by: string }, hasData: boolean) {
+    const { type, by } = known;
+    const shared = takes.get(type);
+    if (shared !== undefined) return shared;
+    const forGuards = hasData ? known : { ...this.exposure.live.withDefaults(type), by };
+    const snapshot = this.#snapshotOf(seen, type);
+    // A web request cannot wait, so the entity refuses an event that its state defers.
+    const isTaken = (event: EventObject) => snapshot.can(event) && !defers(snapshot, event);
+    let dependsOnCaller = false;
+    const result = mayHold(forGuards, hasData, isTaken, (name) => {
+      dependsOnCaller ||= name === 'by' || name === undefined;
+    });
+    if (!dependsOnCaller) takes.set(type, result);
+    return result;
   }
 
   #progress(caller: Caller, { state }: Seen, reports: Reports): string | undefined {
@@ -211,9 +257,10 @@ export class Views {
     return shown.length > 0 ? jsonOf(Object.fromEntries(shown)) : undefined;
   }
 
-  #snapshotOf(seen: Seen, value: StateValue, type?: string): AnyMachineSnapshot {
+  #snapshotOf(seen: Seen, type: string | undefined): AnyMachineSnapshot {
     const byType = this.#snapshots.get(seen) ?? new Map<string | undefined, AnyMachineSnapshot>();
     const { context, steps = [] } = seen.state;
+    const value = seen.state.value as StateValue;
     const snapshot =
       byType.get(type) ?? withSteps(this.#resolve(value, ownContext(context)), steps);
     this.#snapshots.set(seen, byType.set(type, snapshot));
@@ -229,10 +276,19 @@ export class Views {
   }
 }
 
-/** The data and the `replyTo` of a future event are unknown, so a test that reads them may hold. */
-function mayHold(known: EventObject, hasData: boolean, test: (event: EventObject) => boolean) {
+/**
+ * The data and the `replyTo` of a future event are unknown, so a test that reads them may hold.
+ * `onRead` gets the name of each field that the test reads, or undefined if it lists the fields.
+ */
+function mayHold(
+  known: EventObject,
+  hasData: boolean,
+  test: (event: EventObject) => boolean,
+  onRead?: (name: string | symbol | undefined) => void,
+): boolean {
   let needsData = false;
   const note = (name?: string | symbol) => {
+    onRead?.(name);
     needsData ||= name === 'replyTo';
     needsData ||= hasData && (name === undefined || (typeof name === 'string' && !(name in known)));
     return known;

@@ -22,21 +22,32 @@ export async function bodyOf(
     reader?.releaseLock();
   }, limits.bodyMs);
   try {
-    const decoder = new TextDecoder('utf-8', { fatal: true });
-    let text = '';
+    const chunks: Uint8Array[] = [];
     let bytes = 0;
     for (let read = await reader?.read(); read && !read.done; read = await reader?.read()) {
       bytes += read.value.length;
       if (bytes > limits.bodyBytes) throw new Refusal('too_large');
-      text += decoder.decode(read.value, { stream: true });
+      // A copy, because the source may reuse its buffer for the next chunk.
+      chunks.push(Buffer.copyBytesFrom(read.value));
     }
-    const body: unknown = JSON.parse(text + decoder.decode());
-    checkValue(body, limits.bodyDepth);
-    return fieldsOf(body);
+    return parsedBody(Buffer.concat(chunks), limits);
   } catch (error) {
     throw error instanceof Refusal ? error : new Refusal(isLate ? 'timeout' : 'bad_request');
   } finally {
     clock.clearTimeout(timer);
+  }
+}
+
+const decoder = new TextDecoder('utf-8', { fatal: true });
+
+/** Parses a complete body. @throws Refusal */
+export function parsedBody(bytes: Uint8Array, limits: Limits): Readonly<Record<string, unknown>> {
+  try {
+    const body: unknown = JSON.parse(decoder.decode(bytes));
+    checkValue(body, limits.bodyDepth);
+    return fieldsOf(body);
+  } catch (error) {
+    throw error instanceof Refusal ? error : new Refusal('bad_request');
   }
 }
 

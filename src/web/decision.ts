@@ -13,9 +13,15 @@ import { copyOf, quickContext } from './own-context.ts';
 
 export type Decision = Expected | 'missing' | 'forbidden';
 
+interface Asked {
+  readonly caller: Caller;
+  readonly key: string;
+  readonly event: object;
+}
+
 export function decide(
   { mayRead, maySend, mayBegin }: Exposure,
-  asked: { readonly caller: Caller; readonly key: string; readonly event: object },
+  asked: Asked,
   seen: Seen | null,
 ): Decision {
   // A rule that sorts the data of the event must not change what the machine gets.
@@ -47,6 +53,23 @@ export function decide(
   if (!mayRead(facts())) return 'missing';
   if (!maySend(facts())) return 'forbidden';
   return { life: seen.life, version: seen.version, context: Object.fromEntries(fields), ...others };
+}
+
+/**
+ * Runs the rules on a state that this process already has, which saves a read. That state may be
+ * outdated, so it can only allow an event: the owner still checks what the rules have read. For a
+ * denial or an error this returns undefined, and the rules must run again on a fresh state.
+ */
+export function allowedWithoutRead(exposure: Exposure, asked: Asked): Expected | undefined {
+  const { live } = exposure;
+  const seen = live.localState?.(asked.key);
+  if (!seen || seen.version !== live.version) return undefined;
+  try {
+    const decision = decide(exposure, asked, seen);
+    return typeof decision === 'string' ? undefined : decision;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The parts of the state that the rules have read, for the log. */

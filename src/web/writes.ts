@@ -13,7 +13,7 @@ import { fieldsOf } from '../fields.ts';
 import { WEB } from '../limits/web.ts';
 import type { Answers } from './answers.ts';
 import type { Caller } from './caller.ts';
-import { decide, partsOf } from './decision.ts';
+import { allowedWithoutRead, type Decision, decide, partsOf } from './decision.ts';
 import { inTime } from './in-time.ts';
 import type { Settings } from './options.ts';
 import { copyOf } from './own-context.ts';
@@ -40,11 +40,17 @@ export async function ask(write: Write): Promise<string> {
   const { exposure } = views;
   const event = await eventOf(exposure.events.get(type), type, data, settings);
   const by = caller.id;
+  const asked = { caller, key, event: { ...event, by } };
+  const early = allowedWithoutRead(exposure, asked);
 
-  for (let checks = 1; checks <= WEB.maxChecks; checks += 1) {
-    const before = await exposure.live.read(key).catch(undelivered(write.report));
-    if (before && !views.fits(before)) break;
-    const decision = decide(exposure, { caller, key, event: { ...event, by } }, before);
+  // An early decision is an extra attempt, so that an outdated state does not use up a check.
+  for (let checks = early ? 0 : 1; checks <= WEB.maxChecks; checks += 1) {
+    let decision: Decision | undefined = checks === 0 ? early : undefined;
+    if (!decision) {
+      const before = await exposure.live.read(key).catch(undelivered(write.report));
+      if (before && !views.fits(before)) break;
+      decision = decide(exposure, asked, before);
+    }
     // A caller without the right still gets the stored answer: its event may have ended the right.
     const expect = typeof decision === 'string' ? false : decision;
     try {

@@ -89,6 +89,11 @@ export interface Live<TStep = never, TReport = never> {
   withDefaults(type: string): EventObject;
   /** Resolves to null if the key does not exist. */
   read(key: string): Promise<LiveState<TStep> | null>;
+  /**
+   * The last watched state of a room that runs on this node. It may be outdated. Rooms on other
+   * nodes are excluded: if their node hangs, a failed read proves that no event was delivered.
+   */
+  localState?(key: string): LiveState<TStep> | undefined;
   /** Passes the current state to `sink`, and then newer ones, until the result is called. */
   watch(key: string, sink: LiveSink<TStep, TReport>): () => void;
   ask(key: string, event: EventObject, options: LiveAsk): Promise<LiveAnswer<TStep>>;

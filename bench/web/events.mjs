@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { spawn } from '../../campaigns/support/child-process.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { Packages } from '../support/packages.mjs';
+import { ofRelease } from '../support/release.mjs';
 import { median, short } from '../support/rounds.mjs';
 import { joinColyseus, joinWeb } from './game-clients.mjs';
 import { inTurns, until } from './turns.mjs';
@@ -21,60 +22,120 @@ const COLYSEUS = [
 ];
 const TABLES = { rooms: 50, seats: 8, senders: 8, frames: 4, maxBytes: 1_000 };
 const AUDIENCE = { rooms: 1, seats: 500, senders: 1, frames: 10, maxBytes: 60_000 };
-const LOADS = [
-  { name: '50 rooms of eight, small state', ...TABLES, items: 0, maxCpu: { Colyseus: 4 } },
-  { name: '50 rooms of eight, 20 kB', ...TABLES, items: 200, maxCpu: {} },
-  { name: '500 viewers, small state', ...AUDIENCE, items: 0, maxCpu: { Colyseus: 4 } },
-  { name: '500 viewers, 20 kB', ...AUDIENCE, items: 200, maxCpu: { 'whole views': 0.4 } },
-];
+/** A round covers one whole cycle of a stream that tries changes and returns to whole views. */
+const SCORES = { rooms: 1, seats: 40, senders: 1, frames: 34, rows: 200 };
+/** `beside` names the other servers of a load, each with the goal for the ratio of CPU times. */
+export const LOADS = {
+  rooms: {
+    name: '50 rooms of eight, small state',
+    ...TABLES,
+    items: 0,
+    beside: { '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
+  },
+  'large-rooms': {
+    name: '50 rooms of eight, 20 kB',
+    ...TABLES,
+    items: 200,
+    beside: { '0.7.0': 1, Colyseus: null, 'whole views': null },
+  },
+  viewers: {
+    name: '500 viewers, small state',
+    ...AUDIENCE,
+    items: 0,
+    beside: { '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
+  },
+  'large-viewers': {
+    name: '500 viewers, 20 kB',
+    ...AUDIENCE,
+    items: 200,
+    beside: { '0.7.0': 1, Colyseus: null, 'whole views': 0.4 },
+  },
+  personal: {
+    name: '40 personal views in which every row changes',
+    ...SCORES,
+    isPersonal: true,
+    beside: { '0.6.0': 1.3, '0.7.0': 1 },
+  },
+  shared: {
+    name: '40 equal views in which every row changes',
+    ...SCORES,
+    isPersonal: false,
+    beside: { '0.7.0': 1 },
+  },
+};
+const RELEASES = { '0.6.0': '7119e738', '0.7.0': '3e7ea980' };
+export const OTHERS = [...Object.keys(RELEASES), 'Colyseus', 'whole views'];
+const TODAY = {
+  name: 'today',
+  join: joinWeb,
+  changes: true,
+  parts: new URL('../../dist/parts.js', import.meta.url).href,
+};
 const WARM_ROUNDS = 3;
 const LOAD_MS = 1_800_000;
 
-export async function compareEvents(rounds) {
-  const packages = new Packages(fileURLToPath(new URL('../../.tmp/web-rivals', import.meta.url)));
-  const missing = packages.has(...COLYSEUS) ? null : packages.install(...COLYSEUS);
-  const problem = missing ?? packages.problemOf('@colyseus/core');
-  if (problem) console.log(`Colyseus: skipped: ${problem}`);
-  const ways = [
-    { name: 'changes', join: joinWeb, changes: true },
-    { name: 'whole views', join: joinWeb, changes: false },
-    ...(problem ? [] : [{ name: 'Colyseus', join: joinColyseus, importer: packages.importer() }]),
-  ];
+/** Measures the named loads, beside those of their other servers that are in `others`. */
+export async function compareEvents(rounds, loads, others) {
+  const ways = new Map();
   const goals = [];
-  for (const load of LOADS) {
-    const found = await measure(load, ways, rounds);
-    console.log(`For each event with ${load.name}, at a load of ${short(loadavg()[0])}:`);
-    console.table(found);
-    const bound = { atMost: load.maxBytes, isCount: true };
-    goals.push(judged(`bytes, ${load.name}`, { measured: found.changes.sentBytes }, bound));
-    for (const [other, atMost] of Object.entries(load.maxCpu)) {
-      if (!found[other]) continue;
-      const measured = found.changes.cpuUs / found[other].cpuUs;
-      goals.push(judged(`CPU time beside ${other}, ${load.name}`, { measured }, { atMost }));
+  for (const load of loads.map((id) => LOADS[id])) {
+    const names = Object.keys(load.beside).filter((name) => others.includes(name));
+    for (const name of names) if (!ways.has(name)) ways.set(name, waysOf(name));
+    const all = await measure(load, [TODAY, ...names.flatMap((name) => ways.get(name))], rounds);
+    const table = {};
+    for (const [name, found] of Object.entries(all)) {
+      const middle = (figure) => [figure, Math.round(median(found.map((each) => each[figure])))];
+      const ratios = found.map(({ cpuUs }, round) => all.today[round].cpuUs / cpuUs);
+      const ratio = {
+        measured: median(ratios),
+        from: Math.min(...ratios),
+        to: Math.max(...ratios),
+      };
+      table[name] = Object.fromEntries(Object.keys(found[0]).map(middle));
+      table[name]["today's CPU time beside it"] = short(ratio.measured);
+      const atMost = load.beside[name];
+      if (!atMost) continue;
+      // A goal above 1 accepts a cost, so only the others can show a regression.
+      const bound = { atMost, ofRelease: name in RELEASES && atMost <= 1 };
+      goals.push(judged(`CPU time beside ${name}, ${load.name}`, ratio, bound));
     }
+    console.log(`For each event with ${load.name}, at a load of ${short(loadavg()[0])}:`);
+    console.table(table);
+    if (!load.maxBytes) continue;
+    const bound = { atMost: load.maxBytes, isCount: true };
+    goals.push(judged(`bytes, ${load.name}`, { measured: table.today.sentBytes }, bound));
   }
   showGoals(goals);
 }
 
+/** The server with this name, or none if it is not available here. */
+function waysOf(name) {
+  if (name in RELEASES) return ofRelease([{ ...TODAY, name }], RELEASES[name]);
+  if (name === 'whole views') return [{ ...TODAY, name, changes: false }];
+  const packages = new Packages(fileURLToPath(new URL('../../.tmp/web-rivals', import.meta.url)));
+  const missing = packages.has(...COLYSEUS) ? null : packages.install(...COLYSEUS);
+  const problem = missing ?? packages.problemOf('@colyseus/core');
+  if (problem) console.log(`Colyseus: skipped: ${problem}`);
+  return problem ? [] : [{ name, join: joinColyseus, importer: packages.importer() }];
+}
+
+/** Returns the figures of each round, by the name of the server. */
 async function measure(load, ways, rounds) {
   const games = [];
   for (const way of ways) games.push({ name: way.name, all: [], ...(await start(way, load)) });
   for (let round = -WARM_ROUNDS; round < rounds; round += 1) {
-    for (const { all, play } of games) all.push(await play());
+    // The order alternates, so that no server always follows the same one.
+    for (const { all, play } of round % 2 ? games.toReversed() : games) all.push(await play());
   }
-  const found = {};
-  for (const { name, all, end } of games) {
-    await end();
-    const middle = (figure) =>
-      Math.round(median(all.slice(WARM_ROUNDS).map((each) => each[figure])));
-    found[name] = Object.fromEntries(Object.keys(all[0]).map((figure) => [figure, middle(figure)]));
-  }
-  return found;
+  for (const { end } of games) await end();
+  return Object.fromEntries(games.map(({ name, all }) => [name, all.slice(WARM_ROUNDS)]));
 }
 
-async function start({ name, join, changes, importer }, { rooms, seats, senders, frames, items }) {
+async function start({ name, join, changes, importer, parts }, load) {
+  const { rooms, seats, senders, frames, items, rows, isPersonal } = load;
+  const options = { rooms, items, rows, isPersonal, importer, parts };
   const script = fileURLToPath(new URL('game-server.mjs', import.meta.url));
-  const server = spawn(process.execPath, [script, JSON.stringify({ rooms, items, importer })], {
+  const server = spawn(process.execPath, [script, JSON.stringify(options)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     timeout: LOAD_MS,
   });

@@ -1,14 +1,11 @@
 // The server of events.mjs: one game, on chartmesh or on Colyseus. Eight players have a position
-// and a secret, and everybody sees the items, which have 100 bytes each.
+// and a secret, and everybody sees the items, which have 100 bytes each. With `rows`, the game is
+// an entity, since 0.6.0 cannot expose rooms, and each move changes every row of a table of scores.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { assign, createMachine } from 'xstate';
-import { trackPresence } from '../../dist/machine.js';
-import { LocalCluster, systemPorts } from '../../dist/parts.js';
-import { rooms } from '../../dist/sharding/index.js';
-import { expose, toNode, web } from '../../dist/web/index.js';
 import { until } from './turns.mjs';
 
 const FRAME_MS = 50;
@@ -25,8 +22,71 @@ const server = createServer({ keepAliveTimeout: HOUR_MS });
 server.on('connection', (socket) => sockets.push(socket));
 let moves = 0;
 
+/** Imports from today's build or from that of a release. */
+const built = (path) => import(new URL(path, options.parts));
+const seatOf = (id) => Number(id.split('/')[1]);
+const newPlayers = () => times(8, () => ({ x: 0, y: 0 }));
+const move = assign(({ context, event: { by, x, y } }) => ({
+  players: context.players.with(seatOf(by), { x, y }),
+}));
+
+async function startCluster(ports, config) {
+  const { LocalCluster } = await built('parts.js');
+  const cluster = new LocalCluster({ ...ports, allowPortZero: true });
+  await cluster.start({ nodeName: 'games', host: '127.0.0.1', port: 0, logger: false, ...config });
+  return cluster;
+}
+
+async function serveGames(games, rules) {
+  const { expose, toNode, web } = await built('web/index.js');
+  for (const key of keys) await games.create(key);
+  const exposed = expose(games, {
+    read: () => true,
+    send: () => true,
+    events: { move: v.object({ x: v.number(), y: v.number() }) },
+    ...rules,
+  });
+  const api = web({
+    caller: ({ headers }) => ({ id: headers.get('user') }),
+    kinds: { games: exposed },
+    // No stream ends or pings during the measurement, and frames may be shorter than in real time.
+    limits: { streamMs: HOUR_MS, pingMs: HOUR_MS, askMs: 60_000, requestsPerSecond: 1_000 },
+  });
+  await once(server.on('request', toNode(api)).listen(0, '127.0.0.1'), 'listening');
+}
+
+/** Each move waits until all viewers have the one before, so no frame needs to be ended. */
+async function serveScores() {
+  const { systemPorts } = await built('parts.js');
+  const { defineKind, entities, memoryStore } = await built('durable/index.js');
+  const rowsOf = (round) =>
+    times(options.rows, (id) => ({
+      id,
+      score: (id * 7_919 + round * 104_729) % 1_000_003,
+      rank: (id + round) % options.rows,
+    }));
+  const score = assign(({ context: { round } }) => ({ round: round + 1, rows: rowsOf(round + 1) }));
+  const machine = createMachine({
+    context: () => ({ players: newPlayers(), round: 0, rows: rowsOf(0) }),
+    on: { move: { actions: [move, score, () => moves++] } },
+  });
+  const cluster = await startCluster(systemPorts(), { store: memoryStore() });
+  const games = entities(cluster, defineKind({ name: 'games', machine }));
+  await games.started;
+  await serveGames(games, {
+    view({ caller, context: { players, rows } }) {
+      const own = rows[options.isPersonal ? seatOf(caller.id) : 0];
+      return { players, rows: rows.map((row) => ({ ...row, lead: row.score - own.score })) };
+    },
+  });
+  return () => {};
+}
+
 /** Resolves with the function that ends a frame. */
-async function serveChartmesh() {
+async function serveRooms() {
+  const { systemPorts } = await built('parts.js');
+  const { trackPresence } = await built('machine.js');
+  const { rooms } = await built('sharding/index.js');
   const ports = systemPorts();
   const due = new Set();
   // During the game, the timers that pace updates fire at the end of the frame.
@@ -40,41 +100,19 @@ async function serveChartmesh() {
     },
     clearTimeout: (timer) => due.delete(timer) || ports.clock.clearTimeout(timer),
   };
-  const seatOf = (id) => Number(id.split('/')[1]);
-  const move = assign(({ context, event: { by, x, y } }) => ({
-    players: context.players.with(seatOf(by), { x, y }),
-  }));
   const machine = createMachine({
-    context: () => ({
-      online: [],
-      players: times(8, () => ({ x: 0, y: 0 })),
-      secrets,
-      items: newItems(),
-    }),
+    context: () => ({ online: [], players: newPlayers(), secrets, items: newItems() }),
     on: { move: { actions: [move, () => moves++] }, presence: { actions: trackPresence() } },
   });
-  const cluster = new LocalCluster({ ...ports, clock, allowPortZero: true });
-  await cluster.start({ nodeName: 'games', host: '127.0.0.1', port: 0, logger: false });
-  const games = rooms(cluster, { name: 'games', machine });
-  for (const key of keys) await games.create(key);
-  const exposed = expose(games, {
-    read: () => true,
-    send: () => true,
+  const cluster = await startCluster({ ...ports, clock });
+  await serveGames(rooms(cluster, { name: 'games', machine }), {
     present: () => true,
     view: ({ caller, context: { players, items, secrets } }) => ({
       players,
       items,
       secret: secrets[seatOf(caller.id)],
     }),
-    events: { move: v.object({ x: v.number(), y: v.number() }) },
   });
-  const api = web({
-    caller: ({ headers }) => ({ id: headers.get('user') }),
-    kinds: { games: exposed },
-    // No stream ends or pings during the measurement, and frames may be shorter than in real time.
-    limits: { streamMs: HOUR_MS, pingMs: HOUR_MS, askMs: 60_000, requestsPerSecond: 1_000 },
-  });
-  await once(server.on('request', toNode(api)).listen(0, '127.0.0.1'), 'listening');
   return () => {
     for (const timer of [...due]) if (due.delete(timer)) timer.fire();
   };
@@ -123,6 +161,7 @@ async function serveColyseus() {
   };
 }
 
+const serveChartmesh = options.rows ? serveScores : serveRooms;
 const endFrame = await (options.importer ? serveColyseus() : serveChartmesh());
 const total = (name) => sockets.reduce((sum, socket) => sum + socket[name], 0);
 

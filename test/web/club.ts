@@ -7,7 +7,8 @@ import { defineKind } from '../../src/durable/index.ts';
 import { type PresenceEvent, type ReplyTo, reply, trackPresence } from '../../src/machine.ts';
 import { createSimulation, type SimulationOptions, seededRandom } from '../../src/testing/index.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { type Engine, serve } from './engines.ts';
+import { type Engine, type Path, serve } from './engines.ts';
+import { through } from './node-bridge.ts';
 import { callerOf, framesOf, requestOf, statesIn } from './shop.ts';
 
 type TableEvent =
@@ -58,6 +59,7 @@ export const table = setup({
 
 interface Options {
   readonly nodes?: number;
+  readonly path?: Path;
   readonly kind?: (node: string) => object;
   readonly rules?: object;
   readonly config?: SimulationOptions['config'];
@@ -65,7 +67,7 @@ interface Options {
 
 export async function openClub(
   engine: Engine,
-  { nodes = 1, kind, rules, config = {} }: Options = {},
+  { nodes = 1, path = 'fetch', kind, rules, config = {} }: Options = {},
 ) {
   const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
   const sim = createSimulation({
@@ -100,7 +102,7 @@ export async function openClub(
       ...rules,
     });
     const onError = (error: unknown) => errors.push(String(error));
-    const api = web({ caller: callerOf, onError, kinds: { tables: exposed } });
+    const api = through(path, web({ caller: callerOf, onError, kinds: { tables: exposed } }));
     return { tables, api, life: new AbortController() };
   }
   /** The named process, or else the oldest. */

@@ -12,6 +12,12 @@ import { rooms } from '../../src/sharding/index.ts';
 export const ENGINES = ['entities', 'rooms'] as const;
 export type Engine = (typeof ENGINES)[number];
 
+/** A handler is called through the Fetch API, or through the direct path of `toNode`. */
+export const PATHS = ['fetch', 'toNode'] as const;
+export type Path = (typeof PATHS)[number];
+
+export const SETUPS = ENGINES.flatMap((engine) => PATHS.map((path) => [engine, path] as const));
+
 /** The handle of rooms has only a subset of the returned type. */
 export function serve<TKind extends AnyKind>(
   engine: Engine,

@@ -3,7 +3,8 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { ENGINES, serve } from './engines.ts';
+import { SETUPS, serve } from './engines.ts';
+import { through } from './node-bridge.ts';
 import { orderKind } from './orders.ts';
 import { callerOf, framesOf, requestOf, Shop, statesIn } from './shop.ts';
 
@@ -19,16 +20,19 @@ const board = setup({
 const boardKind = defineKind({ name: 'boards', machine: board, input: () => undefined });
 const open = { read: () => true, view: () => ({}), events: { sign: null } };
 
-describe.each(ENGINES)('with %s:', (engine) => {
+describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   async function boards(rules: object) {
     const shop = await Shop.open();
     const handle = serve(engine, shop.sim.node('n1').cluster, boardKind);
     const errors: string[] = [];
-    const api = web({
-      caller: callerOf,
-      kinds: { boards: expose(handle, { ...open, ...rules }) },
-      onError: (error) => errors.push(String(error)),
-    });
+    const api = through(
+      path,
+      web({
+        caller: callerOf,
+        kinds: { boards: expose(handle, { ...open, ...rules }) },
+        onError: (error) => errors.push(String(error)),
+      }),
+    );
     onTestFinished(() => api.close());
     await shop.settle(handle.get('b').ask({ type: 'sign', by: 'eve' }));
     let events = 0;
@@ -108,7 +112,10 @@ describe.each(ENGINES)('with %s:', (engine) => {
     const shop = await Shop.open();
     const handle = serve(engine, shop.sim.node('n1').cluster, boardKind);
     const exposed = expose(handle, { ...open, create: () => true, answers: { sign: () => 1n } });
-    const api = web({ caller: callerOf, kinds: { boards: exposed }, onError: () => {} });
+    const api = through(
+      path,
+      web({ caller: callerOf, kinds: { boards: exposed }, onError: () => {} }),
+    );
     const body = { kind: 'boards', key: 'b', event: { type: 'sign' }, once: 'a' };
     const response = await shop.settle(api(requestOf('ask', body)));
     expect(await response.json()).toMatchObject({ error: { reason: 'failed', delivered: 'yes' } });

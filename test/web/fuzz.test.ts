@@ -1,7 +1,7 @@
 /** Requests with random parts, derived from valid ones. Set `SEED` to try others. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ENGINES } from './engines.ts';
+import { SETUPS } from './engines.ts';
 import { SECRET } from './orders.ts';
 import { requestOf, Shop } from './shop.ts';
 
@@ -44,11 +44,11 @@ const requests = fc.tuple(
   fc.oneof({ arbitrary: json, weight: 8 }, damaged, fc.uint8Array(), fc.json()),
 );
 
-describe.each(ENGINES)('with %s:', (engine) => {
+describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   test("no input crashes the handler, leaks a secret, or changes another user's order", {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, limits: { requestBurst: 10_000 } });
+    const shop = await Shop.open({ engine, path, limits: { requestBurst: 10_000 } });
     await shop.tell({ type: 'note', text: 'private' });
     await shop.settle(shop.orders().create('o-2', { owner: 'eve', cents: 0 }));
     const before = await shop.stored();

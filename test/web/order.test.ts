@@ -5,7 +5,8 @@ import { connect } from '../../src/client/index.ts';
 import { defineKind } from '../../src/durable/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { ENGINES, serve } from './engines.ts';
+import { SETUPS, serve } from './engines.ts';
+import { through } from './node-bridge.ts';
 
 type Turns = Set<string> | Map<string, number> | Record<string, number>;
 
@@ -18,7 +19,7 @@ const FORMS: [string, (names: string[]) => Turns][] = [
 const namesIn = (turns: Turns) =>
   turns instanceof Set || turns instanceof Map ? [...turns.keys()] : Object.keys(turns);
 
-describe.each(ENGINES)('with %s:', (engine) => {
+describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   async function open(turnsOf: (names: string[]) => Turns) {
     const machine = setup({
       types: {
@@ -47,7 +48,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
         return namesIn(context.turns)[0] === caller.id;
       },
     });
-    const api = web({ caller: () => ({ id: 'ann' }), kinds: { games: exposed } });
+    const api = through(path, web({ caller: () => ({ id: 'ann' }), kinds: { games: exposed } }));
     onTestFinished(async () => {
       api.close();
       await sim.dispose();

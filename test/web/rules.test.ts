@@ -6,7 +6,8 @@ import { connect } from '../../src/client/index.ts';
 import { defineKind } from '../../src/durable/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { ENGINES, serve } from './engines.ts';
+import { SETUPS, serve } from './engines.ts';
+import { through } from './node-bridge.ts';
 
 interface Room {
   readonly members: string[];
@@ -62,7 +63,7 @@ const room = setup({
 });
 const roomKind = defineKind({ name: 'rooms', machine: room });
 
-describe.each(ENGINES)('with %s:', (engine) => {
+describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   async function open(rules: object = {}, kind = roomKind) {
     const sim = createSimulation({ seed: 1, nodes: 1 });
     sim.start();
@@ -75,11 +76,14 @@ describe.each(ENGINES)('with %s:', (engine) => {
       events: { toggle: null, visit: null },
       ...rules,
     });
-    const api = web({
-      caller: ({ headers }) => ({ id: `${headers.get('user')}` }),
-      kinds: { rooms: exposed },
-      onError: (error) => errors.push(String(error)),
-    });
+    const api = through(
+      path,
+      web({
+        caller: ({ headers }) => ({ id: `${headers.get('user')}` }),
+        kinds: { rooms: exposed },
+        onError: (error) => errors.push(String(error)),
+      }),
+    );
     onTestFinished(async () => {
       api.close();
       await sim.dispose();

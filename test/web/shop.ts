@@ -7,19 +7,26 @@ import { type EntityCluster, entities } from '../../src/durable/index.ts';
 import { fieldsOf } from '../../src/fields.ts';
 import { createSimulation, type Simulation, seededRandom } from '../../src/testing/index.ts';
 import { type Caller, type WebOptions, web } from '../../src/web/index.ts';
-import { type Engine, serve } from './engines.ts';
+import { type Engine, type Path, serve } from './engines.ts';
+import { through } from './node-bridge.ts';
 import { exposeOrders, type OrderEvent, orderKind } from './orders.ts';
 
-export type Options = Partial<Omit<WebOptions<never, unknown>, 'kinds'>> & { engine?: Engine };
+export type Options = Partial<Omit<WebOptions<never, unknown>, 'kinds'>> & {
+  engine?: Engine;
+  path?: Path;
+};
 
 /** `rooms` can be called only once for a name. */
 const roomsOn = new WeakMap<object, Parameters<typeof exposeOrders>[0]>();
 
-export function apiOn(cluster: EntityCluster, { engine = 'entities', ...options }: Options = {}) {
+export function apiOn(
+  cluster: EntityCluster,
+  { engine = 'entities', path = 'fetch', ...options }: Options = {},
+) {
   const handle = serve(engine, cluster, orderKind);
   if (engine === 'rooms') roomsOn.set(cluster, handle);
   const orders = exposeOrders(handle);
-  return web({ caller: callerOf, ...options, kinds: { orders } });
+  return through(path, web({ caller: callerOf, ...options, kinds: { orders } }));
 }
 
 export type Api = ReturnType<typeof apiOn>;

@@ -1,21 +1,21 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { ENGINES } from './engines.ts';
+import { SETUPS } from './engines.ts';
 import { SECRET } from './orders.ts';
 import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
 
 const ANN = { user: 'ann' };
 const MISSING = { status: 'missing' };
 
-describe.each(ENGINES)('with %s:', (engine) => {
+describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   /** A room that is missing, or that no watcher may read, is polled. */
   const pollMs = engine === 'rooms' ? 2_000 : 0;
 
   test('each caller gets its own view, and no frame for a transition that it cannot see', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, nodes: 2 });
+    const shop = await Shop.open({ engine, path, nodes: 2 });
     const ann = await shop.watch(ANN, ['o-1'], 'n2');
     const clerk = await shop.watch({ user: 'clerk' });
     const bob = await shop.watch({ user: 'bob' });
@@ -33,7 +33,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   test('a transition can revoke a permission based on the context, and another can restore it', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const frames = await shop.watch(ANN);
     await shop.tell({ type: 'transfer', to: 'bob' });
     await shop.tell({ type: 'note', text: 'for Bob' });
@@ -47,7 +47,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('a stream ends when its token expires', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 3_000 });
     await shop.sim.advance(2_400);
     expect(frames.map(({ type }) => type)).toEqual(['hello', 'state']);
@@ -56,7 +56,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('no state is sent after the token expires, even if the wall clock has jumped', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 30_000 });
     shop.sim.jumpWall('n1', 31_000);
     await shop.tell({ type: 'note', text: 'late' });
@@ -65,7 +65,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('a stream pings, and ends within a minute, so that `caller` runs again', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const frames = await shop.watch(ANN);
     await shop.sim.advance(47_000);
     expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'ping', 'ping', 'ping']);
@@ -76,7 +76,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   test('`forget` hides an entity, even a finished one, and the next one is a new generation', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, nodes: 2 });
+    const shop = await Shop.open({ engine, path, nodes: 2 });
     await shop.ask('ann', { type: 'add', cents: 1 });
     await shop.tell({ type: 'pay' });
     await shop.tell({ type: 'ship' });
@@ -91,7 +91,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('a slow reader gets the newest state, and delays no other', { tags: 'slow' }, async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const slow = await shop.stream(ANN);
     const quick = await shop.watch(ANN);
     for (let n = 1; n <= 20; n += 1) {
@@ -105,7 +105,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('a reader that reads nothing loses its slot, and gets no state afterwards', async () => {
-    const shop = await Shop.open({ engine, limits: { streamsPerCaller: 1 } });
+    const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 1 } });
     const stuck = await shop.stream(ANN);
     await shop.sim.advance(60_000);
     expect((await shop.stream(ANN)).status).toBe(200);
@@ -115,7 +115,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('an abort ends the stream of a request that the server no longer references', async () => {
-    const shop = await Shop.open({ engine, limits: { streamsPerCaller: 1 } });
+    const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 1 } });
     const leaving = new AbortController();
     await shop.api()(new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal }));
     setFlagsFromString('--expose-gc');
@@ -128,7 +128,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('streams are limited per caller and in total, and one that ends frees its slot', async () => {
-    const shop = await Shop.open({ engine, limits: { streamsPerCaller: 2, streams: 3 } });
+    const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 2, streams: 3 } });
     const statusOf = async (user: string) => (await shop.stream({ user })).status;
     const cancelled = await shop.stream(ANN);
     const leaving = new AbortController();
@@ -149,7 +149,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('a stream has at most 100 entities, and a bad key does not affect the others', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const keys = ['o-1', '', '\0', ...Array.from({ length: 97 }, (_, n) => `none-${n}`)];
     const statuses = statesIn(await shop.watch(ANN, keys)).map(({ status }) => status);
     expect(statuses.sort()).toEqual(['active', ...Array(99).fill('missing')]);
@@ -157,14 +157,14 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('an entity that is named twice is watched once', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     expect(statesIn(await shop.watch(ANN, ['o-1', 'o-1']))).toHaveLength(1);
   });
 
   test.each(['stateBytesPerCaller', 'stateBytes'])(
     'beyond %s an entity is unavailable, until a stream frees its memory',
     async (limit) => {
-      const shop = await Shop.open({ engine, limits: { [limit]: 30_000 } });
+      const shop = await Shop.open({ engine, path, limits: { [limit]: 30_000 } });
       await shop.settle(shop.orders().create('o-2', { owner: 'ann', cents: 0 }));
       for (const key of ['o-1', 'o-2'])
         await shop.tell({ type: 'note', text: 'x'.repeat(1e4) }, key);
@@ -187,7 +187,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   );
 
   test('a poll ends after the first states', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const entities = ['o-1', 'o-2'].map((key) => ({ kind: 'orders', key }));
     const frames = framesOf(await shop.api()(requestOf('watch', { entities, poll: true })));
     await shop.sim.advance(500);
@@ -197,7 +197,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   // Rooms have no store.
   if (engine === 'entities') {
     test('an entity that cannot be read is unavailable, and its stream ends soon', async () => {
-      const shop = await Shop.open({ engine });
+      const shop = await Shop.open({ engine, path });
       shop.sim.store.cut('n1');
       const frames = await shop.watch(ANN);
       await shop.sim.advance(15_000);
@@ -208,7 +208,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   }
 
   test('a reader with several pending reads gets each frame once', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const reader = (await shop.stream(ANN)).body?.getReader();
     const reads = Promise.all(Array.from({ length: 5 }, () => reader?.read()));
     await shop.sim.advance(500);
@@ -217,7 +217,7 @@ describe.each(ENGINES)('with %s:', (engine) => {
   });
 
   test('`close` ends all streams, and responds to later requests with 503', async () => {
-    const shop = await Shop.open({ engine });
+    const shop = await Shop.open({ engine, path });
     const frames = await shop.watch(ANN);
     shop.api().close();
     await shop.sim.advance(1);

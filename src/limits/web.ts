@@ -80,6 +80,12 @@ export const WEB = {
   viewShares: { streams: 0.5, answers: 0.25 },
   /** A view up to this length travels whole in each answer, since it fits into one packet. */
   wholeAnswerLength: 1_000,
+  /** A change that is longer than this share of its view was not worth computing. */
+  maxChangeShare: 0.5,
+  /** After this many such changes in a row, a page gets whole views for a while. */
+  wastedChanges: 4,
+  /** The most whole views that a page then gets before a change is tried again. */
+  maxWholeViews: 32,
   /** Random bytes in the tag of an answer: enough that the tags of two processes never collide. */
   tagBytes: 12,
   /** Deeper parts of a view are left to `JSON.stringify`, which detects cycles. */

@@ -3,6 +3,7 @@ import { CLIENT } from '../client/limits.ts';
 import type { Outcome } from '../client/protocol.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
+import { ChangeBackoff } from './change-backoff.ts';
 import { changeOf } from './changes.ts';
 import { jsonOf } from './json-tree.ts';
 import { type KeptView, KeptViews } from './kept-views.ts';
@@ -11,13 +12,15 @@ import { type Encode, jsonWith, type Shown } from './views.ts';
 
 interface Kept {
   readonly view: KeptView;
-  readonly expiry: Timer;
+  /** False if the page has since got whole views. `view` then only counts against the budget. */
+  readonly isBase: boolean;
+  readonly backoff: ChangeBackoff;
 }
 
 export class Answers {
   readonly #settings: Settings;
   readonly #views: KeptViews;
-  readonly #byTag = new Map<unknown, Kept>();
+  readonly #byTag = new Map<unknown, { readonly kept: Kept; readonly expiry: Timer }>();
 
   constructor(settings: Settings) {
     this.#settings = settings;
@@ -34,37 +37,43 @@ export class Answers {
     const { caller } = fields;
     const entity = JSON.stringify([kind, key]);
     const since: unknown = has.slice(-CLIENT.maxAnswers).find((tag) => {
-      const view = this.#byTag.get(tag)?.view;
+      const view = this.#byTag.get(tag)?.kept.view;
       return view?.caller === caller && view.entity === entity;
     });
-    const base = this.#take(since);
-    const { looks, ...rest } = show((view) => this.#views.treeOf(entity, view, base));
+    const last = this.#take(since);
+    if (last?.backoff.skipsNext()) {
+      return jsonWith({ ...fields, tag: this.#tag({ ...last, isBase: false }) }, show(jsonOf));
+    }
+    const { looks, ...rest } = show((view) => this.#views.treeOf(entity, view, last?.view));
     const isLong = typeof looks !== 'string' && looks.length > WEB.wholeAnswerLength;
-    const kept = this.#views.replace(base, isLong ? { caller, entity, tree: looks } : undefined);
-    const tag = kept && this.#tag(kept);
-    if (!base || !isLong) return jsonWith({ ...fields, tag }, { ...rest, looks });
-    const patch = changeOf(base.tree, looks) || '{}';
-    return `${jsonWith({ ...fields, tag, since }, rest).slice(0, -1)},"patch":${patch}}`;
+    const next = isLong ? { caller, entity, tree: looks } : undefined;
+    const view = this.#views.replace(last?.view, next);
+    const backoff = last?.backoff ?? new ChangeBackoff();
+    const tag = view && this.#tag({ view, isBase: true, backoff });
+    if (!last?.isBase || !isLong) return jsonWith({ ...fields, tag }, { ...rest, looks });
+    const patch = changeOf(last.view.tree, looks);
+    backoff.note(patch, looks);
+    return `${jsonWith({ ...fields, tag, since }, rest).slice(0, -1)},"patch":${patch || '{}'}}`;
   }
 
   clear(): void {
-    for (const tag of this.#byTag.keys()) this.#views.release(this.#take(tag));
+    for (const tag of this.#byTag.keys()) this.#views.release(this.#take(tag)?.view);
   }
 
-  #tag(view: KeptView): string {
+  #tag(kept: Kept): string {
     const { limits, live } = this.#settings;
     const tag = Buffer.from(live.random.bytes(WEB.tagBytes)).toString('base64url');
-    const expire = () => this.#views.release(this.#take(tag));
+    const expire = () => this.#views.release(this.#take(tag)?.view);
     const expiry = live.clock.setTimeout(expire, limits.streamMs);
     live.clock.unref?.(expiry);
-    this.#byTag.set(tag, { view, expiry });
+    this.#byTag.set(tag, { kept, expiry });
     return tag;
   }
 
-  #take(tag: unknown): KeptView | undefined {
-    const kept = this.#byTag.get(tag);
-    if (kept) this.#settings.live.clock.clearTimeout(kept.expiry);
+  #take(tag: unknown): Kept | undefined {
+    const entry = this.#byTag.get(tag);
+    if (entry) this.#settings.live.clock.clearTimeout(entry.expiry);
     this.#byTag.delete(tag);
-    return kept?.view;
+    return entry?.kept;
   }
 }

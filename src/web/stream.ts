@@ -10,7 +10,9 @@ import type { LiveReport } from '../durable/machine/live-reports.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
 import { type Caller, remainingMs } from './caller.ts';
+import { ChangeBackoff } from './change-backoff.ts';
 import { changeOf } from './changes.ts';
+import type { FrameSink, FrameSource } from './exchange.ts';
 import { bytesOf } from './held-states.ts';
 import { jsonOf } from './json-tree.ts';
 import type { KeptView, KeptViews } from './kept-views.ts';
@@ -52,6 +54,7 @@ interface Sent {
   /** The digest of a view that is not kept. */
   readonly looks: string;
   readonly progress: string;
+  readonly backoff: ChangeBackoff;
 }
 
 interface StreamMode {
@@ -62,12 +65,11 @@ interface StreamMode {
   readonly takesPart: boolean;
 }
 
-const encoder = new TextEncoder();
 const BYE = JSON.stringify({ type: 'bye' } satisfies Frame);
 const PING = JSON.stringify({ type: 'ping' } satisfies Frame);
 
 export class Stream {
-  readonly body: ReadableStream<Uint8Array>;
+  readonly body: FrameSource;
   readonly #caller: Caller;
   readonly #settings: Settings;
   readonly #memory: Memory;
@@ -98,26 +100,23 @@ export class Stream {
   #pingTimer: Timer;
   #firstTimer: Timer;
   /** Set while the reader waits for a frame. */
-  #reader: ReadableStreamDefaultController<Uint8Array> | null = null;
+  #reader: FrameSink | null = null;
 
   constructor(caller: Caller, settings: Settings, memory: Memory, ended: () => void) {
     this.#caller = caller;
     this.#settings = settings;
     this.#memory = memory;
     this.#ended = ended;
-    this.body = new ReadableStream<Uint8Array>(
-      {
-        pull: (controller) => {
-          this.#reader = controller;
-          this.#flush();
-        },
-        cancel: () => {
-          this.#reader = null;
-          this.end();
-        },
+    this.body = {
+      resume: (sink) => {
+        this.#reader = sink;
+        this.#flush();
       },
-      { highWaterMark: 0 },
-    );
+      cancel: () => {
+        this.#reader = null;
+        this.end();
+      },
+    };
   }
 
   /** A poll ends after the first state of each entity. */
@@ -178,10 +177,11 @@ export class Stream {
     };
     /** True until the reader has taken the newest stored state. */
     let isViewDue = false;
-    const encode = (view: object) =>
-      this.#withChanges.has(wanted)
-        ? this.#memory.views.treeOf(wanted.id, view, this.#sent.get(wanted)?.view)
-        : jsonOf(view);
+    const encode = (view: object) => {
+      const last = this.#sent.get(wanted);
+      const isWhole = !this.#withChanges.has(wanted) || last?.backoff.skipsNext();
+      return isWhole ? jsonOf(view) : this.#memory.views.treeOf(wanted.id, view, last?.view);
+    };
     const show = (seen: Seen | null, reports: readonly LiveReport[]) => {
       if (isViewDue) {
         isViewDue = false;
@@ -232,18 +232,15 @@ export class Stream {
   }
 
   #flush(): void {
-    const reader = this.#reader;
-    // With several open reads, `enqueue` comes back here before the stream is closed.
-    if (!reader || this.#hasSaidBye) return;
-    this.#reader = null;
-    const frame = this.#nextFrame();
-    if (!frame) {
-      this.#reader = reader;
-      return;
+    // With several open reads, `write` comes back here before the stream is closed.
+    for (let reader = this.#reader; reader && !this.#hasSaidBye; reader = this.#reader) {
+      this.#reader = null;
+      const frame = this.#nextFrame();
+      this.#hasSaidBye = frame === BYE;
+      if (!frame || reader.write(`data: ${frame}\n\n`)) this.#reader = reader;
+      if (frame === BYE) reader.close();
+      if (!frame) return;
     }
-    this.#hasSaidBye = frame === BYE;
-    reader.enqueue(encoder.encode(`data: ${frame}\n\n`));
-    if (frame === BYE) reader.close();
   }
 
   /** The JSON of a `Frame`. */
@@ -275,10 +272,12 @@ export class Stream {
   #frameOf(wanted: Wanted, state: Shown | Reported): string | undefined {
     const { at, kind, key } = wanted;
     const last = this.#sent.get(wanted);
-    const { looks, progress } = this.#remember(wanted, state);
+    const sent = this.#remember(wanted, state);
+    const { progress } = sent;
     const patch =
       last?.view && typeof state.looks === 'object' ? changeOf(last.view.tree, state.looks) : null;
-    if (state.looks === undefined || (patch === null ? last?.looks === looks : patch === '')) {
+    if (patch && sent.view) sent.backoff.note(patch, sent.view.tree);
+    if (state.looks === undefined || (patch === null ? looksAlike(last, sent) : patch === '')) {
       // A step of which this caller sees nothing makes no frame.
       if (last?.progress === progress) return undefined;
       const change = this.#patches?.changeTo(wanted, state);
@@ -297,7 +296,7 @@ export class Stream {
   }
 
   #remember(wanted: Wanted, state: Shown | Reported): Sent {
-    let { view, looks = '' } = this.#sent.get(wanted) ?? {};
+    let { view, looks = '', backoff = new ChangeBackoff() } = this.#sent.get(wanted) ?? {};
     if (state.looks !== undefined) {
       const tree = typeof state.looks === 'string' ? undefined : state.looks;
       const next = tree && { caller: this.#caller.id, entity: wanted.id, tree };
@@ -305,7 +304,7 @@ export class Stream {
       if (next && !view) this.#withChanges.delete(wanted);
       looks = view ? '' : digestOf(textOf(state.looks));
     }
-    const sent = { view, looks, progress: digestOf(state.progress) };
+    const sent = { view, looks, progress: digestOf(state.progress), backoff };
     this.#sent.set(wanted, sent);
     return sent;
   }
@@ -326,6 +325,12 @@ export class Stream {
     clock.clearTimeout(this.#endTimer);
     this.#endTimer = clock.setTimeout(() => this.end(), ms);
   }
+}
+
+/** Also compares a kept view with one that was sent whole, since a stream may use both. */
+function looksAlike(last: Sent | undefined, next: Sent): boolean {
+  const digest = ({ view, looks }: Sent) => (view ? digestOf(textOf(view.tree)) : looks);
+  return last !== undefined && digest(last) === digest(next);
 }
 
 function digestOf(json: string | undefined): string {

@@ -69,7 +69,7 @@ export class Streams {
     caller: Caller,
     { entities, poll, client, patches, changes, partial }: Readonly<Record<string, unknown>>,
     request: Request,
-  ): ReadableStream<Uint8Array> {
+  ): Stream['body'] {
     const { id } = caller;
     const takesPart = partial === true;
     const wanted = this.#wanted(this.#served(entities, id, takesPart));

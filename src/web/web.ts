@@ -12,6 +12,7 @@ import { Answers } from './answers.ts';
 import { bodyOf } from './body.ts';
 import { type Caller, checkCaller, remainingMs } from './caller.ts';
 import { checkForm } from './cross-site.ts';
+import { cores, type Incoming, type Reply, responseOf } from './exchange.ts';
 import { inTime } from './in-time.ts';
 import { settingsOf, type WebOptions } from './options.ts';
 import { Rate } from './rate.ts';
@@ -133,7 +134,8 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     return remainingMs(caller, live.clock) > 0 ? caller : undefined;
   }
 
-  async function route(request: Request, extra: unknown): Promise<Response> {
+  async function route(incoming: Incoming, extra: unknown): Promise<Reply> {
+    const { request } = incoming;
     // Some frameworks redirect each path to one with a trailing slash.
     const action = new URL(request.url).pathname.replace(/\/$/, '').split('/').pop();
     if (action !== 'watch' && action !== 'ask' && action !== 'create') throw new Refusal('missing');
@@ -141,39 +143,49 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     const caller = await callerOf(request, extra);
     if (!caller) throw new Refusal('unauthenticated');
     if (!rate.admits(caller.id, live.clock.now())) throw new Refusal('too_many_requests');
-    const body = await bodyOf(request, limits, live.clock);
+    const body = await incoming.body();
     // A slow body may outlast the login, or the handler.
     if (remainingMs(caller, live.clock) <= 0) throw new Refusal('unauthenticated');
     if (isClosed) throw new Refusal('unavailable');
     if (action === 'watch') {
-      return new Response(streams.open(caller, body, request), { headers: STREAM_HEADERS });
+      return { status: 200, headers: STREAM_HEADERS, body: streams.open(caller, body, request) };
     }
     const write = { caller, body, kinds, report, settings, answers };
     const outcome = await (action === 'ask' ? ask(write) : create(write));
-    return new Response(outcome, { headers: JSON_HEADERS });
+    return { status: 200, headers: JSON_HEADERS, body: outcome };
+  }
+
+  async function serve(incoming: Incoming, extra: unknown): Promise<Reply> {
+    const { request } = incoming;
+    const origin = request.headers.get('origin') ?? '';
+    const isListed = origins.has(origin);
+    let reply: Reply;
+    try {
+      if (isListed && request.method === 'OPTIONS') reply = preflight(request);
+      else {
+        checkForm(request, isListed);
+        reply = await route(incoming, extra);
+      }
+    } catch (error) {
+      reply = refused(refusalOf(error, report));
+    }
+    if (!isClosed && !isListed) return reply;
+    const headers = {
+      ...reply.headers,
+      // A client that retries would otherwise keep its connection, and so the server, open.
+      ...(isClosed && { connection: 'close' }),
+      ...(isListed && {
+        'access-control-allow-origin': origin,
+        'access-control-allow-credentials': 'true',
+        vary: 'origin',
+      }),
+    };
+    return { ...reply, headers };
   }
 
   async function handler(request: Request, extra?: unknown): Promise<Response> {
-    const origin = request.headers.get('origin') ?? '';
-    const isListed = origins.has(origin);
-    let response: Response;
-    try {
-      if (isListed && request.method === 'OPTIONS') response = preflight(request);
-      else {
-        checkForm(request, isListed);
-        response = await route(request, extra);
-      }
-    } catch (error) {
-      response = refused(refusalOf(error, report));
-    }
-    // A client that retries would otherwise keep its connection, and so the server, open.
-    if (isClosed) response.headers.set('connection', 'close');
-    if (isListed) {
-      response.headers.set('access-control-allow-origin', origin);
-      response.headers.set('access-control-allow-credentials', 'true');
-      response.headers.set('vary', 'origin');
-    }
-    return response;
+    const body = () => bodyOf(request, limits, live.clock);
+    return responseOf(await serve({ request, body }, extra));
   }
 
   async function read(
@@ -199,26 +211,28 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     answers.clear();
   }
 
+  cores.set(handler, { limits, clock: live.clock, serve });
   return Object.assign(handler, { read, close });
 }
 
-function preflight({ headers }: Request): Response {
-  return new Response(null, {
+function preflight({ headers }: Request): Reply {
+  return {
     status: 204,
     headers: {
       'access-control-allow-headers': headers.get('access-control-request-headers') ?? '',
       'access-control-max-age': '600',
     },
-  });
+    body: null,
+  };
 }
 
-function refused({ failure, status }: Refusal): Response {
+function refused({ failure, status }: Refusal): Reply {
   const headers = {
     ...JSON_HEADERS,
     ...(status === 405 && { allow: 'POST' }),
     ...(status === 429 && { 'retry-after': '1' }),
   };
-  return new Response(JSON.stringify({ error: failure }), { status, headers });
+  return { status, headers, body: JSON.stringify({ error: failure }) };
 }
 
 /** Warns on a single line, since the error may quote a key or an event from the caller. */

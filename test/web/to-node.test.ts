@@ -6,10 +6,12 @@ import {
   type IncomingMessage,
   type RequestListener,
   request,
+  type ServerResponse,
 } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json, text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { createCluster, createGuest } from '../../src/index.ts';
@@ -202,4 +204,130 @@ test.each([
   const headers = { host, 'x-forwarded-host': 'other.example', 'x-forwarded-proto': 'https' };
   const [response] = await once(request(url, { path, headers }).end(), 'response');
   expect(await text(response)).toBe(expected);
+});
+
+describe.each(['direct', 'general'])('on the %s path', { tags: 'slow' }, (path) => {
+  const ADD = { kind: 'orders', key: 'o-1', event: { type: 'add', cents: 5 }, once: 'a' };
+  const WATCH = JSON.stringify({ entities: [{ kind: 'orders', key: 'o-1' }] });
+  type Middleware = (req: IncomingMessage, res: ServerResponse) => unknown;
+
+  async function open(options: Options = {}, middleware: Middleware = () => {}) {
+    const { api, orders } = await guestOf(orderKind, options);
+    await orders.create('o-1', { owner: 'ann', cents: 0 });
+    const listener = toNode(path === 'direct' ? api : (given, req) => api(given, req));
+    const served: Promise<void>[] = [];
+    const url = await serve(async (req, res) => {
+      const waiting = middleware(req, res);
+      if (waiting instanceof Promise) await waiting;
+      served.push(listener(req, res));
+    });
+    const begin = (action: string) =>
+      request(`${url}/${action}`, { method: 'POST', headers: HEADERS });
+    const post = (action: string, body: string | Uint8Array<ArrayBuffer> = JSON.stringify(ADD)) =>
+      fetch(`${url}/${action}`, { method: 'POST', headers: HEADERS, body });
+    return { orders, served, begin, post };
+  }
+
+  test('only the direct path sends an answer with its length', async () => {
+    const response = await (await open()).post('ask');
+    expect(await response.json()).toMatchObject({ answer: 5 });
+    expect(response.headers.has('content-length')).toBe(path === 'direct');
+  });
+
+  test('`caller` gets a complete request, and may read a clone of it', async () => {
+    const found: unknown[] = [];
+    const caller = async (given: Request) => {
+      const { method, body, bodyUsed, signal } = given;
+      found.push(given instanceof Request, method, body !== null, bodyUsed, signal.aborted);
+      found.push(await given.clone().json(), await given.clone().json());
+      return { id: 'ann' };
+    };
+    const response = await (await open({ caller })).post('ask');
+    expect(await response.json()).toMatchObject({ answer: 5 });
+    expect(found).toEqual([true, 'POST', true, false, false, ADD, ADD]);
+  });
+
+  test('a `caller` that consumes the body causes a logged server error', async () => {
+    const errors: unknown[] = [];
+    const caller = async (given: Request) => ({ id: (await given.text()) && 'ann' });
+    const { post } = await open({ caller, onError: (error) => errors.push(error) });
+    expect([(await post('ask')).status, errors.length]).toEqual([500, 1]);
+  });
+
+  test('middleware that listens for data does not take the body while `caller` waits', async () => {
+    let bytes = 0;
+    const caller = () => setImmediate({ id: 'ann' }).then(setImmediate);
+    const { post } = await open({ caller }, (req) =>
+      req.on('data', (chunk) => {
+        bytes += chunk.length;
+      }),
+    );
+    expect(await (await post('ask')).json()).toMatchObject({ answer: 5 });
+    expect(bytes).toBe(JSON.stringify(ADD).length);
+  });
+
+  test('the result of a body parser is used, within the size limit', async () => {
+    const { post, begin } = await open({}, async (req) =>
+      Object.assign(req, { body: await json(req) }),
+    );
+    expect(await (await post('ask')).json()).toMatchObject({ answer: 5 });
+    const sending = begin('ask');
+    sending.write(JSON.stringify({ ...ADD, more: 'x'.repeat(65_536) }));
+    expect((await once(sending.end(), 'response'))[0].resume().statusCode).toBe(413);
+  });
+
+  test('a body that is not UTF-8 gets a 400, and one that never ends a 408', async () => {
+    const { post, begin } = await open({ limits: { bodyMs: 1_000 } });
+    const broken = Buffer.from(JSON.stringify({ ...ADD, once: 'ä' }), 'latin1');
+    expect((await post('ask', broken)).status).toBe(400);
+    const sending = begin('ask');
+    onTestFinished(() => void sending.destroy());
+    sending.write('{');
+    expect((await once(sending, 'response'))[0].resume().statusCode).toBe(408);
+  });
+
+  test('a request that is cut off runs no event', async () => {
+    const { begin, served, orders } = await open({ limits: { bodyMs: 3_600_000 } });
+    const sending = begin('ask').on('error', () => {});
+    sending.write(JSON.stringify(ADD));
+    await expect.poll(() => served.length).toBe(1);
+    sending.destroy();
+    await served[0];
+    expect((await orders.get('o-1').snapshot())?.context.cents).toBe(0);
+  });
+
+  test('a stream shows its content type to `getHeader`, and ends when its client leaves', async () => {
+    let response: ServerResponse | undefined;
+    const { begin, served, post } = await open({ limits: { streamsPerCaller: 1 } }, (_, res) => {
+      response = res;
+    });
+    const [stream] = await once(begin('watch').end(WATCH), 'response');
+    expect(response?.getHeader('content-type')).toBe('text/event-stream');
+    stream.destroy();
+    await served[0];
+    expect((await post('watch', '{"entities":[],"poll":true}')).status).toBe(200);
+  });
+
+  test('a large frame and a large answer arrive whole, in parts of 64 kB', async () => {
+    const sizes: number[] = [];
+    const { post } = await open({ limits: { bodyBytes: 1_000_000 } }, (_, res) => {
+      const write = res.write.bind(res);
+      res.write = (part: Uint8Array) => sizes.push(Buffer.byteLength(part)) > 0 && write(part);
+    });
+    const note = '€'.repeat(50_000);
+    const key = note;
+    const poll = await post(
+      'watch',
+      JSON.stringify({ entities: [{ kind: 'x', key }], poll: true }),
+    );
+    expect(await poll.text()).toContain(
+      `${key}","state":{"status":"missing"}}\n\ndata: {"type":"bye"}`,
+    );
+    const answer = await post(
+      'ask',
+      JSON.stringify({ ...ADD, event: { type: 'note', text: note } }),
+    );
+    expect(await answer.json()).toMatchObject({ state: { context: { note: `ann: ${note}` } } });
+    expect(Math.max(...sizes)).toBe(65_536);
+  });
 });

@@ -43,6 +43,11 @@ export class Followers {
     return follower.add(sink);
   }
 
+  /** Whether the room is followed, and runs on this node. */
+  isLocal(client: RoomClient, key: string): boolean {
+    return this.#byRoom.get(`${client.name}/${key}`)?.isLocal === true;
+  }
+
   enqueue(follower: Follower): void {
     this.#queued.add(follower);
     if (this.#lookups < ROOMS.maxLookups) void this.#lookUp();
@@ -71,6 +76,8 @@ export class Followers {
 /** Its methods of `Sink` get the updates from the room's present owner. */
 class Follower implements Sink<unknown> {
   readonly room: string;
+  /** False while the room is being looked up, as during a move. */
+  isLocal = false;
   readonly #all: Followers;
   readonly #client: RoomClient;
   readonly #key: string;
@@ -103,6 +110,7 @@ class Follower implements Sink<unknown> {
   async find(): Promise<void> {
     try {
       const ref = await this.#client.request(this.#key, 'find', undefined);
+      this.isLocal = ref.nodeId === this.#client.actors.openLife?.self.id;
       if (!this.#isOver) this.#subscription = ref.snapshots$.subscribe(this);
     } catch (error) {
       this.error(error);
@@ -126,11 +134,13 @@ class Follower implements Sink<unknown> {
   }
 
   complete(): void {
+    this.isLocal = false;
     if (this.#isEnding || this.#isStopping) this.finish();
     else if (!this.#isOver) this.#all.enqueue(this);
   }
 
   error(error: unknown): void {
+    this.isLocal = false;
     if (this.#isOver) return;
     const { reason, cause } = fieldsOf(error);
     if (this.#isStopping) this.finish();

@@ -56,6 +56,10 @@ export class LiveRooms implements Live {
     return stateIn(await this.#client.request(key, 'read', undefined));
   }
 
+  localState(key: string): LiveState | undefined {
+    return this.watches.localState(key);
+  }
+
   watch(key: string, sink: LiveSink): () => void {
     return this.watches.add(key, sink);
   }

@@ -30,6 +30,12 @@ export class RoomWatches {
     return () => watch.remove(sink);
   }
 
+  /** The last state of a room that is followed and runs on this node. */
+  localState(key: string): LiveState | undefined {
+    const state = this.#byKey.get(key)?.followedState;
+    return state && this.followers.isLocal(this.client, key) ? state : undefined;
+  }
+
   /** This process has changed the room, so its watchers need not wait for the next poll. */
   refresh(key: string): void {
     this.#byKey.get(key)?.refresh();
@@ -101,6 +107,10 @@ class RoomWatch {
       this.release();
       this.#all.delete(this);
     } else if (this.#unfollow && !this.#hasReader) this.#pollAfter(ROOMS.pollMs);
+  }
+
+  get followedState(): LiveState | undefined {
+    return (this.#unfollow && this.#newest) || undefined;
   }
 
   refresh(): void {

@@ -1,4 +1,4 @@
-// One node that serves rooms or is a candidate for the singleton, as in docs/cluster/rooms.md.
+// One node that serves rooms or is a candidate for the singleton, as in docs/cluster/.
 import { Cluster } from '../../dist/index.js';
 import { actorHandler, meshTransport, Node } from '../../dist/sharding/index.js';
 import { runCommands } from '../support/run-commands.mjs';

@@ -6,6 +6,8 @@ import { machine } from './room.ts';
 
 const DECK = [1, 2, 3, 5, 8, 13, 21, 34];
 const NAME = /^[\w-]{1,20}$/;
+const CLICK = v.object({ round: v.number() });
+const VOTE = v.object({ ...CLICK.entries, card: v.picklist(DECK) });
 
 await Cluster.start({
   nodeName: process.env.NODE_NAME ?? 'rooms',
@@ -17,7 +19,7 @@ await Cluster.start({
 });
 
 // Call this late: it takes over live rooms, which a later error at startup would lose.
-export const tables = rooms(Cluster, { name: 'tables', machine });
+export const tables = rooms(Cluster, { name: 'tables', machine, ifThrows: 'keep' });
 
 export const api = web({
   caller({ headers }) {
@@ -30,7 +32,7 @@ export const api = web({
       read: () => true,
       present: () => true,
       send: () => true,
-      events: { vote: v.object({ card: v.picklist(DECK) }), reveal: null, next: null },
+      events: { vote: VOTE, reveal: CLICK, next: CLICK },
       delays: ['countdown'],
       view: ({ caller, value, context: { round, online, votes } }) => ({
         deck: DECK,

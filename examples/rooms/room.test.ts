@@ -11,7 +11,7 @@ test('a room keeps its countdown and its subscriber when its node stops', async 
   await sim.waitForConvergence();
   const serve = (node: string) => rooms(sim.node(node).cluster, { name: 'tables', machine });
   const sprint = await sim.settle(serve('n1').create('sprint'));
-  await sim.settle(sprint.ask({ type: 'vote', by: 'ann', card: 5 }));
+  await sim.settle(sprint.ask({ type: 'vote', by: 'ann', round: 1, card: 5 }));
 
   const tables = serve('n2');
   const seen: string[] = [];

@@ -2,14 +2,17 @@ import { type PresenceEvent, trackPresence } from 'chartmesh/machine';
 import { assign, setup } from 'xstate';
 
 type Vote = { by: string; card: number };
+type Move = ({ type: 'vote' } & Vote) | { type: 'reveal' } | { type: 'next' };
 
 export const machine = setup({
   types: {
     context: {} as { round: number; online: string[]; votes: Vote[] },
-    events: {} as PresenceEvent | ({ type: 'vote' } & Vote) | { type: 'reveal' } | { type: 'next' },
+    events: {} as PresenceEvent | (Move & { round: number }),
   },
   delays: { countdown: 60_000 },
   guards: {
+    // A retried click can arrive after its round has ended.
+    isThisRound: ({ context, event }) => 'round' in event && event.round === context.round,
     allVoted: ({ context: { online, votes } }) =>
       online.length > 1 && online.every((name) => votes.some(({ by }) => by === name)),
   },
@@ -30,12 +33,15 @@ export const machine = setup({
   on: { presence: { actions: trackPresence() } },
   initial: 'waiting',
   states: {
-    waiting: { on: { vote: { target: 'voting', actions: 'play' } } },
+    waiting: { on: { vote: { guard: 'isThisRound', target: 'voting', actions: 'play' } } },
     voting: {
-      on: { vote: { actions: 'play' }, reveal: 'revealed' },
+      on: {
+        vote: { guard: 'isThisRound', actions: 'play' },
+        reveal: { guard: 'isThisRound', target: 'revealed' },
+      },
       always: { guard: 'allVoted', target: 'revealed' },
       after: { countdown: 'revealed' },
     },
-    revealed: { on: { next: { target: 'waiting', actions: 'clear' } } },
+    revealed: { on: { next: { guard: 'isThisRound', target: 'waiting', actions: 'clear' } } },
   },
 });

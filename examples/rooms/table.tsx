@@ -14,15 +14,17 @@ export function Table({ name }: { name: string }) {
   }, [table, state.status]);
   if (!state.context) return <Notice {...state} />;
 
+  const { round } = state.context;
   const type = state.matches('revealed') ? 'next' : 'reveal';
-  const play = (card: number) => table.send({ type: 'vote', card });
+  const play = (card: number) => table.send({ type: 'vote', round, card });
+  const act = () => table.send({ type, round });
   return (
     <>
       <Felt {...state.context} isRevealed={state.matches('revealed')}>
         <Countdown due={state.delays.countdown} now={client.now} />
       </Felt>
       <Hand {...state.context} disabled={!state.can({ type: 'vote' })} onPlay={play} />
-      <Action type={type} disabled={!state.can({ type })} onClick={() => table.send({ type })} />
+      <Action type={type} disabled={!state.can({ type })} onClick={act} />
       <Notice {...state} />
     </>
   );

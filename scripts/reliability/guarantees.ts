@@ -161,7 +161,7 @@ commits, and entities then continue from their older state.`,
   },
   {
     title: 'Rooms and singletons survive deploys',
-    text: `With \`handOver\`, [rooms and singletons](../cluster/rooms.md) keep their state and their delays when
+    text: `With \`handOver\`, [rooms](../cluster/rooms.md) and [singletons](../cluster/singletons.md) keep their state and their delays when
 nodes join or stop, without a database. A crash loses only the machines of that node. A singleton
 starts afresh on another, and a room must be created again. These campaigns have no partitions or pauses, in which a machine can run twice.`,
     campaigns: {

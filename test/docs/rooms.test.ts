@@ -21,7 +21,11 @@ async function startNodes(count: number, files: Record<string, string>, code: st
 }
 
 test('the scheduler keeps counting when its process stops', async () => {
-  const scheduler = replaced(blockOf('docs/cluster/rooms.md', '// scheduler.ts'), '5_000', '200');
+  const scheduler = replaced(
+    blockOf('docs/cluster/singletons.md', '// scheduler.ts'),
+    '5_000',
+    '200',
+  );
   const code = "await import('./scheduler.ts'); console.log('ready');";
   const nodes = await startNodes(3, { 'scheduler.ts': scheduler }, code);
   await Promise.all(nodes.map((node) => node.until(/ready/)));

@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { createActor, SimulatedClock } from 'xstate';
 import { spawn } from '../../campaigns/support/child-process.mjs';
+import { machine } from '../../examples/rooms/room.ts';
 import { ROOT } from '../package/packed.ts';
 import { blockOf, fileNameOf } from '../readme/blocks.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
@@ -35,6 +37,21 @@ test('its test in a simulation passes', PATIENT, async () => {
   child.stdout?.on('data', (text) => (output += text));
   await once(child, 'close');
   expect(output).toContain('pass 1');
+});
+
+test.each([
+  [{ type: 'vote', by: 'bob', card: 8 }, []],
+  [{ type: 'vote', by: 'bob', card: 8 }, ['vote']],
+  [{ type: 'reveal' }, ['vote']],
+  [{ type: 'next' }, ['vote', 'reveal']],
+] as const)('a late %j does not count in the next round, after %j', (click, steps) => {
+  const table = createActor(machine, { clock: new SimulatedClock() }).start();
+  const play = (type: 'vote' | 'reveal' | 'next', round: number) =>
+    table.send({ type, round, by: 'ann', card: 5 } as never);
+  for (const type of ['vote', 'reveal', 'next'] as const) play(type, 1);
+  for (const type of steps) play(type, 2);
+  const takes = (round: number) => table.getSnapshot().can({ ...click, round });
+  expect([takes(1), takes(2)]).toEqual([false, true]);
 });
 
 async function startExample() {

@@ -20,10 +20,11 @@ const COLYSEUS = [
   '@colyseus/ws-transport@0.18.4',
   'express@5.3.0',
 ];
-const TABLES = { rooms: 50, seats: 8, senders: 8, frames: 4, maxBytes: 1_000 };
-const AUDIENCE = { rooms: 1, seats: 500, senders: 1, frames: 10, maxBytes: 60_000 };
+/** The first `warm` rounds do not count, since the compiler's threads still take CPU time. */
+const TABLES = { rooms: 50, seats: 8, senders: 8, frames: 4, warm: 8, maxBytes: 1_000 };
+const AUDIENCE = { rooms: 1, seats: 500, senders: 1, frames: 10, warm: 4, maxBytes: 60_000 };
 /** A round covers one whole cycle of a stream that tries changes and returns to whole views. */
-const SCORES = { rooms: 1, seats: 40, senders: 1, frames: 34, rows: 200 };
+const SCORES = { rooms: 1, senders: 1, frames: 34, warm: 2 };
 /** `beside` names the other servers of a load, each with the goal for the ratio of CPU times. */
 export const LOADS = {
   rooms: {
@@ -51,14 +52,18 @@ export const LOADS = {
     beside: { '0.7.0': 1, Colyseus: null, 'whole views': 0.4 },
   },
   personal: {
-    name: '40 personal views in which every row changes',
+    name: '20 personal views in which all 200 rows change',
     ...SCORES,
+    seats: 20,
+    rows: 200,
     isPersonal: true,
     beside: { '0.6.0': 1.3, '0.7.0': 1 },
   },
   shared: {
-    name: '40 equal views in which every row changes',
+    name: '150 equal views in which all 50 rows change',
     ...SCORES,
+    seats: 150,
+    rows: 50,
     isPersonal: false,
     beside: { '0.7.0': 1 },
   },
@@ -71,7 +76,6 @@ const TODAY = {
   changes: true,
   parts: new URL('../../dist/parts.js', import.meta.url).href,
 };
-const WARM_ROUNDS = 3;
 const LOAD_MS = 1_800_000;
 
 /** Measures the named loads, beside those of their other servers that are in `others`. */
@@ -123,12 +127,12 @@ function waysOf(name) {
 async function measure(load, ways, rounds) {
   const games = [];
   for (const way of ways) games.push({ name: way.name, all: [], ...(await start(way, load)) });
-  for (let round = -WARM_ROUNDS; round < rounds; round += 1) {
+  for (let round = -load.warm; round < rounds; round += 1) {
     // The order alternates, so that no server always follows the same one.
     for (const { all, play } of round % 2 ? games.toReversed() : games) all.push(await play());
   }
   for (const { end } of games) await end();
-  return Object.fromEntries(games.map(({ name, all }) => [name, all.slice(WARM_ROUNDS)]));
+  return Object.fromEntries(games.map(({ name, all }) => [name, all.slice(load.warm)]));
 }
 
 async function start({ name, join, changes, importer, parts }, load) {

@@ -7,7 +7,9 @@ const ENTRIES: Record<string, string> = {
   '': 'index',
   '/machine': 'machine',
   '/durable': 'durable/index',
+  '/sharding': 'sharding/index',
   '/testing': 'testing/index',
+  '/web': 'web/index',
 };
 
 /** The text with imports of this checkout's sources in place of the package. */

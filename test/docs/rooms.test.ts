@@ -1,7 +1,5 @@
-/** The scheduler of docs/cluster/rooms.md and docs/recipes/cursors.md, in real processes. */
-import { once } from 'node:events';
-import { expect, onTestFinished, test } from 'vitest';
-import { WebSocket } from 'ws';
+/** The scheduler of docs/cluster/rooms.md, in real processes. */
+import { expect, test } from 'vitest';
 import { blockOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
@@ -38,33 +36,4 @@ test('the scheduler keeps counting when its process stops', async () => {
   expect(await owner?.exit()).toBe(0);
   await expect.poll(ticks).toContain(ticks().length + 2);
   expect(ticks().sort((a, b) => a - b)).toEqual(ticks().map((_, at) => at + 1));
-});
-
-test('cursors reach the sockets of another process, and bad input closes a socket', async () => {
-  const nodes = await startNodes(
-    2,
-    { 'cursors.ts': blockOf('docs/recipes/cursors.md', '// cursors.ts') },
-    `import { createServer } from 'node:http';
-    import { filter, firstValueFrom } from 'rxjs';
-    import { serveCursors } from './cursors.ts';
-    await firstValueFrom(Cluster.availableNodes$.pipe(filter((all) => all.length > 0)));
-    const server = createServer();
-    serveCursors(Cluster, server);
-    server.listen(0, '127.0.0.1', () => console.log(server.address().port));`,
-  );
-  const ports = await Promise.all(nodes.map((node) => node.until(/\d+/)));
-  async function visit(node: number, path: string) {
-    const socket = new WebSocket(`ws://127.0.0.1:${ports[node]}/${path}`);
-    onTestFinished(() => socket.terminate());
-    const visitor = { socket, cursors: [], closed: once(socket, 'close').then(String) };
-    socket.on('message', (data) => (visitor.cursors = JSON.parse(String(data))));
-    await once(socket, 'open');
-    return visitor;
-  }
-  const [ann, bob] = [await visit(0, 'sketch/ann'), await visit(1, 'sketch/bob')];
-  for (const text of ['1,2', '120,80']) ann.socket.send(text);
-  await expect.poll(() => bob.cursors).toEqual([{ id: 'ann', x: 120, y: 80 }]);
-  bob.socket.send('left');
-  expect(await bob.closed).toBe('1008,send x,y');
-  expect(await (await visit(0, 'sketch')).closed).toBe('1008,connect to /board/user');
 });

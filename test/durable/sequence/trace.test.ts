@@ -239,3 +239,9 @@ test('a secret of the job is hidden in the idempotency key that a trace shows', 
   const { trace } = await started(machine, { email: 'ann@example.com' });
   expect((await trace())?.steps.map(({ key }) => key)).toEqual(['welcome-[hidden]']);
 });
+
+test('the attempt that succeeds after a halt on the first one is counted', async () => {
+  const { site, jobs, trace } = await started(jobOf(failsUntil(2), { retries: 0 }));
+  await site.run(jobs().retry('j'));
+  expect((await trace())?.steps).toMatchObject([{ attempts: 2, failedAttempt: 1 }]);
+});

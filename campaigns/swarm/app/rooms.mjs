@@ -2,13 +2,17 @@
 import * as v from 'valibot';
 
 export const BELL_MS = 20_000;
+/** With `ifThrows`, the countdown of a room throws for this long after an event: two attempts. */
+const BUG_MS = 15_000;
 
 export function serveRooms(world, node) {
   const has = (type) => world.plan.operations.some((each) => each.type === type);
   if (!has('chat') && !has('visit')) return {};
+  const { ifThrows } = world.plan.options;
   const rooms = world.chartmesh.rooms(node.cluster, {
     name: 'rooms',
     ...(node.isWorker && { machine: machineOf(world, node), forgetAfterMs: 30_000 }),
+    ...(ifThrows && { ifThrows }),
   });
   return {
     rooms,
@@ -48,7 +52,7 @@ function machineOf(world, node) {
   const { assign, enqueueActions, setup } = xstate;
   const actors = childrenOf(xstate);
   const add = enqueueActions(({ context, event, enqueue }) => {
-    enqueue.assign({ ids: [...context.ids, event.id] });
+    enqueue.assign({ ids: [...context.ids, event.id], addedAt: world.now() });
     if (context.hosts.at(-1) !== node.name)
       enqueue.assign({ hosts: [...context.hosts, node.name] });
     if (context.hasChildren) enqueue.sendTo('counter', { type: 'count' });
@@ -58,6 +62,16 @@ function machineOf(world, node) {
     enqueue.assign({ counter: ({ spawn }) => spawn(actors.counter, { id: 'counter' }) });
     enqueue.spawnChild('bell');
   });
+  // A refused countdown must leave the room as it was, so the oracles of its ids judge this, too.
+  const tally = [
+    assign({ ids: ({ context }) => (isBroken(context) ? [] : context.ids) }),
+    assign(({ context }) => {
+      if (isBroken(context)) throw new Error('a planned bug in the countdown');
+      return {};
+    }),
+  ];
+  const isBroken = ({ addedAt }) => world.now() < addedAt + BUG_MS;
+  const countdown = { target: 'quiet', actions: world.plan.options.ifThrows ? tally : [] };
   return setup({ actors }).createMachine({
     context: ({ input }) => ({
       ...input,
@@ -70,7 +84,7 @@ function machineOf(world, node) {
     }),
     entry: spawnChildren,
     initial: 'quiet',
-    states: { quiet: {}, busy: { after: { 3000: 'quiet' } }, over: { type: 'final' } },
+    states: { quiet: {}, busy: { after: { 3000: countdown } }, over: { type: 'final' } },
     on: {
       add: { target: '.busy', actions: [add, reply(({ context }) => context.ids.length)] },
       end: '.over',

@@ -30,9 +30,14 @@ export function withAdditions(draw, plan) {
     ...each,
     options: {},
   }));
+  const hasRooms = plan.operations.some(({ type }) => type === 'chat' || type === 'visit');
   return {
     ...plan,
-    options: { ...plan.options, trace: draw.pick([true, true, undefined]) },
+    options: {
+      ...plan.options,
+      trace: draw.pick([true, true, undefined]),
+      ifThrows: hasRooms ? draw.pick(['keep', undefined]) : undefined,
+    },
     kinds,
     operations: [...plan.operations, ...added],
   };

@@ -25,7 +25,7 @@ export const TARGETS = {
 };
 
 /** The features that plan/additions.mjs adds, and that 0.7.0 lacks. */
-export const SINCE_1_0 = ['ifFailed', 'runNow', 'trace', 'steady'];
+export const SINCE_1_0 = ['ifFailed', 'runNow', 'trace', 'steady', 'ifThrows'];
 
 /** The features that `createDraw` enables. */
 export const DRAWN = [

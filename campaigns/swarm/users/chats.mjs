@@ -37,6 +37,8 @@ async function chatIn(world, key, operation) {
     if (ifExists) await room.open({ round: 'early' }, ifExists);
     await world.sleep(id * 700);
   }
+  // With `ifThrows`, the countdown fails twice, and each retry comes ten seconds later.
+  if (world.plan.options.ifThrows) await world.sleep(20_000);
   const context = await room.read();
   watch.subscription.unsubscribe();
   const next = rematch && (await playRematch(world, room));

@@ -65,8 +65,9 @@ const STREAM_HEADERS = {
  *
  * The client makes three POST requests below the handler's path:
  *
- * - `/watch` takes `{ entities: [{ kind, key }], poll, client?, patches?, changes? }`, and returns
- *   lines of JSON.
+ * - `/watch` takes `{ entities: [{ kind, key }], poll, client?, patches?, changes?, partial? }`,
+ *   and returns lines of JSON. With `partial: true`, entities beyond `entitiesPerStream` are
+ *   ignored instead of refused, and `hello` has that `limit`.
  * - `/ask` takes `{ kind, key, event, once, as? }`, and returns `{ caller, answer?, state }`.
  * - `/create` takes `{ kind, key, data?, once?, as? }`, and returns `{ caller, state }`.
  *

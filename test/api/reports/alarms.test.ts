@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Alarms } from '../../../src/api/reports/log.ts';
 import type { ConnectReason } from '../../../src/errors.ts';
+import { NodeId } from '../../../src/membership/node-id.ts';
 
 const refused = (reason: ConnectReason, direction: 'inbound' | 'outbound') => ({
   type: 'peer.refused' as const,
@@ -55,7 +56,7 @@ describe('a refusal that leaves the node without peers', () => {
 
   it('is printed for a wrong secret of an inbound node only until a node has been met', () => {
     const [alone, joined] = [alarms(), alarms()];
-    joined.all.check({ type: 'node.up', nodeId: 'c@10.0.0.3:4369' });
+    joined.all.check({ type: 'node.up', nodeId: NodeId.parse('c@10.0.0.3:4369') });
     for (const { all } of [alone, joined]) all.check(refused('auth', 'inbound'));
     expect(alone.said).toEqual([expect.stringMatching(/^CHARTMESH_SECRET_MISMATCH/)]);
     expect(joined.said).toEqual([]);

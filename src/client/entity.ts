@@ -49,6 +49,12 @@ export interface SendOptions<TEvent> extends AskOptions {
 }
 
 /**
+ * Always `never`, but TypeScript still infers `TEvent` from it. The parameter of `send` thus stays
+ * the plain union of events, which a mock can narrow, and which admits no unknown fields.
+ */
+type Inferred<TEvent> = TEvent extends never ? TEvent : never;
+
+/**
  * An entity in a page. An event runs once, or its call fails. The client sends the events of an
  * entity one at a time, and retries each under one idempotency key until `timeoutMs` is over, also
  * while the page is offline or rate-limited. Creations are retried in the same way, and a retry
@@ -73,9 +79,9 @@ export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapsh
   readonly kind: string;
   readonly key: string;
   /** Sends an event. Never throws: an error appears as `failure` in the snapshot. */
-  send<TType extends TShape['event']['type']>(
-    event: { type: TType } & TShape['event'],
-    options?: SendOptions<{ type: NoInfer<TType> } & TShape['event']>,
+  send<TEvent extends TShape['event']>(
+    event: TShape['event'] | Inferred<TEvent>,
+    options?: SendOptions<{ type: NoInfer<TEvent>['type'] } & TShape['event']>,
   ): void;
   /** Resolves when the event is stored and the snapshot shows it. @throws AskError */
   ask<TType extends TShape['event']['type']>(

@@ -18,6 +18,20 @@ async function openBusyPage() {
   return { ...studio, tab, board, strokesAfter };
 }
 
+test('a mock of `send` can narrow its event by its type', async () => {
+  const { board } = await openBusyPage();
+  const sent: number[][] = [];
+  const mock: Pick<typeof board, 'send'> = {
+    send(event) {
+      if (event.type === 'draw') sent.push(event.points);
+    },
+  };
+  mock.send(draw(1));
+  // @ts-expect-error: the event has no such field.
+  mock.send({ type: 'lift', colour: 'red' });
+  expect(sent).toEqual([[1]]);
+});
+
 test('waiting events become one, in `pending` and on the server', async () => {
   const { board, strokesAfter } = await openBusyPage();
   for (const point of [1, 2, 3]) {

@@ -59,6 +59,11 @@ export class NodeIncoming implements Incoming {
   #signal: AbortSignal | undefined;
   #withBody: Request | undefined;
 
+  /** False if a library has replaced the global `Request`, so that `instanceof` would fail. */
+  static get isUsable(): boolean {
+    return LazyRequest.prototype instanceof Request;
+  }
+
   /** Throws if a `Request` cannot represent the request. */
   constructor(req: IncomingMessage, res: ServerResponse, core: Core) {
     this.#req = req;
@@ -80,7 +85,13 @@ export class NodeIncoming implements Incoming {
 
   /** An ordinary `Request`, for a `caller` that uses the body. */
   get withBody(): Request {
-    if (this.#withBody) return this.#withBody;
+    if (this.#withBody) {
+      // `caller` may have changed the headers since, and a clone must have the current ones.
+      const { headers } = this.#withBody;
+      for (const name of [...headers.keys()]) headers.delete(name);
+      for (const [name, value] of this.request.headers) headers.append(name, value);
+      return this.#withBody;
+    }
     const pull = async (controller: ReadableStreamDefaultController<Uint8Array>) => {
       controller.enqueue(new Uint8Array(await this.#bytes()));
       controller.close();

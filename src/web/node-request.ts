@@ -31,8 +31,13 @@ export function signalOf(res: ServerResponse): AbortSignal {
   const closed = new AbortController();
   res.on('close', () => closed.abort());
   // The client may have left while middleware ran.
-  if (res.destroyed) closed.abort();
+  if (isClosed(res)) closed.abort();
   return closed.signal;
+}
+
+/** A response of HTTP/2 has no `destroyed`, but its stream has. */
+export function isClosed(res: ServerResponse): boolean {
+  return res.destroyed || fieldsOf(fieldsOf(res).stream).destroyed === true;
 }
 
 /** A name or an address, and a port. It has no character that could begin a path or a user. */

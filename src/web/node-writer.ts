@@ -2,6 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import { WEB } from '../limits/web.ts';
 import type { Clock, Timer } from '../ports.ts';
+import { isClosed } from './node-request.ts';
 
 /** A string up to this length fits into one write, since UTF-8 needs at most 3 bytes per unit. */
 const SHORT_LENGTH = WEB.writeBytes / 3;
@@ -36,7 +37,7 @@ export class NodeWriter {
       clock.clearTimeout(this.#stalled);
       this.#finish();
     });
-    if (res.destroyed) this.#finish();
+    if (isClosed(res)) this.#finish();
   }
 
   get isDone(): boolean {

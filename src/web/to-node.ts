@@ -4,7 +4,7 @@ import type { Clock } from '../ports.ts';
 import { systemClock } from '../system/clock.ts';
 import { type Core, cores, type FrameSink, type Incoming, type Reply } from './exchange.ts';
 import { NodeIncoming } from './node-incoming.ts';
-import { requestOf } from './node-request.ts';
+import { isClosed, requestOf } from './node-request.ts';
 import { NodeWriter } from './node-writer.ts';
 
 /**
@@ -44,7 +44,7 @@ export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
 
 /** Returns undefined for an unusual request, which is left to the general path. */
 function incomingOf(req: IncomingMessage, res: ServerResponse, core: Core): Incoming | undefined {
-  if (req.method !== 'POST' || res.destroyed) return undefined;
+  if (req.method !== 'POST' || isClosed(res) || !NodeIncoming.isUsable) return undefined;
   try {
     return new NodeIncoming(req, res, core);
   } catch {

@@ -8,10 +8,11 @@ import {
   request,
   type ServerResponse,
 } from 'node:http';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { json, text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { createCluster, createGuest } from '../../src/index.ts';
@@ -225,7 +226,7 @@ describe.each(['direct', 'general'])('on the %s path', { tags: 'slow' }, (path) 
       request(`${url}/${action}`, { method: 'POST', headers: HEADERS });
     const post = (action: string, body: string | Uint8Array<ArrayBuffer> = JSON.stringify(ADD)) =>
       fetch(`${url}/${action}`, { method: 'POST', headers: HEADERS, body });
-    return { orders, served, begin, post };
+    return { orders, served, begin, post, listener };
   }
 
   test('only the direct path sends an answer with its length', async () => {
@@ -245,6 +246,49 @@ describe.each(['direct', 'general'])('on the %s path', { tags: 'slow' }, (path) 
     const response = await (await open({ caller })).post('ask');
     expect(await response.json()).toMatchObject({ answer: 5 });
     expect(found).toEqual([true, 'POST', true, false, false, ADD, ADD]);
+  });
+
+  test('each clone has the headers that `caller` has changed before it', async () => {
+    const found: unknown[] = [];
+    const caller = (given: Request) => {
+      found.push(given.clone().headers.get('user'));
+      given.headers.delete('user');
+      given.headers.set('role', 'guest');
+      const { headers } = given.clone();
+      found.push(headers.get('user'), headers.get('role'));
+      return { id: 'ann' };
+    };
+    expect((await (await open({ caller })).post('ask')).status).toBe(200);
+    expect(found).toEqual(['ann', null, 'guest']);
+  });
+
+  test('`caller` gets an instance of the global `Request` after that is replaced', async () => {
+    const caller = (given: Request) => (given instanceof Request ? { id: 'ann' } : null);
+    const { post } = await open({ caller });
+    vi.stubGlobal('Request', class extends Request {});
+    onTestFinished(() => void vi.unstubAllGlobals());
+    expect((await post('ask')).status).toBe(200);
+  });
+
+  test('a client of HTTP/2 that leaves while `caller` waits keeps no stream open', async () => {
+    let leave = async () => {};
+    const caller = () => leave().then(() => ({ id: 'ann' }));
+    const { listener, post } = await open({ caller, limits: { streamsPerCaller: 1 } });
+    const server = createHttp2Server().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const session = connectHttp2(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    onTestFinished(() => void server.close());
+    onTestFinished(() => session.destroy());
+    session.request({ ':method': 'POST', ':path': '/watch', ...HEADERS }).end(WATCH);
+    const [req, res] = await once(server, 'request');
+    req.body = await text(req);
+    leave = async () => {
+      leave = async () => {};
+      session.destroy();
+      await once(res, 'close');
+    };
+    await listener(req, res);
+    expect((await post('watch', '{"entities":[],"poll":true}')).status).toBe(200);
   });
 
   test('a `caller` that consumes the body causes a logged server error', async () => {

@@ -83,7 +83,12 @@ export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapsh
     event: TShape['event'] | Inferred<TEvent>,
     options?: SendOptions<{ type: NoInfer<TEvent>['type'] } & TShape['event']>,
   ): void;
-  /** Resolves when the event is stored and the snapshot shows it. @throws AskError */
+  /**
+   * Resolves when the event is stored and the snapshot shows it. The snapshot of an entity beyond
+   * the handler's `entitiesPerStream` stays `unavailable`.
+   *
+   * @throws AskError
+   */
   ask<TType extends TShape['event']['type']>(
     event: { type: TType } & TShape['event'],
     options?: AskOptions,

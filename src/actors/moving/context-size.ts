@@ -10,8 +10,8 @@ import { MOVES } from '../../limits/moves.ts';
 const MAX_DEPTH = 1_000;
 
 /**
- * Counts no more than the codec does, so it refuses no state that could move. A `Walk` would copy
- * each container, and would skip the inherited fields that XState visits.
+ * Counts what XState visits. That includes the custom fields of an error, which the codec drops. A
+ * `Walk` would copy each container, and would skip the inherited fields that XState visits.
  *
  * @throws NotSerializableError, or RangeError for a cycle
  */

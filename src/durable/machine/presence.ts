@@ -113,10 +113,12 @@ export function trackPresence(): unknown {
       const left = without(context.online, all);
       const joined = without(all, context.online);
       enqueue.assign({ presence, online: [...without(context.online, left), ...joined] });
-      enqueue.cancel(PRESENCE_DELAY);
-      if (presence.length > 0) {
-        const delay = Math.max(0, Math.min(...presence.map(({ until }) => until)) - at);
-        enqueue.raise({ type: PRESENCE_EVENT }, { id: PRESENCE_DELAY, delay });
+      // An overdue lease already has its delay. A new one would reset the count of its retries.
+      const delay = Math.min(...presence.map(({ until }) => until)) - at;
+      if (delay > 0) {
+        enqueue.cancel(PRESENCE_DELAY);
+        if (presence.length > 0)
+          enqueue.raise({ type: PRESENCE_EVENT }, { id: PRESENCE_DELAY, delay });
       }
       for (const by of left) {
         if (isSeparate) enqueue.sendTo(self, { type: 'viewer.left', by });

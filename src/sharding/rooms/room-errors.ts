@@ -52,6 +52,9 @@ const REASONS: Readonly<Record<string, EntityErrorReason>> = {
 export function roomError(room: string, call: string, failed: Failure): EntityError {
   const { reason, delivered, cause } = failed;
   const words = WORDINGS[reason];
+  // The stack of a decoded error shows only the decoder, which would mislead whoever prints it.
+  if (failed.site !== undefined && cause instanceof Error)
+    cause.stack = `${cause.name}: ${cause.message}\n    thrown ${failed.site}`;
   // A machine's own error may hold private data, and stays in `cause`.
   const detail = cause === undefined || reason === 'threw' ? '' : `: ${thrownText(cause)}`;
   const error = new EntityError(room, reason, delivered, {

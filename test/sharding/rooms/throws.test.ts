@@ -182,6 +182,19 @@ describe('a departure that throws', () => {
     expect(await stateAfter(15_000)).toBe('over 1');
   });
 
+  test('in an `always` ends the room after an hour, although another viewer stays', async () => {
+    const guard = ({ context }: { context: { online: string[] } }) =>
+      context.online.includes('di') && !context.online.includes('ann');
+    const { context, report, sim } = await deserted(
+      table({ always: { guard, target: 'over', actions: bug } }, 'keep'),
+    );
+    for (let ms = 0; ms < HOUR + 120_000; ms += 10_000) {
+      await sim.advance(10_000);
+      await report('di').catch(() => {});
+    }
+    expect(await context()).toBeUndefined();
+  });
+
   test('ends the room by default', async () => {
     const { context, warnings } = await deserted(table({}));
     expect(await context()).toBeUndefined();
@@ -200,6 +213,9 @@ test('the error of an ask carries its site, but not in its message or fields', a
       .catch((thrown) => thrown),
   )) as EntityError;
   expect(siteOf(error)).toMatch(new RegExp(`^on "deal", ${HERE}`));
+  expect((error.cause as Error).stack).toMatch(
+    new RegExp(`^Error: no score\\n +thrown on "deal", ${HERE}`),
+  );
   expect(JSON.stringify([error, error.message, error.hint, String(error.cause)])).not.toContain(
     '.ts',
   );

@@ -6,7 +6,7 @@ import { type AnyActorRef, isMachineSnapshot } from 'xstate';
 import { NotSerializableError } from '../../errors/actors.ts';
 import { MOVES } from '../../limits/moves.ts';
 
-/** Far more than the codec accepts, so that the codec names the path of a value that is too deep. */
+/** Exceeds the codec's limit by far, so that the codec can say where a value is too deep. */
 const MAX_DEPTH = 1_000;
 
 /**

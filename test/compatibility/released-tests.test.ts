@@ -17,8 +17,14 @@ const ALIASES: Record<string, string> = {};
 /** Files and tests that fail only on a changed internal, each with that internal. */
 const CHANGED_INTERNALS: Record<string, string> = {};
 
-/** Tests that expect a wrong result, each with that result. The changelog has its correction. */
+/**
+ * Tests that expect a wrong result, whose correction is in the changelog, and tests that list all
+ * options. Each has its reason.
+ */
 const EXEMPTIONS: Record<string, string> = {
+  'test/api/config/config.test.ts > fills in every default': 'it lists all options',
+  'test/api/config/config.test.ts > refuses, naming option, value and rule lists the options when none is near':
+    'it lists all options',
   "test/api/reports/alarms.test.ts > a refusal that leaves the node without peers is not printed for 'peer.refused' 'auth' 'inbound'":
     'the only seed is silent about its wrong secret',
 };

@@ -58,7 +58,11 @@ export function storedQueueOf(
   }
 }
 
-/** Null stands for a step that the machine does not have under its stored name, or with a limit. */
+/**
+ * Null stands for a step for which the entity has to be loaded. Either the machine does not have
+ * that step under its stored name and with a limit, or the step waits for a retry, whose time is
+ * not among the record's delays.
+ */
 function ticketsIn(
   { children = {} }: StoredActor,
   machine: AnyActorLogic | undefined,
@@ -69,6 +73,7 @@ function ticketsIn(
     const entry = machine && isMachine(machine) && coreOf(machine).implementations.actors[src];
     const logic = entry ? logicIn(entry) : undefined;
     if (snapshot.key === undefined) return ticketsIn(snapshot, logic, [...parents, id]);
+    if (snapshot.step?.status === 'paused') return [null];
     if (snapshot.step?.status !== 'queued') return [];
     const rules = logic && rulesOf(logic);
     const { queuedAt } = snapshot.step;

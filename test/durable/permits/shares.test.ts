@@ -206,13 +206,14 @@ test.each([
 });
 
 test.each([
-  ['gives up its share to a member that holds its own and waits', 11, { queued: 10 }, true],
-  ['keeps its share if it has no backlog', 10, { queued: 10 }, false],
-  ['keeps its share if the other member has a backlog too', 11, { queued: 11 }, false],
-  ['keeps its share if the other member wants no more', 11, { wants: [] }, false],
-  ['keeps its share if the other member is below its own', 11, { held: [['', 4]] }, false],
-  ['keeps its share if the other member is silent', 11, { silentMs: 2_500 }, false],
-] as const)('under a concurrency of 10, a member %s', (_, queued, other, yieldsShare) => {
+  ['gives up its share to a member that holds its own and waits', 41, true, { queued: 5 }, true],
+  ['keeps its share if it has no backlog', 40, true, { queued: 5 }, false],
+  ['keeps its share if its queue is not draining', 41, false, { queued: 5 }, false],
+  ["keeps its share if the other member's steps exceed the limit", 41, true, { queued: 6 }, false],
+  ['keeps its share if the other member wants no more', 41, true, { wants: [] }, false],
+  ['keeps its share if the other member is below its own', 41, true, { held: [['', 4]] }, false],
+  ['keeps its share if the other member is silent', 41, true, { silentMs: 2_500 }, false],
+] as const)('under a concurrency of 10, a member %s', (_, queued, isDraining, other, yields) => {
   const member: Member = {
     ...{ id: 0, node: 'n', rules: [{ concurrency: 10, graceMs: 6_000 }], takesTurns: true },
     ...{ held: [['', 5]], wants: [['', 1]], reserved: 0, starts: 0, silentMs: 0, queued: 1 },
@@ -222,8 +223,8 @@ test.each([
     { ...member, id: 1, ...other },
   ];
   const ledger = { ...EMPTY_LEDGER, members };
-  const turn = turnOf(0, { ledger, time: { earliest: 0, latest: 2 }, sentAt: 0 }, 0);
-  expect(turn?.yieldsShare).toBe(yieldsShare);
+  const turn = turnOf(0, { ledger, time: { earliest: 0, latest: 2 }, sentAt: 0 }, 0, isDraining);
+  expect(turn?.yieldsShare).toBe(yields);
 });
 
 test.each([{ perGroup: 1 }, { groupRate: { count: 1, perMs: 10_000 } }])(

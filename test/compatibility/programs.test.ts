@@ -57,6 +57,8 @@ const ADDED_FIELDS: Partial<Record<Release, readonly string[]>> = {
 const SHOP = 'examples/shop';
 /** Another one. Only its folder `lib` compiles without Next.js. */
 const NEXT = 'examples/next';
+/** Since 0.7.0, this one has pages, and compiler options of its own. */
+const ROOMS = 'examples/rooms';
 /** This one compiles only with the AI SDK. */
 const AGENT = 'examples/agent';
 
@@ -99,6 +101,7 @@ function commandsOf(folder: string): readonly string[] {
 
 describeReleases('programs written for release', (release) => {
   const folder = releaseFolder(release);
+  const hasPages = existsSync(join(folder, ROOMS, 'tsconfig.json'));
   let consumer: Consumer;
   beforeAll(() => {
     consumer = installConsumer(packedTarball().path, PACKAGES);
@@ -133,7 +136,9 @@ describeReleases('programs written for release', (release) => {
       // The `paths` of the release would lead the name of the package to its own sources.
       compilerOptions: { noErrorTruncation: true, paths: {}, types: ['node'] },
       include: [file],
-      exclude: [SHOP, NEXT, AGENT].filter((each) => !file.startsWith(each)),
+      exclude: [SHOP, NEXT, AGENT, ...(hasPages ? [ROOMS] : [])].filter(
+        (each) => !file.startsWith(each),
+      ),
     };
     consumer.write('tsconfig.json', JSON.stringify(config));
     return consumer.tsc();
@@ -194,6 +199,12 @@ describeReleases('programs written for release', (release) => {
     });
   }
 
+  if (hasPages) {
+    test('compile, like its rooms and their pages', () => {
+      expect(compile(ROOMS, `${ROOMS}/tsconfig.json`)).toEqual([]);
+    });
+  }
+
   if (existsSync(join(folder, SHOP))) {
     test('compile and pass their tests, like its shop', () => {
       expect(compile(SHOP, `${SHOP}/tsconfig.json`)).toEqual([]);
@@ -217,7 +228,9 @@ describeReleases('programs written for release', (release) => {
       expect(await example.exit(), example.log).toBe(0);
       // Since 0.2.0, this example has the default log, which reports the process that it kills.
       const logged = name === 'orders' && isSince('121bcbef', release);
-      expect(example.stderr).toMatch(logged ? /^chartmesh \[NODE_DOWN] .*\n$/ : /^$/);
+      // Since 0.7.0, that log also reports a step that the kill has interrupted.
+      const log = /^chartmesh \[NODE_DOWN] .*\n(chartmesh \[STEP_FAILED_INTERRUPTED] .*\n)?$/;
+      expect(example.stderr).toMatch(logged ? log : /^$/);
       const missing = [...(name === 'orders' ? ORDERS : lines)];
       for (const line of example.stdout.split('\n')) if (line === missing[0]) missing.shift();
       expect(missing, example.log).toEqual([]);

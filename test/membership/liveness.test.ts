@@ -10,8 +10,6 @@ import {
   sweepTickMs,
 } from '../../src/membership/liveness.ts';
 
-it('limits silence to interval times threshold', () => {});
-
 test.each([
   [5_000, 15_000, 6_000],
   [1_000, 2_000, 1_200],

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../campaigns/support/free-port.mjs';
-import { flag, readOptions } from '../campaigns/support/options.mjs';
+import { freePort } from '../harness/free-port.mjs';
+import { flag, readOptions } from '../harness/options.mjs';
 import { showDurable } from './demo/durable.mjs';
 import {
   chapterLine,

@@ -4,11 +4,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { blockOf, everyBlockOf, filesOf } from '../harness/manual/blocks.ts';
+import { machineModule, withSourceImports } from '../harness/manual/machine-source.ts';
 import { withElk } from '../src/console/drawing/elk-thread.ts';
 import { bestLayout } from '../src/console/drawing/layout.ts';
 import { type Chart, chartOf } from '../src/inventory/chart.ts';
-import { machineModule, withSourceImports } from '../test/docs/machine-source.ts';
-import { blockOf, everyBlockOf, filesOf } from '../test/readme/blocks.ts';
 import { svgOf } from './guide-charts/svg.ts';
 
 export const CHARTS_DIR = fileURLToPath(new URL('../docs/charts/', import.meta.url));

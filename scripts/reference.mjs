@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Packages } from '../bench/support/packages.mjs';
-import { flag, readOptions } from '../campaigns/support/options.mjs';
+import { flag, readOptions } from '../harness/options.mjs';
+import { Packages } from '../harness/packages.mjs';
 import { Model } from './reference/model.mjs';
 import { pagesOf, withAnchors } from './reference/pages.mjs';
 

@@ -1,10 +1,10 @@
 // Runs each single-file example to its end. `npm run examples -- text` runs those with this text in
 // their folder or name. An example takes no arguments, starts everything needed, and ends by itself
 // with exit code 0.
-import '../campaigns/support/loopback-guard.cjs';
+import '../harness/loopback-guard.cjs';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { run } from '../campaigns/support/child-process.mjs';
+import { run } from '../harness/child-process.mjs';
 
 const LIMIT_MS = 60_000;
 const PARTS = ['cluster', 'actors', 'keyed-requests', 'entities'];

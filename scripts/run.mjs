@@ -1,10 +1,10 @@
 // `npm run campaign`, `npm run bench` and `npm run sim`: the first argument is a name from
-// campaigns/support/commands.mjs, and the program of that name gets the other arguments.
+// harness/commands.mjs, and the program of that name gets the other arguments.
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { spawn } from '../campaigns/support/child-process.mjs';
-import { COMMANDS } from '../campaigns/support/commands.mjs';
+import { spawn } from '../harness/child-process.mjs';
+import { COMMANDS } from '../harness/commands.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const [script, ...args] = process.argv.slice(2);

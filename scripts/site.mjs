@@ -3,8 +3,8 @@
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Packages } from '../bench/support/packages.mjs';
-import { flag, readOptions } from '../campaigns/support/options.mjs';
+import { flag, readOptions } from '../harness/options.mjs';
+import { Packages } from '../harness/packages.mjs';
 import { deadLinks } from './site/dead-links.mjs';
 import { sidebar } from './site/sidebar.mjs';
 import { siteFiles } from './site/sources.mjs';

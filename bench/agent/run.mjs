@@ -3,8 +3,8 @@
 //   node bench/agent/run.mjs [--seconds 50] [--turn 500] [--rounds 20] [--only stream]
 import { cpSync, readFileSync } from 'node:fs';
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { usageOf } from '../capacity/usage.mjs';
 import { installed } from '../durable/rivals.mjs';
 import { onServer } from '../durable/server.mjs';

@@ -4,12 +4,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { assign, setup } from 'xstate';
-import { freePort } from '../../campaigns/support/free-port.mjs';
-import { readOptions, whole } from '../../campaigns/support/options.mjs';
 import { defineKind, entities, limits, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
 import { limit, step } from '../../dist/machine.js';
 import { shardFromString } from '../../dist/sharding/index.js';
+import { freePort } from '../../harness/free-port.mjs';
+import { readOptions, whole } from '../../harness/options.mjs';
 import { onServer } from '../durable/server.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';

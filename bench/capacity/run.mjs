@@ -2,8 +2,8 @@
 // docs/production/scaling.md. The loads are those of bench/durable and bench/workflows.
 //   node bench/capacity/run.mjs [--rounds 3] [--ms 3000]
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { readOptions, whole } from '../../campaigns/support/options.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { readOptions, whole } from '../../harness/options.mjs';
 import { onServer } from '../durable/server.mjs';
 import { machine } from '../support/machine.mjs';
 import { median } from '../support/rounds.mjs';

@@ -3,9 +3,9 @@
 // Also counts the statements of 100 kinds on three simulated nodes, when idle and in a deploy.
 //   node bench/cost/run.mjs [--save FILE] [--against FILE] [--top 40]
 import { readFileSync, writeFileSync } from 'node:fs';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { programFolder } from '../../campaigns/support/postgres-server.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
+import { programFolder } from '../../harness/postgres-server.mjs';
 import { onServer } from '../durable/server.mjs';
 import { largest, regressionsOf } from './comparison.mjs';
 import { Meter } from './meter.mjs';

@@ -2,12 +2,12 @@
 import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
-import { run } from '../../campaigns/support/child-process.mjs';
-import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { defineKind, entities, limits, postgresStore } from '../../dist/durable/index.js';
 import { limit, sequence } from '../../dist/machine.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
-import { CountingProxy } from '../round-trips/proxy.mjs';
+import { run } from '../../harness/child-process.mjs';
+import { CountingProxy } from '../../harness/counting-proxy.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
 
 const JOBS = 1_000;
 const MAX_RATIO = 1.5;

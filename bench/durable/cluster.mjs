@@ -2,10 +2,10 @@
 // entity answers, the longest waits while a node leaves or is killed, the memory that sleeping
 // entities take, and what an idle node costs.
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { freePort } from '../../campaigns/support/free-port.mjs';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
 import { median } from '../support/rounds.mjs';
 import { Load, PATIENCE } from './load.mjs';
 

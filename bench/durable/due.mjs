@@ -1,6 +1,6 @@
 // One node starts while all entities are overdue, and each then calls a service: the memory and the
 // time that this takes.
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
 
 const PROGRAM = new URL('due-node.mjs', import.meta.url);
 const CONFIG = { nodeName: 'reminds', host: '127.0.0.1', port: 0 };

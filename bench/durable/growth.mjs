@@ -1,8 +1,8 @@
 // Whether a kind gets slower as it grows. Two databases have a tenth and all of the entities, each
 // with ten steps of history, and take turns. A node stores one order, and SQL copies it.
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { shardOf } from '../../dist/parts.js';
+import { withProcesses } from '../../harness/fleet.mjs';
 import { judged } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';
 

@@ -2,14 +2,14 @@
 //   node bench/durable/links.mjs [--rounds 7] [--ms 1000] [--pooler]
 // Each kind of link has its own cluster. They take turns, so a slow moment affects both alike.
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { unjudged } from '../../campaigns/support/goals.mjs';
-import { flag, readOptions, whole } from '../../campaigns/support/options.mjs';
-import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
-import { report } from '../../campaigns/support/report.mjs';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
-import { CountingProxy } from '../round-trips/proxy.mjs';
+import { CountingProxy } from '../../harness/counting-proxy.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
+import { report } from '../../harness/report.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';
 import { Load, PATIENCE } from './load.mjs';

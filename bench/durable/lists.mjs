@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import Database from 'libsql';
 import pg from 'pg';
 import { createMachine } from 'xstate';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { defineKind, entities, postgresStore, sqliteStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
+import { readOptions, text, whole } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
 import { short } from '../support/rounds.mjs';
 import { measureClearing } from './clearing.mjs';
 import {

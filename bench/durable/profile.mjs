@@ -1,7 +1,7 @@
 // Profiles a node that serves entities to callers of its own process.
 import { once } from 'node:events';
-import { fork } from '../../campaigns/support/child-process.mjs';
-import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
+import { fork } from '../../harness/child-process.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
 import { costsIn } from '../support/profile.mjs';
 
 const PROGRAM = new URL('profiled-node.mjs', import.meta.url);

@@ -1,6 +1,6 @@
 // Stored events a second: programs with the same load take turns in short slices.
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
 import { median } from '../support/rounds.mjs';
 
 const WARM_UP_MS = 3_000;

@@ -1,7 +1,7 @@
 // The programs that entities are compared with. Each answers only when the new sum is on the disk.
 import { fileURLToPath } from 'node:url';
+import { Packages } from '../../harness/packages.mjs';
 import { canGoOffline, OFFLINE } from '../support/offline.mjs';
-import { Packages } from '../support/packages.mjs';
 
 /** Of those that run a statement for each event. */
 export const CONNECTIONS = 16;

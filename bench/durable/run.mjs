@@ -4,7 +4,7 @@
 //     [--sleepers 100000] [--entities 1000000] [--only rates] [--json file] [--chart file.svg]
 // `--json` keeps the other parts that the file has, so that each part can be measured alone.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';

@@ -1,5 +1,5 @@
 // The PostgreSQL server of a measurement.
-import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
 
 /** As on a server in production, each commit waits for the disk. */
 const SETTINGS = ['fsync=on', 'shared_buffers=1GB', 'max_wal_size=4GB', 'max_connections=100'];

@@ -5,8 +5,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
+import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Database from 'libsql';
 import pg from 'pg';
-import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { postgresStore, sqliteStore } from '../../dist/durable/index.js';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
 
 export const DATABASES = { postgres: onPostgres, sqlite: onSqlite };
 

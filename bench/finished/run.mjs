@@ -4,12 +4,12 @@
 //   node bench/finished/run.mjs [--small 100000] [--large 5000000] [--rounds 3] [--store sqlite]
 import { fileURLToPath } from 'node:url';
 import { createMachine } from 'xstate';
-import { run as runProgram } from '../../campaigns/support/child-process.mjs';
-import { freePort } from '../../campaigns/support/free-port.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { consoleHandler } from '../../dist/console/index.js';
 import { check, defineKind, entities, migrateAll } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
+import { run as runProgram } from '../../harness/child-process.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { median } from '../support/rounds.mjs';
 import { DATABASES } from './databases.mjs';

@@ -2,12 +2,12 @@
 // selection by an index. A node stores one finished job and 50 that match, and SQL copies the first.
 //   node bench/finished/scan.mjs [--small 10000] [--large 100000] [--rounds 3] [--store sqlite]
 import { fileURLToPath } from 'node:url';
-import { run as runProgram } from '../../campaigns/support/child-process.mjs';
-import { freePort } from '../../campaigns/support/free-port.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { defineKind, entities } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
 import { sequence } from '../../dist/machine.js';
+import { run as runProgram } from '../../harness/child-process.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { median } from '../support/rounds.mjs';
 import { DATABASES } from './databases.mjs';
 

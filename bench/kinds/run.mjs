@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
+import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
 import { onServer } from '../durable/server.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';

@@ -4,9 +4,9 @@
 //     [--kilobytes 100] [--release e7da767b]
 import { pathToFileURL } from 'node:url';
 import pg from 'pg';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
+import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
 import { usageOf } from '../capacity/usage.mjs';
 import { onServer } from '../durable/server.mjs';
 import { judged, showGoals } from '../support/goals.mjs';

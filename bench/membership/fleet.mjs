@@ -1,6 +1,6 @@
 // Starts node processes and sends them commands. Every wait has a time limit.
 import { once } from 'node:events';
-import { fork } from '../../campaigns/support/child-process.mjs';
+import { fork } from '../../harness/child-process.mjs';
 import { distOf } from '../support/beside.mjs';
 
 const PROGRAM = new URL('node.mjs', import.meta.url);

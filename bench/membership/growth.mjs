@@ -4,8 +4,8 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { run } from '../../campaigns/support/child-process.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { run } from '../../harness/child-process.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { median } from '../support/rounds.mjs';
 import { BenchNode, endFleet, latest, startFleet } from './fleet.mjs';

@@ -2,8 +2,9 @@
 // `waitForNodes`. Times are virtual, so the figures do not depend on the host.
 //
 //   npm run bench -- redials [--nodes 20,200]
-import { readOptions, text } from '../../campaigns/support/options.mjs';
+
 import { createSimulation } from '../../dist/testing/index.js';
+import { readOptions, text } from '../../harness/options.mjs';
 
 const { nodes } = readOptions({
   nodes: text('20,200', 'numbers from 5 to 999, with commas', (given) =>

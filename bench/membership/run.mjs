@@ -5,8 +5,8 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { createGuest } from '../../dist/index.js';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { distOf, releaseOption } from '../support/beside.mjs';
 import { machine } from '../support/machine.mjs';
 import { BenchNode, endFleet, startFleet } from './fleet.mjs';

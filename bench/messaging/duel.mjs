@@ -1,7 +1,7 @@
 // Measures two processes on loopback. This process sends requests, and a fork answers. With the
 // option `isLocal`, this process also answers. The parent orders each slice of the measurement.
 import { on, once } from 'node:events';
-import { fork } from '../../campaigns/support/child-process.mjs';
+import { fork } from '../../harness/child-process.mjs';
 
 /**
  * The processor time of both sides before a measurement. V8 compiles by work done, and on a busy

@@ -3,8 +3,8 @@
 //   node bench/messaging/idle.mjs [--rounds 3] [--json file]
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { run } from '../../campaigns/support/child-process.mjs';
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { run } from '../../harness/child-process.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { median, short } from '../support/rounds.mjs';
 

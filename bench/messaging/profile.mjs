@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { profileEntities } from '../durable/profile.mjs';
 import { deoptFlags, deoptsIn, showDeopts } from '../support/deopts.mjs';
 import { machine } from '../support/machine.mjs';

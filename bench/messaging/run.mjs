@@ -5,8 +5,8 @@
 //     [--release 3e7ea980]
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { certificates } from '../../campaigns/support/certificates.mjs';
-import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { certificates } from '../../harness/certificates.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { releaseOption } from '../support/beside.mjs';
 import { showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';

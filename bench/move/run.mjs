@@ -4,11 +4,11 @@
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { createMachine } from 'xstate';
-import { run as runProgram } from '../../campaigns/support/child-process.mjs';
-import { freePort } from '../../campaigns/support/free-port.mjs';
-import { readOptions, whole } from '../../campaigns/support/options.mjs';
 import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
+import { run as runProgram } from '../../harness/child-process.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { readOptions, whole } from '../../harness/options.mjs';
 import { usageOf } from '../capacity/usage.mjs';
 import { onServer } from '../durable/server.mjs';
 import { machine } from '../support/machine.mjs';

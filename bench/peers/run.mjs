@@ -4,10 +4,10 @@
 //     [--only nats] [--beside folder] [--json file]
 import { existsSync, writeFileSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { Packages } from '../../harness/packages.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion } from '../support/nats-server.mjs';
-import { Packages } from '../support/packages.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { duels, rowsOf, short } from '../support/rounds.mjs';
 

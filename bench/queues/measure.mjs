@@ -1,6 +1,6 @@
 // One measurement: a producer adds jobs while workers drain them, each in a new process.
 import { once } from 'node:events';
-import { fork } from '../../campaigns/support/child-process.mjs';
+import { fork } from '../../harness/child-process.mjs';
 import { cpuMsOf } from '../support/process-usage.mjs';
 import { onPostgres, onRedis, until } from './servers.mjs';
 

@@ -3,10 +3,10 @@
 //   node bench/queues/run.mjs [--rounds 3] [--only drain] [--jobs 2000,20000] [--workers 1,3] [--alone]
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { Packages } from '../../harness/packages.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
-import { Packages } from '../support/packages.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { median } from '../support/rounds.mjs';
 import { measure } from './measure.mjs';

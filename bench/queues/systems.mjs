@@ -3,7 +3,7 @@
 // of all workers, and `ownSlots` is one worker's share. The rivals use that, which spares them
 // a global limit.
 import pg from 'pg';
-import { freePort } from '../../campaigns/support/free-port.mjs';
+import { freePort } from '../../harness/free-port.mjs';
 
 const clusterSecret = 'the secret of a benchmark on one machine';
 

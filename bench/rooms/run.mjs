@@ -4,8 +4,8 @@
 // `--brief` measures only an ask beside 0.6.0, and the move of a room with a million values.
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { fork } from '../../campaigns/support/child-process.mjs';
-import { flag, readOptions, whole } from '../../campaigns/support/options.mjs';
+import { fork } from '../../harness/child-process.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { duels, median, rowsOf, short } from '../support/rounds.mjs';

@@ -1,7 +1,9 @@
 // Counts the sequential round trips to PostgreSQL that each path takes, beside DBOS. Unlike a time,
 // this count says what a path costs when the database is far away.
 //   node bench/round-trips/run.mjs [--rounds 5]
-import { readOptions, whole } from '../../campaigns/support/options.mjs';
+
+import { CountingProxy } from '../../harness/counting-proxy.mjs';
+import { readOptions, whole } from '../../harness/options.mjs';
 import { installed } from '../durable/rivals.mjs';
 import { onServer } from '../durable/server.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
@@ -9,7 +11,6 @@ import { median } from '../support/rounds.mjs';
 import { RIVALS } from '../workflows/rivals.mjs';
 import { startChartmesh } from './chartmesh.mjs';
 import { startDbos } from './dbos.mjs';
-import { CountingProxy } from './proxy.mjs';
 
 const { rounds } = readOptions({ rounds: whole(5, { max: 100 }) });
 

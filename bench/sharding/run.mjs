@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion } from '../support/nats-server.mjs';
 import { ofRelease } from '../support/release.mjs';

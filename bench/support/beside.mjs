@@ -1,8 +1,8 @@
 // The option `--release`, with which a benchmark measures a release beside today's build.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { text } from '../../campaigns/support/options.mjs';
-import { buildRelease, RELEASES, releaseFolder } from '../../campaigns/support/release.mjs';
+import { text } from '../../harness/options.mjs';
+import { buildRelease, RELEASES, releaseFolder } from '../../harness/release.mjs';
 
 export const releaseOption = (fallback) =>
   text(fallback, `one of ${RELEASES.join(', ')}`, (given) => RELEASES.includes(given));

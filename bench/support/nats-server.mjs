@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 
 const PROGRAM = 'nats-server';
 /** By default the server refuses 1 MiB, and drops a client with 64 of them under way. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
+import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
 
 /** The variants with nodes of a release. None where the history lacks the release. */
 export function ofRelease(variants, release = '1a1867f') {

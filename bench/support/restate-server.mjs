@@ -5,8 +5,8 @@ import { createServer } from 'node:http2';
 import { createRequire } from 'node:module';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { spawn } from '../../campaigns/support/child-process.mjs';
-import { freePort } from '../../campaigns/support/free-port.mjs';
+import { spawn } from '../../harness/child-process.mjs';
+import { freePort } from '../../harness/free-port.mjs';
 import { isOffline } from './offline.mjs';
 
 const HOST = '127.0.0.1';

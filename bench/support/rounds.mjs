@@ -1,7 +1,7 @@
 // Runs several variants for several rounds. Each round starts new processes for all variants, which
 // take turns in short slices. A slow second of the machine then affects all variants alike.
 import { on, once } from 'node:events';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 
 /** The core shared by both processes and their child processes. */
 const CORE = '0';

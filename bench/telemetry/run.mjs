@@ -2,8 +2,8 @@
 // SDKs while nobody measures the nodes, and on measured nodes. The three take turns.
 //   node bench/telemetry/run.mjs [--rounds 3]
 import { fileURLToPath } from 'node:url';
-import { run } from '../../campaigns/support/child-process.mjs';
-import { readOptions, whole } from '../../campaigns/support/options.mjs';
+import { run } from '../../harness/child-process.mjs';
+import { readOptions, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 
 const { rounds } = readOptions({ rounds: whole(3, { max: 100 }) });

@@ -6,14 +6,14 @@
 import { spawnSync } from 'node:child_process';
 import { on, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { fork, spawn } from '../../campaigns/support/child-process.mjs';
-import { freePort } from '../../campaigns/support/free-port.mjs';
-import { readOptions, whole } from '../../campaigns/support/options.mjs';
+import { fork, spawn } from '../../harness/child-process.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { readOptions, whole } from '../../harness/options.mjs';
+import { Packages } from '../../harness/packages.mjs';
 import { distOf, releaseOption } from '../support/beside.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion, startNatsServer } from '../support/nats-server.mjs';
-import { Packages } from '../support/packages.mjs';
 import { median, short } from '../support/rounds.mjs';
 import { SYSTEMS } from './systems.mjs';
 

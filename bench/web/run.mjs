@@ -3,7 +3,7 @@
 //   node bench/web/run.mjs [--only streams|events] [--streams 10000] [--rounds 9]
 //     [--loads rooms,large-rooms,viewers,large-viewers,personal,shared]
 //     [--beside '0.6.0,0.7.0,Colyseus,whole views']
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { compareEvents, LOADS, OTHERS } from './events.mjs';
 import { compareStreams } from './streams.mjs';

@@ -7,7 +7,7 @@ import { request } from 'node:http';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 import { median, short } from '../support/rounds.mjs';
 import { inTurns, nowMs } from './turns.mjs';
 

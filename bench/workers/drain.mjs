@@ -1,8 +1,8 @@
 // Clusters of real workers drain backlogs on one PostgreSQL server. Each job must run exactly once.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
+import { CountingProxy } from '../../harness/counting-proxy.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
 import { onServer } from '../durable/server.mjs';
-import { CountingProxy } from '../round-trips/proxy.mjs';
 import { cpuMsOf, postmasterOf } from '../support/process-usage.mjs';
 
 const NODE = new URL('node.mjs', import.meta.url);

@@ -10,7 +10,7 @@
 //   ceiling  the rate under limits that write their row for each job
 //   cpu      the CPU time under `perNode`, beside `concurrency`
 //   join     two workers join during a backlog
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';

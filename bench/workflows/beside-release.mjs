@@ -1,11 +1,6 @@
 // Single asks and whole workflows of today's build, beside those of a release.
 import { pathToFileURL } from 'node:url';
-import {
-  buildRelease,
-  RELEASES,
-  releaseFolder,
-  releaseProblem,
-} from '../../campaigns/support/release.mjs';
+import { buildRelease, RELEASES, releaseFolder, releaseProblem } from '../../harness/release.mjs';
 import { measureRates, ratioOf } from '../durable/rates.mjs';
 import { judged } from '../support/goals.mjs';
 import { measureMemory, measureWorkflows, onOwnServers } from './contestants.mjs';

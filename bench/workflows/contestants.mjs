@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
 import { measureRates } from '../durable/rates.mjs';
 import { CONNECTIONS, installed } from '../durable/rivals.mjs';
 import { onServer } from '../durable/server.mjs';

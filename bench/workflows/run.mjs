@@ -3,7 +3,7 @@
 //   node bench/workflows/run.mjs [--rounds 5] [--ms 2000] [--seconds 60] [--only rates]
 //     [--beside Restate,DBOS] [--partitions 1] [--release 121bcbef]
 
-import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { measureFeedCost } from '../durable/costs.mjs';
 import { ratioOf } from '../durable/rates.mjs';
 import { onServer } from '../durable/server.mjs';

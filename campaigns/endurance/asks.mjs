@@ -4,11 +4,11 @@
 // `npm run campaign` turns the optimizing compiler off: its memory would hide a small leak.
 import { getEventListeners, once, setMaxListeners } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
-import { fork } from '../support/child-process.mjs';
-import { atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
-import { lastShare, slope } from '../support/slope.mjs';
+import { fork } from '../../harness/child-process.mjs';
+import { atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { lastShare, slope } from '../../harness/slope.mjs';
 import { AskEnd } from './ask-end.mjs';
 
 const values = readOptions({

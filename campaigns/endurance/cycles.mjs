@@ -3,10 +3,10 @@
 // `npm run campaign` turns V8's compilers off: their growing code would hide a small leak.
 import { getEventListeners } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
-import { atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
-import { lastShare, slope } from '../support/slope.mjs';
+import { atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { lastShare, slope } from '../../harness/slope.mjs';
 import { Pair } from './pair.mjs';
 
 const values = readOptions({

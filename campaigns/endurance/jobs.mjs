@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import pg from 'pg';
-import { freePort } from '../support/free-port.mjs';
-import { atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions, text, whole } from '../support/options.mjs';
-import { PostgresServer } from '../support/postgres-server.mjs';
-import { buildRelease, RELEASES, releaseFolder } from '../support/release.mjs';
-import { report } from '../support/report.mjs';
-import { lastShare, slope } from '../support/slope.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
+import { buildRelease, RELEASES, releaseFolder } from '../../harness/release.mjs';
+import { report } from '../../harness/report.mjs';
+import { lastShare, slope } from '../../harness/slope.mjs';
 
 const { count, release } = readOptions({
   count: whole(50_000, { min: 1_000 }),

@@ -1,7 +1,7 @@
 // Two nodes with repeatedly opened and broken sessions. Each cycle ends without a session.
 import { systemPorts } from '../../dist/parts.js';
 import { createTestCluster } from '../../dist/testing/index.js';
-import { freePort } from '../support/free-port.mjs';
+import { freePort } from '../../harness/free-port.mjs';
 
 const SETTINGS = {
   host: '127.0.0.1',

@@ -2,11 +2,11 @@
 //   node campaigns/endurance/virtual.mjs [--seeds 1..100] [--hours 24] [--record]
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
-import { fork } from '../support/child-process.mjs';
-import { atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, range, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
-import { lastShare, slope } from '../support/slope.mjs';
+import { fork } from '../../harness/child-process.mjs';
+import { atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, range, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { lastShare, slope } from '../../harness/slope.mjs';
 
 const values = readOptions({
   seeds: range('1..100'),

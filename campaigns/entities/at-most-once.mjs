@@ -5,12 +5,12 @@
 import pg from 'pg';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
-import { withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
-import { atLeast, exactly } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { PostgresServer } from '../support/postgres-server.mjs';
-import { report } from '../support/report.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { atLeast, exactly } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
+import { report } from '../../harness/report.mjs';
 import { createSteadily, PATIENCE_MS, until } from './pacing.mjs';
 import { Provider } from './provider.mjs';
 import { pause } from './service.mjs';

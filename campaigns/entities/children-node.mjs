@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { assign, setup } from 'xstate';
 import { defineKind } from '../../dist/durable/index.js';
 import { now, runEntity, step } from '../../dist/machine.js';
-import { runCommands } from '../support/run-commands.mjs';
+import { runCommands } from '../../harness/run-commands.mjs';
 import { startNode } from './user-node.mjs';
 
 const PACKING_MS = 100;

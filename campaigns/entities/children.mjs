@@ -4,12 +4,12 @@
 import pg from 'pg';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
-import { timeNow, withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
-import { atLeast, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { PostgresServer } from '../support/postgres-server.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow, withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { atLeast, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
+import { report } from '../../harness/report.mjs';
 import { pause } from './service.mjs';
 
 const PROGRAM = new URL('children-node.mjs', import.meta.url);

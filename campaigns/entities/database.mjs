@@ -7,10 +7,10 @@ import { chownSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } fr
 import pg from 'pg';
 import { postgresStore } from '../../dist/durable/index.js';
 import { systemPorts } from '../../dist/parts.js';
-import { timeNow } from '../support/fleet.mjs';
-import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions, text, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
+import { atLeast, atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { Load } from './load.mjs';
 import { createOrder, LINKS, NODES, pause, recordName, withService } from './service.mjs';
 import { untilEven } from './shares.mjs';

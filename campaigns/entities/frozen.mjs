@@ -1,8 +1,8 @@
 // A process is paused exactly between the write of a record and the effects that waited for it:
 //   node campaigns/entities/frozen.mjs
-import { exactly } from '../support/goals.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { exactly } from '../../harness/goals.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { createOrder, NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 30_000 };

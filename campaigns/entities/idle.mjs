@@ -1,9 +1,9 @@
 // Counts what three nodes ask of PostgreSQL while all entities sleep:
 //   node campaigns/entities/idle.mjs [--sleepers 1000] [--seconds 600]
 import pg from 'pg';
-import { atMost, exactly } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { atMost, exactly } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { createOrder, NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 30_000 };

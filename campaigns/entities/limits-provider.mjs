@@ -2,7 +2,7 @@
 // delays the moment at which it sees a call.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { timeNow } from '../support/fleet.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
 
 /** `{ path, at, open }` for each call, where `open` counts the calls that then ran. */
 const calls = [];

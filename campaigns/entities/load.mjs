@@ -1,6 +1,6 @@
 // Callers of orders, each of which must get every answer, and the check of all orders at the end.
-import { timeNow } from '../support/fleet.mjs';
-import { exactly } from '../support/goals.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
+import { exactly } from '../../harness/goals.mjs';
 import { CUSTOMERS, logOf } from './machines.mjs';
 import { createOrder, pause } from './service.mjs';
 

@@ -1,9 +1,9 @@
 // Something holds a lock on the table of all records, and later lets go:
 //   node campaigns/entities/locked.mjs
 import pg from 'pg';
-import { atMost, exactly } from '../support/goals.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { atMost, exactly } from '../../harness/goals.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { createOrder, NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 40_000 };

@@ -3,9 +3,9 @@
 // The first keeps the version, the second raises it, and the third is rolled back midway.
 import { entities } from '../../dist/durable/index.js';
 import { shardOf } from '../../dist/parts.js';
-import { atLeast, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { atLeast, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { NODES, pause, withService } from './service.mjs';
 
 /** Longer than the minute for which the events of a stopped node still wait. */

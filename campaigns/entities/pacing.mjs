@@ -1,5 +1,5 @@
 // How the campaigns of steps create their jobs, and wait for them.
-import { timeNow } from '../support/fleet.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
 import { pause } from './service.mjs';
 
 /** Jobs are created at this rate at most, which two cores can serve beside the database. */

@@ -1,6 +1,6 @@
 // Delays of orders that nobody asks, and that sleep until then. Each delay must come once, in
 // order, and at its time.
-import { exactly } from '../support/goals.mjs';
+import { exactly } from '../../harness/goals.mjs';
 import { createOrder, pause } from './service.mjs';
 
 const KEYS = Array.from({ length: 120 }, (_, index) => `r${index}`);

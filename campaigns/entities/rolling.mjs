@@ -5,10 +5,10 @@
 import { once } from 'node:events';
 import { cpus } from 'node:os';
 import pg from 'pg';
-import { timeNow } from '../support/fleet.mjs';
-import { atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
+import { atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { Load } from './load.mjs';
 import { LINKS, pause, recordName, FIVE_NODES as SERVING, withService } from './service.mjs';
 import { untilEven } from './shares.mjs';

@@ -1,10 +1,10 @@
 // Three nodes serve entities under load, while nodes and the store fail:
 //   node campaigns/entities/run.mjs [--seconds 60] [--faults kill,freeze] [--store sqlite] [--busy]
 // With `--links auto`, five nodes share nothing but PostgreSQL.
-import { timeNow } from '../support/fleet.mjs';
-import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions, text, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
+import { atLeast, atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { Load } from './load.mjs';
 import { LATEST_MS, Reminders } from './reminders.mjs';
 import { LINKS, pause, recordName, withService } from './service.mjs';

@@ -2,7 +2,7 @@
 import { defineKind } from '../../dist/durable/index.js';
 import { Cluster } from '../../dist/index.js';
 import { cron, sequence } from '../../dist/machine.js';
-import { runCommands } from '../support/run-commands.mjs';
+import { runCommands } from '../../harness/run-commands.mjs';
 import { startNode } from './user-node.mjs';
 
 function kindWith({ url, pattern, hasAudit }) {

@@ -2,12 +2,12 @@
 // node, an outage of all nodes, and a rolling deploy that changes the pattern and inserts a step:
 //   node campaigns/entities/schedule.mjs [--record]
 import pg from 'pg';
-import { withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
-import { exactly } from '../support/goals.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { PostgresServer } from '../support/postgres-server.mjs';
-import { report } from '../support/report.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { exactly } from '../../harness/goals.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
+import { report } from '../../harness/report.mjs';
 import { until } from './pacing.mjs';
 import { Provider } from './provider.mjs';
 import { pause } from './service.mjs';

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { entities } from '../../dist/durable/index.js';
 import { LocalCluster, openDatabase, systemPorts } from '../../dist/parts.js';
-import { withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
-import { text } from '../support/options.mjs';
-import { PostgresServer } from '../support/postgres-server.mjs';
+import { withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { text } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
 import { storeOf, withoutTcp } from './stores.mjs';
 
 const PROGRAM = new URL('node.mjs', import.meta.url);

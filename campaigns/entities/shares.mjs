@@ -1,6 +1,6 @@
 // The first node of a cluster claims all shards, and then gives most of them away. A campaign that
 // counts moves has to wait for that.
-import { timeNow } from '../support/fleet.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
 import { pause } from './service.mjs';
 
 /** Until the last node has its share. */

@@ -2,7 +2,7 @@
 import { setup } from 'xstate';
 import { defineKind } from '../../dist/durable/index.js';
 import { step } from '../../dist/machine.js';
-import { runCommands } from '../support/run-commands.mjs';
+import { runCommands } from '../../harness/run-commands.mjs';
 import { startNode } from './user-node.mjs';
 
 const callProvider = step(async ({ input: { url }, signal }) => {

@@ -1,8 +1,8 @@
 // A deploy raises the version of a machine, and is taken back. Nodes are killed in the middle:
 //   node campaigns/entities/versions.mjs
-import { exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { Load } from './load.mjs';
 import { NODES, pause, withService } from './service.mjs';
 

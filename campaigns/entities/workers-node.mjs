@@ -4,7 +4,7 @@ import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import pg from 'pg';
-import { runCommands } from '../support/run-commands.mjs';
+import { runCommands } from '../../harness/run-commands.mjs';
 
 /** `build` is the folder of today's build, or that of a release. */
 async function start(config, { postgres, file, limits, build }) {

@@ -1,8 +1,8 @@
 // Compares the two engines of `explore` on all generated scenarios, of which the gate has twelve:
 //   node campaigns/explore/run.mjs [--record]
-import { measureTests } from '../support/measure-tests.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { measureTests } from '../../harness/measure-tests.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 
 readOptions({ record: flag });
 const { outcome } = await measureTests(['test/testing/explore/differential.test.ts'], {

@@ -1,6 +1,6 @@
 // The gate's test that no node goes up or down after kills and goodbyes, with a longer watch.
-import { run } from '../support/child-process.mjs';
-import { readOptions, whole } from '../support/options.mjs';
+import { run } from '../../harness/child-process.mjs';
+import { readOptions, whole } from '../../harness/options.mjs';
 
 const { seconds } = readOptions({ seconds: whole(120, { max: 86_400 }) });
 const { status } = await run(

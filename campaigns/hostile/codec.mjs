@@ -1,6 +1,6 @@
 // Tests properties of the codec and of the handshake with very many random inputs.
 import { seededRandom } from '../../dist/testing/index.js';
-import { report } from '../support/report.mjs';
+import { report } from '../../harness/report.mjs';
 import { goal, losses } from './support/goals.mjs';
 import { options } from './support/options.mjs';
 import { acceptorOrders, handshakeFlips } from './support/properties-handshake.mjs';

@@ -2,7 +2,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { systemKeys } from '../../dist/parts.js';
 import { seededRandom } from '../../dist/testing/index.js';
-import { report } from '../support/report.mjs';
+import { report } from '../../harness/report.mjs';
 import { Barrage } from './support/barrage.mjs';
 import { goal, losses, MEBIBYTE, mib, ms } from './support/goals.mjs';
 import { Malformed } from './support/malformed.mjs';

@@ -1,7 +1,7 @@
 // Sends hostile messages with correct signatures, from an attacker with the cluster secret.
 import { systemKeys } from '../../dist/parts.js';
 import { seededRandom } from '../../dist/testing/index.js';
-import { report } from '../support/report.mjs';
+import { report } from '../../harness/report.mjs';
 import { Bodies } from './support/bodies.mjs';
 import { goal, losses, mib, ms } from './support/goals.mjs';
 import { Insider } from './support/insider.mjs';

@@ -1,7 +1,7 @@
 // Floods a node with connections of unknown clients. Members must stay connected, and new nodes
 // must get in.
 import { setTimeout as wait } from 'node:timers/promises';
-import { report } from '../support/report.mjs';
+import { report } from '../../harness/report.mjs';
 import { Crowd } from './support/crowd.mjs';
 import { goal, losses, MEBIBYTE, mib, ms, percent } from './support/goals.mjs';
 import { Member } from './support/member.mjs';

@@ -3,7 +3,7 @@
 
 import { FRAME, FrameReader, frame } from '../../dist/parts.js';
 import { seededRandom } from '../../dist/testing/index.js';
-import { report } from '../support/report.mjs';
+import { report } from '../../harness/report.mjs';
 import { goal, losses } from './support/goals.mjs';
 import { Impostor } from './support/impostor.mjs';
 import { Member } from './support/member.mjs';

@@ -1,4 +1,4 @@
-// Plays seeds on the sources, until one has a finding. scripts/model-mutants.mjs bundles this file
+// Plays seeds on the sources, until one has a finding. campaigns/model/mutants.mjs bundles this file
 // with a planted mistake, and runs it:
 //   node <bundle> <first seed> <last seed> [whole|provider|recovery|workers|shares] [the only rule]
 import * as xstate from 'xstate';

@@ -4,11 +4,11 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { type AnyStateMachine, createActor } from 'xstate';
+import type { RolledEvent } from '../../harness/generated-chart.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import type { Clock } from '../../src/ports.ts';
 import { type Rooms, rooms } from '../../src/sharding/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
-import type { RolledEvent } from '../../test/support/generated-chart.ts';
 import { type Outline, outlinedMachine } from './outlines.ts';
 import { eventFor, machineOf, reorderRegions } from './plain.ts';
 

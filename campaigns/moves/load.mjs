@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { bundle, edit } from '../../scripts/sim/bundle.mjs';
+import { bundle, edit } from '../../harness/bundle.mjs';
 
 // Each machine is a kind with one key, so nearly all time would go into moving empty shards.
 const ONE_SHARD = [

@@ -7,8 +7,8 @@ import {
   fromPromise,
   raise,
 } from 'xstate';
+import { fold } from '../../harness/generated-chart.ts';
 import type { Clock } from '../../src/ports.ts';
-import { fold } from '../../test/support/generated-chart.ts';
 
 type Actions = readonly (string | { raise: string })[];
 type Transitions = readonly { target?: string[]; guard?: string; actions?: Actions }[];

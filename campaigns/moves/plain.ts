@@ -6,9 +6,9 @@ import {
   createActor,
   type StateValue,
 } from 'xstate';
+import { generatedChart, type RolledEvent } from '../../harness/generated-chart.ts';
 import { activeStatesOf, type StateNode } from '../../src/xstate/machines.ts';
 import { persisted } from '../../src/xstate/snapshots.ts';
-import { generatedChart, type RolledEvent } from '../../test/support/generated-chart.ts';
 import { generatedFamily } from './family.ts';
 
 /** Odd seeds vary the children of a machine, and even seeds its states. */

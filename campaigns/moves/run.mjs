@@ -5,8 +5,8 @@
 //   npm run campaign -- moves [--seeds 1..1000] [--charts FOLDER] [--record]
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { flag, range, readOptions, text } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { flag, range, readOptions, text } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { loadComparison } from './load.mjs';
 
 const BATCH = 50;

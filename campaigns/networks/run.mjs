@@ -2,9 +2,9 @@
 //   node campaigns/networks/run.mjs [--seed 1] [--record]
 //   node campaigns/networks/run.mjs --loss [--minutes 30] [--seed 1] [--record]
 import { readdirSync } from 'node:fs';
-import { measureTests } from '../support/measure-tests.mjs';
-import { flag, number, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { measureTests } from '../../harness/measure-tests.mjs';
+import { flag, number, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 
 const values = readOptions({
   loss: flag,

@@ -2,9 +2,9 @@
 //   node campaigns/races/run.mjs [--count 10000] [--seed 1] [--record]
 import { setImmediate as turn, setTimeout as wait } from 'node:timers/promises';
 import { seededRandom } from '../../dist/testing/index.js';
-import { atMost, exactly } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { atMost, exactly } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { Racer } from './racer.mjs';
 
 const values = readOptions({

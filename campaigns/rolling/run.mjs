@@ -1,11 +1,11 @@
 // Restarts every node of a cluster of five nodes under load, one after another:
 //   node campaigns/rolling/run.mjs [--rounds 2] [--plans first-leave,none-kill] [--record]
 import { once } from 'node:events';
-import { timeNow, withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
-import { atMost, exactly } from '../support/goals.mjs';
-import { flag, readOptions, text, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow, withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { atMost, exactly } from '../../harness/goals.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 
 /**
  * The seeds of a node, and the way of its end. After leaving, a node without seeds is not dialled

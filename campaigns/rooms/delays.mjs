@@ -1,6 +1,6 @@
 // Checks the repeating delay of each machine, by the ticks that the nodes have reported.
-import { timeNow } from '../support/fleet.mjs';
-import { exactly, unjudged } from '../support/goals.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
+import { exactly, unjudged } from '../../harness/goals.mjs';
 import { TICK_MS } from './machine.mjs';
 import { reaches } from './service.mjs';
 

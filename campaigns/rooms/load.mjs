@@ -1,5 +1,5 @@
 // Appends consecutive numbers to machines at a steady rate, without waiting for replies.
-import { timeNow } from '../support/fleet.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
 
 /** Two requests go to a key at once, so that a move could reorder them. */
 const BURST = 2;

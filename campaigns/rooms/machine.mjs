@@ -1,7 +1,7 @@
 // The machine of both campaigns: a log of numbers, and a delay that repeats.
 import { assign, createMachine, fromCallback } from 'xstate';
 import { reply } from '../../dist/index.js';
-import { timeNow } from '../support/fleet.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
 
 export const SHARDS = 256;
 export const TICK_MS = 700;

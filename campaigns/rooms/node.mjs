@@ -1,7 +1,7 @@
 // One node that serves rooms or is a candidate for the singleton, as in docs/cluster/.
 import { Cluster } from '../../dist/index.js';
 import { actorHandler, meshTransport, Node } from '../../dist/sharding/index.js';
-import { runCommands } from '../support/run-commands.mjs';
+import { runCommands } from '../../harness/run-commands.mjs';
 import { machine, SHARDS } from './machine.mjs';
 
 const ROLES = {

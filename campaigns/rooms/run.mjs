@@ -3,9 +3,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../../dist/index.js';
 import { Client, meshTransport, message } from '../../dist/sharding/index.js';
-import { atLeast, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { atLeast, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { delayRows } from './delays.mjs';
 import { failedOf, Load, notesOn, waitOf } from './load.mjs';
 import { SHARDS } from './machine.mjs';

@@ -1,8 +1,8 @@
 // The processes of a campaign. This process is their seed and their caller, and serves nothing.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../../dist/index.js';
-import { timeNow, withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
+import { timeNow, withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
 
 const PROGRAM = new URL('node.mjs', import.meta.url);
 /** How long a deploy waits after a start. */

@@ -3,10 +3,10 @@
 //   node campaigns/rooms/singletons.mjs [--record]
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../../dist/index.js';
-import { timeNow } from '../support/fleet.mjs';
-import { atLeast, exactly, unjudged } from '../support/goals.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
+import { atLeast, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { delayRows } from './delays.mjs';
 import { failedOf, Load, notesOn, waitOf } from './load.mjs';
 import { reaches, withService } from './service.mjs';

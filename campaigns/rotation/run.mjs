@@ -1,10 +1,10 @@
 // Changes the secret of a cluster while its nodes exchange messages:
 //   node campaigns/rotation/run.mjs [--nodes 50] [--record]
 import { setTimeout as wait } from 'node:timers/promises';
-import { timeNow, withProcesses } from '../support/fleet.mjs';
-import { atMost, exactly } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow, withProcesses } from '../../harness/fleet.mjs';
+import { atMost, exactly } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 
 const values = readOptions({
   nodes: whole(50, { min: 2, max: 1_000 }),

@@ -1,7 +1,7 @@
 // Processes without a node, to measure the machine's own cost.
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { fork } from '../support/child-process.mjs';
+import { fork } from '../../harness/child-process.mjs';
 
 /**
  * Starts `size` processes of `program`. Runs `work` with a function for commands to each process,

@@ -3,9 +3,9 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { spawn } from '../support/child-process.mjs';
-import { timeNow } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
+import { spawn } from '../../harness/child-process.mjs';
+import { timeNow } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
 
 /**
  * Runs `node program <own number> <port of each>` `size` times. Each process writes `starts` and

@@ -2,11 +2,11 @@
 //   node campaigns/scale/run.mjs [--nodes 50] [--idle-seconds 30] [--freeze] [--record]
 import { availableParallelism } from 'node:os';
 import { setTimeout as wait } from 'node:timers/promises';
-import { timeNow, withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
-import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
-import { flag, number, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow, withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { atLeast, atMost, exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, number, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { bareLoad } from './bare-load.mjs';
 import { coldStart } from './cold-start.mjs';
 

@@ -1,6 +1,6 @@
 // Judges the soak by its samples, and by the table in which the workers note what they have done.
-import { atLeast, atMost, exactly } from '../support/goals.mjs';
-import { lastShare, slope } from '../support/slope.mjs';
+import { atLeast, atMost, exactly } from '../../harness/goals.mjs';
+import { lastShare, slope } from '../../harness/slope.mjs';
 import { scriptOf } from './jobs.mjs';
 
 /** Tombstones and expired receipts stay for an hour, so a shorter run cannot show a plateau. */

@@ -7,7 +7,7 @@ import pg from 'pg';
 import { postgresStore } from '../../dist/durable/index.js';
 import { Cluster } from '../../dist/index.js';
 import { toNode } from '../../dist/web/index.js';
-import { runCommands } from '../support/run-commands.mjs';
+import { runCommands } from '../../harness/run-commands.mjs';
 
 /** The soak may share its machine, and a starved process must not count as a crash. */
 const LEASE_MS = 30_000;

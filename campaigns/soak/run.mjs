@@ -6,12 +6,12 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { timeNow, withProcesses } from '../support/fleet.mjs';
-import { freePort } from '../support/free-port.mjs';
-import { exactly } from '../support/goals.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { PostgresServer } from '../support/postgres-server.mjs';
-import { report } from '../support/report.mjs';
+import { timeNow, withProcesses } from '../../harness/fleet.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { exactly } from '../../harness/goals.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { PostgresServer } from '../../harness/postgres-server.mjs';
+import { report } from '../../harness/report.mjs';
 import { FULL_MINUTES, growthRows, outcomeRows, remainderRows } from './audit.mjs';
 import { RETENTION_MS } from './jobs.mjs';
 import { Pages, pollConsole } from './pages.mjs';

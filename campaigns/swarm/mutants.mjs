@@ -3,10 +3,10 @@
 //   npm run campaign -- swarm-mutants [--only TEXT] [--count 200] [--record]
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { bundle } from '../../scripts/sim/bundle.mjs';
-import { SWARM_MUTANTS } from '../../scripts/sim/swarm-mutants.mjs';
-import { flag, readOptions, text, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { bundle } from '../../harness/bundle.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { SWARM_MUTANTS } from '../planted-bugs/swarm.mjs';
 import { playSeeds } from './seeds.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));

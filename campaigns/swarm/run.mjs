@@ -5,9 +5,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { exactly, unjudged } from '../support/goals.mjs';
-import { flag, range, readOptions, text, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { exactly, unjudged } from '../../harness/goals.mjs';
+import { flag, range, readOptions, text, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { groupBy, total } from './lists.mjs';
 import { loadPackage } from './package.mjs';
 import { FEATURES, GENTLE, HARSH, PARTS, without } from './plan/features.mjs';

@@ -1,6 +1,6 @@
 // Plays a range of seeds in worker processes.
 import { fileURLToPath } from 'node:url';
-import { runSeeds } from '../../scripts/sim/workers.mjs';
+import { runSeeds } from '../../harness/seed-workers.mjs';
 
 /** `seen` gets the result of each seed, and returns false to end the run. */
 export function playSeeds([from, to], task, seen, processes = 1) {

@@ -1,4 +1,4 @@
-// Plays the seeds that scripts/sim/workers.mjs deals out, on a built package or on a bundle.
+// Plays the seeds that harness/seed-workers.mjs deals out, on a built package or on a bundle.
 import { pathToFileURL } from 'node:url';
 import { loadPackage } from './package.mjs';
 import { planFor } from './plan/plan.mjs';

@@ -2,10 +2,10 @@
 //   node campaigns/timing/run.mjs [--busy] [--record]
 // With `--busy`, a time above its limit is printed, and does not fail the campaign.
 import { readdirSync, readFileSync } from 'node:fs';
-import { atMost, exactly } from '../support/goals.mjs';
-import { measureTests } from '../support/measure-tests.mjs';
-import { flag, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { atMost, exactly } from '../../harness/goals.mjs';
+import { measureTests } from '../../harness/measure-tests.mjs';
+import { flag, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 import { LIMITS } from './limits.mjs';
 
 const { busy } = readOptions({ busy: flag, record: flag });

@@ -4,10 +4,10 @@
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { createTestCluster } from '../../dist/testing/index.js';
-import { certificates } from '../support/certificates.mjs';
-import { fork } from '../support/child-process.mjs';
-import { flag, readOptions, whole } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { certificates } from '../../harness/certificates.mjs';
+import { fork } from '../../harness/child-process.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
 
 const values = readOptions({
   count: whole(200),

@@ -5,10 +5,10 @@
 import { rmSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { bundle } from '../../scripts/sim/bundle.mjs';
-import { TOPIC_MUTANTS } from '../../scripts/sim/topic-mutants.mjs';
-import { flag, range, readOptions } from '../support/options.mjs';
-import { report } from '../support/report.mjs';
+import { bundle } from '../../harness/bundle.mjs';
+import { flag, range, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { TOPIC_MUTANTS } from '../planted-bugs/topics.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const options = readOptions({ seeds: range('1..500'), 'no-bugs': flag, record: flag });

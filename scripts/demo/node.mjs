@@ -5,9 +5,9 @@
 //
 // Every node may run orders, and the parent chooses the one that takes them.
 import { parseArgs } from 'node:util';
-import { freePort } from '../../campaigns/support/free-port.mjs';
 import { sqliteStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
+import { freePort } from '../../harness/free-port.mjs';
 import { watchCharts } from './charts.mjs';
 import { moveLine, peerLine } from './lines.mjs';
 import { order, takeOrders } from './orders.mjs';

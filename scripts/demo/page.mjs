@@ -1,7 +1,7 @@
 // The page of the demo's cluster, for `npm run demo -- --stay`.
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 import { SECRET } from './secret.mjs';
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));

@@ -1,6 +1,6 @@
 // Starts, kills and stops the processes of the demo, and leaves no process behind.
 import { fileURLToPath } from 'node:url';
-import { fork } from '../../campaigns/support/child-process.mjs';
+import { fork } from '../../harness/child-process.mjs';
 
 const PROGRAM = fileURLToPath(new URL('node.mjs', import.meta.url));
 const PATIENCE_MS = 8_000;

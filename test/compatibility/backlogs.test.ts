@@ -1,8 +1,8 @@
 /** Programs that work on 0.5.0, and are nearest to the rules for bursts, turns and long queues. */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { freePort } from '../../campaigns/support/free-port.mjs';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { freePort } from '../../harness/free-port.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 import { describePostgresSites } from './site.ts';
 

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import {
   type ClusterConfig,
   type ClusterEvent,

@@ -1,6 +1,6 @@
 /** Runs the command line of any build. */
 import { join } from 'node:path';
-import { run } from '../../campaigns/support/child-process.mjs';
+import { run } from '../../harness/child-process.mjs';
 import { type Build, folderOf, type StartedMember } from './member.ts';
 import { SECRET } from './site.ts';
 

@@ -1,7 +1,7 @@
 /** Searches that pass on 0.5.0, which tries no late successes. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
 const OLD = 'e189fb79';

@@ -1,7 +1,7 @@
 /** Programs that work on 0.5.0, and are nearest to the waits and warnings of `handOver`. */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
 const OLD = 'e189fb79';

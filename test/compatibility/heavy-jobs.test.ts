@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
 const OLD = 'e189fb79';

@@ -1,7 +1,7 @@
 /** What works on 0.6.0 beside the fixes for incidents, and today's commands with its workers. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { fieldsOf } from '../../src/fields.ts';
 import { callProgram } from '../support/call-program.ts';
 import type { AppScene } from './app.ts';

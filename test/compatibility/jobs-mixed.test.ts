@@ -1,7 +1,7 @@
 // @module-tag full
 /** Nodes and guests of a release and of today share limits, deferred events, sorts and feeds. */
 import { expect, test } from 'vitest';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import type { ClusterConfig } from '../../src/index.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';

@@ -1,7 +1,7 @@
 // @module-tag full
 /** A release and today's build take turns on a store with format 3, limits, progress and sorts. */
 import { expect, test } from 'vitest';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import { expectAuditOfJobs, type JobsApp, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
 import { describeReleases } from './release.ts';

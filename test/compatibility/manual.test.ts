@@ -4,7 +4,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type Release, releaseFolder } from '../../campaigns/support/release.mjs';
+import { type Release, releaseFolder } from '../../harness/release.mjs';
 import { type Consumer, installConsumer, packedTarball } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';

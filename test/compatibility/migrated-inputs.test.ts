@@ -1,7 +1,7 @@
 /** Migrations that work on 0.5.0, and take care of a waiting step's input themselves. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
 const OLD = 'e189fb79';

@@ -1,7 +1,7 @@
 /** Nodes of a release and of today's build find each other in a store, and share a kind. */
 
 import { expect, test } from 'vitest';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
 import type { Build, StartedMember } from './member.ts';

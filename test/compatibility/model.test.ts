@@ -2,7 +2,7 @@
 /** The model campaign is useful only as long as it finds the known bugs of a release. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { Program } from '../support/program.ts';
 import { describeRelease } from './release.ts';
 

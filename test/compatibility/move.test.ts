@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { run } from '../../campaigns/support/child-process.mjs';
+import { run } from '../../harness/child-process.mjs';
 import type { AppScene } from './app.ts';
 import type { Place } from './kinds.mjs';
 import { type Build, folderOf } from './member.ts';

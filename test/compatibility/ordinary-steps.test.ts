@@ -1,7 +1,7 @@
 /** Jobs that work on 0.5.0, and are nearest to the rules for late calls, inputs and results. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
 const OLD = 'e189fb79';

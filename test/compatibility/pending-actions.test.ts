@@ -1,7 +1,7 @@
 // @module-tag full
 /** A process dies in an inline action, and another release runs what it has left. */
 import { expect, onTestFinished, test } from 'vitest';
-import { type Release, releaseFolder } from '../../campaigns/support/release.mjs';
+import { type Release, releaseFolder } from '../../harness/release.mjs';
 import { ROOT } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { RELEASES, type Release, releaseFolder } from '../../campaigns/support/release.mjs';
+import { RELEASES, type Release, releaseFolder } from '../../harness/release.mjs';
 import { type Consumer, installConsumer, packedTarball, ROOT } from '../package/packed.ts';
 import { hasNatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
@@ -115,7 +115,7 @@ describeReleases('programs written for release', (release) => {
       consumer.write(`examples/${name}`, ENTRIES.reduce(imports, text));
     }
     // The release's `freePort` returns an ephemeral port, which a concurrent test may get too.
-    const freePort = pathToFileURL(join(ROOT, 'campaigns/support/free-port.mjs')).href;
+    const freePort = pathToFileURL(join(ROOT, 'harness/free-port.mjs')).href;
     consumer.write(
       'examples/support/free-port.ts',
       `const url = ${JSON.stringify(freePort)};

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { releaseProblem } from '../../campaigns/support/release.mjs';
+import { releaseProblem } from '../../harness/release.mjs';
 
 test('a git history without the release is reported as the reason why nothing is built', () => {
   const checkout = mkdtempSync(join(tmpdir(), 'chartmesh-history-'));

@@ -1,10 +1,5 @@
 import type { TestProject } from 'vitest/node';
-import {
-  buildRelease,
-  RELEASES,
-  type Release,
-  releaseProblem,
-} from '../../campaigns/support/release.mjs';
+import { buildRelease, RELEASES, type Release, releaseProblem } from '../../harness/release.mjs';
 import { describeUnless } from '../support/describe-unless.ts';
 
 export const PREVIOUS = RELEASES.at(-1) as Release;

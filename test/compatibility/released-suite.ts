@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { JsonTestResults } from 'vitest/node';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import { ROOT } from '../package/packed.ts';
 import { Program } from '../support/program.ts';
 

@@ -1,6 +1,6 @@
 /** A release and today's build take turns on one store, and finish each other's work. */
 import { expect, test } from 'vitest';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import type { Build, StartedMember } from './member.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
 import { describeRelease, describeReleases } from './release.ts';

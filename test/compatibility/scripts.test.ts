@@ -1,7 +1,7 @@
 /** Shell scripts of 0.6.0 get the same output and exit codes from today's commands and nodes. */
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { run } from '../../campaigns/support/child-process.mjs';
+import { run } from '../../harness/child-process.mjs';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { AppScene } from './app.ts';
 import { command } from './command.ts';

@@ -1,6 +1,6 @@
 /** Today's nodes start and stop beside the nodes of each release. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import { type Build, Member } from './member.ts';
 import { describeReleases, isSince } from './release.ts';
 

@@ -1,7 +1,7 @@
 /** Programs that work on 0.7.0, and are nearest to the rules for backlogs and waiting creations. */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import type { AppScene } from './app.ts';
 import { describeRelease } from './release.ts';
 import { describeStores } from './site.ts';

@@ -1,7 +1,7 @@
 /** Programs that work on 0.6.0, and are nearest to the rules for kept shares and held-back steps. */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
 const OLD = '7119e738';

@@ -1,6 +1,6 @@
 /** `waitForNodes` and short-lived publishers on real processes, beside a node of 0.7.0. */
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../campaigns/support/free-port.mjs';
+import { freePort } from '../../harness/free-port.mjs';
 import type { ClusterConfig } from '../../src/index.ts';
 import { type Build, Member } from './member.ts';
 import { describeRelease } from './release.ts';

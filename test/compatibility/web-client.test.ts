@@ -2,7 +2,7 @@
 /** A page that was loaded before the deploy talks to today's handler. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Release } from '../../campaigns/support/release.mjs';
+import type { Release } from '../../harness/release.mjs';
 import { Chat } from '../web/chat.ts';
 import { folderOf } from './member.ts';
 import { describeReleases } from './release.ts';

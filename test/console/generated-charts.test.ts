@@ -8,13 +8,13 @@ import {
   type InspectionEvent,
   type StateValue,
 } from 'xstate';
+import { EVENT_TYPES, generatedChart } from '../../harness/generated-chart.ts';
 import type { InstanceView } from '../../src/console/protocol/views.ts';
 import { defineKind, type EntitiesOf, entities } from '../../src/durable/index.ts';
 import { chartOf } from '../../src/inventory/chart.ts';
 import { pathOfEntry } from '../../src/inventory/history.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { inGate } from '../support/gate.ts';
-import { EVENT_TYPES, generatedChart } from '../support/generated-chart.ts';
 import { consoleOf } from './client.ts';
 
 const CHARTS_PER_NODE = 20;

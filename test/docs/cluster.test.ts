@@ -1,7 +1,7 @@
 /** Runs the programs of docs/cluster/, on free ports of loopback. */
 import { describe, expect, test } from 'vitest';
+import { blockOf, filesOf } from '../../harness/manual/blocks.ts';
 import { LIMITS } from '../../src/limits.ts';
-import { blockOf, filesOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { LocalNode } from '../support/local-node.ts';

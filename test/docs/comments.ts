@@ -1,5 +1,5 @@
 /** The doc comments of a source file, for tests of the commands and figures in them. */
-import { fences } from '../readme/markdown.ts';
+import { fences } from '../../harness/manual/markdown.ts';
 import { sourceOf } from './load-source.ts';
 
 /** The Markdown of all doc comments of the file. */

@@ -1,8 +1,8 @@
 /** Compiles the examples of pages and doc comments against the declarations of the build. */
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { fileNameOf } from '../readme/blocks.ts';
-import { type Fence, fences } from '../readme/markdown.ts';
+import { fileNameOf } from '../../harness/manual/blocks.ts';
+import { type Fence, fences } from '../../harness/manual/markdown.ts';
 import { Program } from '../support/program.ts';
 import { folderWith } from './load-source.ts';
 

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../../harness/manual/blocks.ts';
+import { backticked, section, tableRows } from '../../harness/manual/markdown.ts';
 import { RIGHTS } from '../../src/console/protocol/views.ts';
-import { blockOf } from '../readme/blocks.ts';
-import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { Program } from '../support/program.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));

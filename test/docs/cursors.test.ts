@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { connect } from '../../src/client/index.ts';
 import { rooms } from '../../src/sharding/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { load, replaced } from './load-source.ts';

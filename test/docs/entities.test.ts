@@ -3,13 +3,13 @@
 import { createServer, type RequestListener } from 'node:http';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
+import { blockOf, everyBlockOf, filesOf } from '../../harness/manual/blocks.ts';
 import { defineKind } from '../../src/durable/index.ts';
 import { rulesOf } from '../../src/durable/machine/step.ts';
 import { STEPS } from '../../src/limits/steps.ts';
 import { step } from '../../src/machine.ts';
 import { testEntities } from '../../src/testing/index.ts';
 import { usePostgres } from '../durable/store/postgres/lab.ts';
-import { blockOf, everyBlockOf, filesOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres } from '../support/postgres-server.ts';

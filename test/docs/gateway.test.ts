@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { everyBlockOf, filesOf } from '../readme/blocks.ts';
+import { everyBlockOf, filesOf } from '../../harness/manual/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { LocalNode } from '../support/local-node.ts';

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { expect, test } from 'vitest';
+import { localLinks } from '../../harness/manual/markdown.ts';
 import { CHARTS_DIR, chartIn, drawings, GUIDE_CHARTS } from '../../scripts/guide-charts.ts';
-import { localLinks } from '../readme/markdown.ts';
 import { sourceOf } from './load-source.ts';
 
 const ADVICE = 'the drawing is stale: run `npm run docs:charts` and commit the result';

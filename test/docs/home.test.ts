@@ -1,6 +1,6 @@
 /** The home page of the site: its program does what the page says. */
 import { expect, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 import { folderWith, replaced } from './load-source.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
-import { machineModule, withSourceImports } from './machine-source.ts';
+import { machineModule, withSourceImports } from '../../harness/manual/machine-source.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

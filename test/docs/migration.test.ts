@@ -1,7 +1,7 @@
 /** docs/entities/changing-a-machine.md: its deploy and its rollback work on a stored order. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { Program } from '../support/program.ts';
 import { describeSqlite } from '../support/sqlite.ts';

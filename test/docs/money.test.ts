@@ -4,10 +4,10 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { AnyEventObject, AnyStateMachine } from 'xstate';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { defineKind } from '../../src/durable/index.ts';
 import type { StepArgs } from '../../src/machine.ts';
 import { type ExploreOptions, explore, type Play } from '../../src/testing/index.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { load, machineIn, replaced, sourceOf } from './load-source.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { defineKind, entities, sqliteStore } from '../../src/durable/index.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { describeSqlite, newFile } from '../support/sqlite.ts';

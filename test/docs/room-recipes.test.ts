@@ -1,6 +1,6 @@
 /** The recipes of docs/recipes/rooms.md. */
 import { expect, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { replaced } from './load-source.ts';
 

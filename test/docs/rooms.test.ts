@@ -1,6 +1,6 @@
 /** The scheduler of docs/cluster/rooms.md, in real processes. */
 import { expect, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { replaced } from './load-source.ts';

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { io } from 'socket.io-client';
 import { expect, onTestFinished, test } from 'vitest';
-import { releaseProblem } from '../../campaigns/support/release.mjs';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
+import { releaseProblem } from '../../harness/release.mjs';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 

@@ -1,6 +1,6 @@
 /** The pages on testing: their tests pass in `node:test`, and `explore` prints what they show. */
 import { expect, test } from 'vitest';
-import { blockOf, everyBlockOf, filesOf } from '../readme/blocks.ts';
+import { blockOf, everyBlockOf, filesOf } from '../../harness/manual/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { replaced } from './load-source.ts';
 

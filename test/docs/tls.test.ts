@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { freePort } from '../support/free-port.ts';
 import { LocalNode } from '../support/local-node.ts';

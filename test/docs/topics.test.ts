@@ -1,8 +1,8 @@
 /** The cache, the flags, the presence and the paced burst of docs/recipes/topics.md. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 import { createSimulation, type SimulationOptions } from '../../src/testing/index.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { load } from './load-source.ts';
 

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
-import { PAGES } from '../readme/blocks.ts';
+import { PAGES } from '../../harness/manual/blocks.ts';
 import { examplesOfPage, examplesOfSource, typeErrors } from './compile-examples.ts';
 import { sourceOf } from './load-source.ts';
 

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { everyBlockOf } from '../../harness/manual/blocks.ts';
 import { installedProject } from '../package/framework-project.ts';
 import { packedTarball } from '../package/packed.ts';
-import { everyBlockOf } from '../readme/blocks.ts';
 import { Program } from '../support/program.ts';
 import { copyExample, describeAgent, EXAMPLE, LONG, PACKAGE_FILE } from './agent-project.ts';
 

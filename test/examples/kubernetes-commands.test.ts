@@ -8,9 +8,9 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { ROOT } from '../package/packed.ts';
 import { cloneOfSources } from '../package/sources.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { kubernetesProblem, startApiServer, useBuildah } from '../support/kubernetes.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';

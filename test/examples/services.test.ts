@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
-import { spawn } from '../../campaigns/support/child-process.mjs';
-import { blockOf } from '../readme/blocks.ts';
+import { spawn } from '../../harness/child-process.mjs';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { freePort } from '../support/free-port.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

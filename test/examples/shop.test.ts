@@ -2,10 +2,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { blockInComments } from '../docs/comments.ts';
 import { ROOT } from '../package/packed.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { Program } from '../support/program.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 

@@ -2,7 +2,7 @@
 /** How campaigns and scripts respond to a wrong command line, before anything runs. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { COMMANDS } from '../../campaigns/support/commands.mjs';
+import { COMMANDS } from '../../harness/commands.mjs';
 import { Program } from '../support/program.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -19,15 +19,39 @@ async function run(file: string, ...args: readonly string[]) {
 }
 
 test.each<readonly [string, readonly string[], string]>([
-  ['scripts/sim.mjs', ['--count', 'abc'], 'a whole number from 1 to 1000000000, not "abc"'],
-  ['scripts/sim.mjs', ['--count', '0'], 'a whole number from 1 to 1000000000, not "0"'],
-  ['scripts/sim.mjs', ['--count', '1e3'], 'a whole number from 1 to 1000000000, not "1e3"'],
-  ['scripts/sim.mjs', ['--count='], 'a whole number from 1 to 1000000000, not ""'],
-  ['scripts/sim.mjs', ['--count'], 'a whole number from 1 to 1000000000'],
-  ['scripts/sim.mjs', ['--seed', 'abc'], 'a whole number from 0 to 1000000000, not "abc"'],
-  ['scripts/sim.mjs', ['--nodes', 'abc'], 'a whole number from 3 to 100, not "abc"'],
-  ['scripts/sim.mjs', ['--seeds', '5..'], 'a range like 5..80, from 0 to 1000000000, not "5.."'],
-  ['scripts/sim.mjs', ['--seeds', '9..5'], 'a range like 5..80, from 0 to 1000000000, not "9..5"'],
+  [
+    'campaigns/simulation/run.mjs',
+    ['--count', 'abc'],
+    'a whole number from 1 to 1000000000, not "abc"',
+  ],
+  [
+    'campaigns/simulation/run.mjs',
+    ['--count', '0'],
+    'a whole number from 1 to 1000000000, not "0"',
+  ],
+  [
+    'campaigns/simulation/run.mjs',
+    ['--count', '1e3'],
+    'a whole number from 1 to 1000000000, not "1e3"',
+  ],
+  ['campaigns/simulation/run.mjs', ['--count='], 'a whole number from 1 to 1000000000, not ""'],
+  ['campaigns/simulation/run.mjs', ['--count'], 'a whole number from 1 to 1000000000'],
+  [
+    'campaigns/simulation/run.mjs',
+    ['--seed', 'abc'],
+    'a whole number from 0 to 1000000000, not "abc"',
+  ],
+  ['campaigns/simulation/run.mjs', ['--nodes', 'abc'], 'a whole number from 3 to 100, not "abc"'],
+  [
+    'campaigns/simulation/run.mjs',
+    ['--seeds', '5..'],
+    'a range like 5..80, from 0 to 1000000000, not "5.."',
+  ],
+  [
+    'campaigns/simulation/run.mjs',
+    ['--seeds', '9..5'],
+    'a range like 5..80, from 0 to 1000000000, not "9..5"',
+  ],
 ])('%s %j is refused with what is wrong and the usage', async (file, args, must) => {
   const [option = ''] = (args[0] ?? '').split('=');
   const stderr = `${option} must be ${must}\n${SIM_USAGE}\n`;
@@ -58,7 +82,7 @@ test('--help shows the usage, and what each option must be', async () => {
 });
 
 test.each([
-  ['scripts/sim-mutants.mjs', '--only', 'nosuch', 'sim -- mutants'],
+  ['campaigns/simulation/mutants.mjs', '--only', 'nosuch', 'sim -- mutants'],
   ['campaigns/rolling/run.mjs', '--plans', 'nosuch', 'campaign -- rolling'],
   ['campaigns/tls/join.mjs', '--count', 'abc', 'campaign -- tls-join'],
   ['campaigns/endurance/virtual.mjs', '--hours', 'abc', 'campaign -- endurance-virtual'],
@@ -92,7 +116,7 @@ test.each([...PROGRAMS])('%s checks its options', async (file) => {
 });
 
 test.each([
-  ['scripts/sim.mjs', ['--seeds', '3..4'], 'npm run sim -- --seeds 3..4'],
+  ['campaigns/simulation/run.mjs', ['--seeds', '3..4'], 'npm run sim -- --seeds 3..4'],
   ['campaigns/races/run.mjs', ['--count', '50'], 'npm run campaign -- races --count 50'],
 ])('%s %j reports the command that repeats it', async (file, args, command) => {
   const { stdout } = await run(file, ...args);

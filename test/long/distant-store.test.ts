@@ -1,7 +1,7 @@
 /** The tools with their default options, on many kinds and a database that is 20 ms away. */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { CountingProxy } from '../../bench/round-trips/proxy.mjs';
+import { CountingProxy } from '../../harness/counting-proxy.mjs';
 import type { LimitsView, MachineView, Overview } from '../../src/console/protocol/views.ts';
 import { defineKind, entities, postgresStore } from '../../src/durable/index.ts';
 import { limit, sequence } from '../../src/machine.ts';

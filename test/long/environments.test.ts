@@ -2,6 +2,7 @@
 import { copyFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import {
   check,
   defineKind,
@@ -13,7 +14,6 @@ import {
 } from '../../src/durable/index.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { usePostgres } from '../durable/store/postgres/lab.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { describePostgres } from '../support/postgres-server.ts';

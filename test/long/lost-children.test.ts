@@ -2,10 +2,10 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { createMachine, setup } from 'xstate';
-import { run } from '../../campaigns/support/child-process.mjs';
+import { run } from '../../harness/child-process.mjs';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { runEntity } from '../../src/machine.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 

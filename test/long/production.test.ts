@@ -1,7 +1,7 @@
 /** The programs of docs/production run as they are written. */
 import { expect, onTestFinished, test } from 'vitest';
+import { blockOf, everyBlockOf } from '../../harness/manual/blocks.ts';
 import { replaced } from '../docs/load-source.ts';
-import { blockOf, everyBlockOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';

@@ -1,6 +1,6 @@
 /** Each recipe runs as it is written, and prints what its page shows. */
 import { expect, onTestFinished, test } from 'vitest';
-import { everyBlockOf, fencesOf, PAGES } from '../readme/blocks.ts';
+import { everyBlockOf, fencesOf, PAGES } from '../../harness/manual/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 

@@ -4,10 +4,10 @@ import { PrometheusExporter, PrometheusSerializer } from '@opentelemetry/exporte
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { expect, onTestFinished, test } from 'vitest';
 import { fromPromise, setup } from 'xstate';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { defineKind, entities, invocationKey, memoryStore } from '../../src/durable/index.ts';
 import { runEntity, step } from '../../src/machine.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 

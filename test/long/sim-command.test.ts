@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { Program } from '../support/program.ts';
 
-const SIM = fileURLToPath(new URL('../../scripts/sim.mjs', import.meta.url));
+const SIM = fileURLToPath(new URL('../../campaigns/simulation/run.mjs', import.meta.url));
 const MISTAKE = 'handshake: the acceptor uses a session before the dialler has confirmed it';
 
 async function run(...args: readonly string[]) {

@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { Lab } from '../support/network-lab.ts';
 import { ip } from '../support/network-namespace.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';

@@ -4,7 +4,7 @@ import type { ChildProcess, Serializable } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { fork, spawn } from '../../campaigns/support/child-process.mjs';
+import { fork, spawn } from '../../harness/child-process.mjs';
 import { setup as pack } from '../package/pack.ts';
 import { packedTarball } from '../package/packed.ts';
 import { buildContainer, type Container } from '../support/container.ts';

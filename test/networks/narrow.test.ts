@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished, test } from 'vitest';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 import { Lab } from '../support/network-lab.ts';
 import { exactly, inForm } from './figures.ts';
 import { describeNetworks, isChange, meshOn } from './networks.ts';

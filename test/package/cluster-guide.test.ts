@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { blockOf, filesOf } from '../readme/blocks.ts';
+import { blockOf, filesOf } from '../../harness/manual/blocks.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';
 import { Terminal } from '../support/terminal.ts';

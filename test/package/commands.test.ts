@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { describeNats, NatsServer } from '../support/nats-server.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';

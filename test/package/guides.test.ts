@@ -3,7 +3,7 @@
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { blockOf, everyBlockOf } from '../readme/blocks.ts';
+import { blockOf, everyBlockOf } from '../../harness/manual/blocks.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres } from '../support/postgres-server.ts';

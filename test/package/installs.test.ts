@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { blockOf } from '../readme/blocks.ts';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { Terminal } from '../support/terminal.ts';
 import { emptyProject } from './empty-project.ts';
 import { installManagers, type Manager, npm, pnpm, yarn, yarnClassic } from './managers.ts';

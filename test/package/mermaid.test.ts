@@ -2,7 +2,7 @@
 /** Mermaid draws the diagrams of the pages, as it does on GitHub. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { everyBlockOf } from '../readme/blocks.ts';
+import { everyBlockOf } from '../../harness/manual/blocks.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { unpacked } from './packed.ts';
 

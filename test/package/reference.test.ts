@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { backticked, section, tableRows } from '../../harness/manual/markdown.ts';
 import { COMMANDS } from '../../src/cli/commands.ts';
 import {
   CLUSTER_DEFAULTS,
@@ -11,7 +12,6 @@ import {
   LIMITS,
 } from '../../src/index.ts';
 import { FIXED } from '../../src/limits.ts';
-import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { Program } from '../support/program.ts';
 import { COMMANDS_LIMIT_MS } from '../support/terminal.ts';
 import { ROOT } from './packed.ts';

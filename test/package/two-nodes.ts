@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { replaced } from '../docs/load-source.ts';
-import { blockOf } from '../readme/blocks.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program, type ProgramOptions } from '../support/program.ts';
 

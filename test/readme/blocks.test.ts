@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { blockOf, everyBlockOf, fencesOf, filesOf, PAGES } from './blocks.ts';
-import { fences } from './markdown.ts';
+import { blockOf, everyBlockOf, fencesOf, filesOf, PAGES } from '../../harness/manual/blocks.ts';
+import { fences } from '../../harness/manual/markdown.ts';
 import { runFiles } from './run-program.ts';
 
 const folder = new URL('../', import.meta.url);

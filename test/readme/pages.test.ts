@@ -2,9 +2,15 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
+import { blockOf, fencesOf, PAGES } from '../../harness/manual/blocks.ts';
+import {
+  anchors,
+  backticked,
+  localLinks,
+  section,
+  tableRows,
+} from '../../harness/manual/markdown.ts';
 import { FIXED } from '../../src/limits.ts';
-import { blockOf, fencesOf, PAGES } from './blocks.ts';
-import { anchors, backticked, localLinks, section, tableRows } from './markdown.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const read = (path: string) => readFileSync(join(root, path), 'utf8');

@@ -6,12 +6,12 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import type { AnyStateNode } from 'xstate';
+import { blockOf } from '../../harness/manual/blocks.ts';
+import { backticked, section, tableRows } from '../../harness/manual/markdown.ts';
 import { FIXED, LIMITS } from '../../src/limits.ts';
 import { clusterMachine } from '../../src/machines/cluster.ts';
 import { peerMachine } from '../../src/machines/peer.ts';
 import { freePort } from '../support/free-port.ts';
-import { blockOf } from './blocks.ts';
-import { backticked, section, tableRows } from './markdown.ts';
 import { runProgram } from './run-program.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { backticked, localLinks, section } from '../../harness/manual/markdown.ts';
 import { bareCode } from '../architecture/source-text.ts';
-import { backticked, localLinks, section } from './markdown.ts';
 
 const src = fileURLToPath(new URL('../../src', import.meta.url));
 const map = readFileSync(join(src, 'README.md'), 'utf8');

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { everyBlockOf } from '../../harness/manual/blocks.ts';
+import { backticked, section, tableRows } from '../../harness/manual/markdown.ts';
 import * as chartmesh from '../../src/index.ts';
 import * as sharding from '../../src/sharding/index.ts';
-import { everyBlockOf } from '../readme/blocks.ts';
-import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { createProject } from './project.ts';
 
 const page = readFileSync(new URL('../../docs/start/coming-from.md', import.meta.url), 'utf8');

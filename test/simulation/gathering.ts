@@ -1,5 +1,5 @@
 /**
- * The scenarios for `waitForNodes`, with the rules W1 to W5 of `scripts/sim.mjs`. They have a
+ * The scenarios for `waitForNodes`, with the rules W1 to W5 of `campaigns/simulation/run.mjs`. They have a
  * cluster of their own, because the option changes the rules for dials and for the start.
  */
 import { chance, pick, whole } from './draw.ts';

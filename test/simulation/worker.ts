@@ -1,4 +1,4 @@
-/** Runs seeds for `scripts/sim.mjs`, in a process of its own. */
+/** Runs seeds for `campaigns/simulation/run.mjs`, in a process of its own. */
 import { gather } from './gathering.ts';
 import { type Plan, planOf } from './plan.ts';
 import { type Outcome, simulate } from './run.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { deoptFlags, deoptsIn } from '../../bench/support/deopts.mjs';
-import { run } from '../../campaigns/support/child-process.mjs';
+import { run } from '../../harness/child-process.mjs';
 
 const PROGRAM = `
 function often(isDue) { if (isDue) %DeoptimizeFunction(often); }

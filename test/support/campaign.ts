@@ -1,8 +1,8 @@
 /** Runs the short form of a campaign by its npm command, and reads its report. */
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import { COMMANDS } from '../../campaigns/support/commands.mjs';
-import { isFigure } from '../../campaigns/support/verdict.mjs';
+import { COMMANDS } from '../../harness/commands.mjs';
+import { isFigure } from '../../harness/verdict.mjs';
 import { Program } from './program.ts';
 import { writeFigure } from './timing.ts';
 

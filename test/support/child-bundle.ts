@@ -43,7 +43,7 @@ export async function setup(): Promise<void> {
 /** Whether the file is newer than all that it contains. Each build writes `.tmp/built` anew. */
 function isFresh(): boolean {
   const writtenMs = changedMs(CHILD_PROGRAM) ?? 0;
-  const own = ['test/support', 'campaigns/support'].flatMap((folder) =>
+  const own = ['test/support', 'harness'].flatMap((folder) =>
     readdirSync(ROOT + folder).map((name) => `${folder}/${name}`),
   );
   const changes = ['.tmp/built', ...own].map((file) => changedMs(ROOT + file) ?? writtenMs);

@@ -1,7 +1,7 @@
 /** Controls a node in a child process, which runs node-program.mjs. */
 import type { ChildProcess } from 'node:child_process';
 import { onTestFinished } from 'vitest';
-import { fork } from '../../campaigns/support/child-process.mjs';
+import { fork } from '../../harness/child-process.mjs';
 import type { ClusterConfig, ClusterHealth, NodeInfo, TlsOptions } from '../../src/index.ts';
 import { CHILD_PROGRAM, CHILD_STARTER } from './child-bundle.ts';
 import { type Entry, Journal, timeNow } from './journal.ts';

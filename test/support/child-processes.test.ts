@@ -1,4 +1,4 @@
-/** Asynchronous children must come from campaigns/support/child-process.mjs, which guards them. */
+/** Asynchronous children must come from harness/child-process.mjs, which guards them. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 test('tests, campaigns, benches and scripts start no children that could outlive them', () => {
-  const files = ['test', 'campaigns', 'bench', 'scripts'].flatMap((folder) =>
+  const files = ['test', 'harness', 'campaigns', 'bench', 'scripts'].flatMap((folder) =>
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
       .filter((file) => /\.m?ts$|\.mjs$/.test(file) && !file.includes('node_modules'))
       .map((file) => `${folder}/${file}`),

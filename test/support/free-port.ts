@@ -1,1 +1,1 @@
-export { freePort } from '../../campaigns/support/free-port.mjs';
+export { freePort } from '../../harness/free-port.mjs';

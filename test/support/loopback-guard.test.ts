@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { run } from '../../campaigns/support/child-process.mjs';
-import { keepToLoopback, passOnToChildren } from '../../campaigns/support/loopback-rules.cjs';
+import { run } from '../../harness/child-process.mjs';
+import { keepToLoopback, passOnToChildren } from '../../harness/loopback-rules.cjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const GUARD = join(ROOT, 'campaigns/support/loopback-guard.cjs');
+const GUARD = join(ROOT, 'harness/loopback-guard.cjs');
 
 /** `passed` has the arguments of each call that the guard has let through to the mocks. */
 function guardedMocks(servers = ['192.0.2.53']) {

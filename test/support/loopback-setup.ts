@@ -9,7 +9,7 @@ interface Guard {
 }
 
 // Node.js itself loads the guard, so a process has it once, even if NODE_OPTIONS names it too.
-const guard: Guard = createRequire(import.meta.url)('../../campaigns/support/loopback-guard.cjs');
+const guard: Guard = createRequire(import.meta.url)('../../harness/loopback-guard.cjs');
 
 function failAfterRefusals(): void {
   const problem = guard.takeRefusals();

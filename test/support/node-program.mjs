@@ -2,8 +2,8 @@
 // After `stop`, the process must exit by itself.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Vigil } from '../../campaigns/support/vigil.mjs';
 import { createTestCluster } from '../../dist/testing/index.js';
+import { Vigil } from '../../harness/vigil.mjs';
 import { actorCommands, createActors } from './node-actors.mjs';
 import { registerLogic } from './node-logic.mjs';
 import { nameCommands } from './node-names.mjs';

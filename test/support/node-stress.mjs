@@ -1,7 +1,7 @@
 // Loads from a child process on remote nodes, with the effect on these nodes.
 import { setTimeout as wait } from 'node:timers/promises';
-import { Caller } from '../../campaigns/support/caller.mjs';
 import { OverloadedError } from '../../dist/index.js';
+import { Caller } from '../../harness/caller.mjs';
 
 const timeNow = () => Number(process.hrtime.bigint()) / 1e6;
 

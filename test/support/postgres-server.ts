@@ -1,8 +1,8 @@
 /** Tests that need a PostgreSQL server of their own. */
-import { BOUNCER, isThere, programFolder } from '../../campaigns/support/postgres-server.mjs';
+import { BOUNCER, isThere, programFolder } from '../../harness/postgres-server.mjs';
 import { describeUnless } from './describe-unless.ts';
 
-export { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
+export { PostgresServer } from '../../harness/postgres-server.mjs';
 
 /** Without a server, skips the tests and prints the reason. In CI they fail instead. */
 export function describePostgres(name: string, tests: () => void): void {

@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 import { deadlineMs } from './timing.ts';
 
 /** Only a program that hangs reaches this timeout, even on a slow machine. */

@@ -6,7 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 import { run } from './network-namespace.ts';
 import { withDeadline } from './stranger.ts';
 

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { spawn } from '../../campaigns/support/child-process.mjs';
+import { spawn } from '../../harness/child-process.mjs';
 import { createTestCluster } from '../../src/testing/index.ts';
 
 const PROGRAM = `

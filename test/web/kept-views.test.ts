@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { run } from '../../campaigns/support/child-process.mjs';
+import { run } from '../../harness/child-process.mjs';
 import { freePort } from '../support/free-port.ts';
 import { openBoard, TEXT } from './board.ts';
 import { RandomJson } from './random-json.ts';

@@ -1,6 +1,6 @@
 // Controls the attackers of crowd-program.mjs.
 import { once } from 'node:events';
-import { fork } from '../../support/child-process.mjs';
+import { fork } from '../../../harness/child-process.mjs';
 
 export class Crowd {
   #process = fork(new URL('crowd-program.mjs', import.meta.url), { execArgv: [] });

@@ -1,6 +1,6 @@
 // A legitimate node in a child process. Runs the commands of its parent, and counts events.
 import { createTestCluster } from '../../../dist/testing/index.js';
-import { Vigil } from '../../support/vigil.mjs';
+import { Vigil } from '../../../harness/vigil.mjs';
 import { bareListener } from './bare-listener.mjs';
 import { Requests } from './requests.mjs';
 

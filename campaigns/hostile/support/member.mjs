@@ -1,6 +1,6 @@
 // Controls legitimate nodes in child processes. Every wait has a time limit.
 import { once } from 'node:events';
-import { fork } from '../../support/child-process.mjs';
+import { fork } from '../../../harness/child-process.mjs';
 
 const PROGRAM = new URL('member-program.mjs', import.meta.url);
 const DEADLINE_MS = 20_000;

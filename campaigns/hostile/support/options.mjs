@@ -1,5 +1,5 @@
 // The common command line of these campaigns: `--seed 7 --count 1000 --short --record`.
-import { flag, number, readOptions, whole } from '../../support/options.mjs';
+import { flag, number, readOptions, whole } from '../../../harness/options.mjs';
 
 /** `full` and `short` are the sizes of both forms. `--<name> <number>` changes a size. */
 export function options({ full, short }) {

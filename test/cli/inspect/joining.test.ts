@@ -1,7 +1,7 @@
 // @module-tag slow
 /** What the commands and the console say about waiting nodes, split clusters and lost seeds. */
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../../campaigns/support/free-port.mjs';
+import { freePort } from '../../../harness/free-port.mjs';
 import { createGuest } from '../../../src/index.ts';
 import { createTestCluster } from '../../../src/testing/index.ts';
 import { consoleOf } from '../../console/client.ts';

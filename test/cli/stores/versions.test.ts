@@ -11,7 +11,7 @@ import { describeSqlite, newFile } from '../../support/sqlite.ts';
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const MODULE = pathOf('../bookings.mjs');
-const WITHOUT_KINDS = pathOf('../../../campaigns/support/goals.mjs');
+const WITHOUT_KINDS = pathOf('../../../harness/goals.mjs');
 
 /** Two rooms in `new`, and one in `old`. */
 async function storedRooms(): Promise<string> {

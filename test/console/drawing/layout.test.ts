@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
+import { generatedChart } from '../../../harness/generated-chart.ts';
 import { withElk } from '../../../src/console/drawing/elk-thread.ts';
 import { bestLayout, layout } from '../../../src/console/drawing/layout.ts';
 import { linesOf } from '../../../src/console/drawing/lines.ts';
 import { chartOf } from '../../../src/inventory/chart.ts';
 import { inGate } from '../../support/gate.ts';
-import { generatedChart } from '../../support/generated-chart.ts';
 
 test('a short line ends at its label, below the state that it leaves', {
   tags: 'slow',

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../../../harness/manual/blocks.ts';
 import {
   check,
   defineKind,
@@ -14,7 +15,6 @@ import {
 import { Connection } from '../../../src/durable/store/sqlite/connection.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { createGuest } from '../../../src/index.ts';
-import { blockOf } from '../../readme/blocks.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';

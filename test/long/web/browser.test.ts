@@ -1,8 +1,8 @@
 /** `chartmesh/client` in Chromium, against two processes behind a proxy. */
 import type { BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { blockOf } from '../../../harness/manual/blocks.ts';
 import type { AskError, AskOptions } from '../../../src/client/index.ts';
-import { blockOf } from '../../readme/blocks.ts';
 import { describeBrowser } from '../../support/browser.ts';
 import { describeNginx, startNginx } from '../../support/nginx.ts';
 import { SECRET } from '../../web/orders.ts';

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../../../harness/manual/blocks.ts';
 import { connect, type Exposed, type Shape } from '../../../src/client/index.ts';
-import { blockOf } from '../../readme/blocks.ts';
 import { freePort } from '../../support/free-port.ts';
 import { Program } from '../../support/program.ts';
 

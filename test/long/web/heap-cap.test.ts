@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { fork } from '../../../campaigns/support/child-process.mjs';
+import { fork } from '../../../harness/child-process.mjs';
 import { freePort } from '../../support/free-port.ts';
 
 /** Opens a stream, and counts its first states by status. The stream stays open. */

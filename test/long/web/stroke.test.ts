@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import type { Browser } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import { blockOf } from '../../readme/blocks.ts';
+import { blockOf } from '../../../harness/manual/blocks.ts';
 import { runFiles } from '../../readme/run-program.ts';
 import { describeBrowser, openBrowser } from '../../support/browser.ts';
 import { freePort } from '../../support/free-port.ts';

@@ -1,12 +1,12 @@
 /** The commands of docs/production/databases.md, and of the doc comments of `postgresStore`. */
 import { cpSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
+import { blockOf } from '../../../../harness/manual/blocks.ts';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
 import { timeoutForSizeMs } from '../../../../src/durable/store/storable.ts';
 import { DURABLE } from '../../../../src/limits/durable.ts';
 import { blockInComments, commentsOf } from '../../../docs/comments.ts';
 import { replaced } from '../../../docs/load-source.ts';
-import { blockOf } from '../../../readme/blocks.ts';
 import { runFiles } from '../../../readme/run-program.ts';
 import { freePort } from '../../../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';

@@ -5,6 +5,7 @@ import { pgTable, text } from 'drizzle-orm/pg-core';
 import { CompiledQuery, Kysely, PostgresDialect } from 'kysely';
 import type pg from 'pg';
 import { describe, expect, test, vi } from 'vitest';
+import { blockOf } from '../../../../harness/manual/blocks.ts';
 import {
   entities,
   fromDrizzle,
@@ -13,7 +14,6 @@ import {
   type Transaction,
 } from '../../../../src/durable/index.ts';
 import { createGuest } from '../../../../src/index.ts';
-import { blockOf } from '../../../readme/blocks.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
 import { serveOrders } from '../../entities/recipes.ts';
 import { expectPostsOfFeed, nodeOf, serveTabs, type tabKind } from '../../entities/tabs.ts';

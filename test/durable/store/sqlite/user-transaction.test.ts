@@ -1,9 +1,9 @@
 /** Posts in a transaction of the application, on SQLite. */
 
 import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../../../../harness/manual/blocks.ts';
 import { entities, memoryStore, sqliteStore } from '../../../../src/durable/index.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
-import { blockOf } from '../../../readme/blocks.ts';
 import { describeSqlite, newFile } from '../../../support/sqlite.ts';
 import { serveOrders } from '../../entities/recipes.ts';
 import { expectPostsOfFeed, nodeOf, serveTabs } from '../../entities/tabs.ts';

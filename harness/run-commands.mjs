@@ -1,5 +1,5 @@
 // The child's side of `NodeProcess` in fleet.mjs, for a node that uses only the public API.
-import { Cluster } from '../../dist/index.js';
+import { Cluster } from '../dist/index.js';
 
 /** Runs the commands of the parent process. `own` has `start`, and may replace the others. */
 export function runCommands(own) {

@@ -5,13 +5,13 @@
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { fork } from '../campaigns/support/child-process.mjs';
-import { flag, range, readOptions } from '../campaigns/support/options.mjs';
-import { report } from '../campaigns/support/report.mjs';
-import { bundle } from './sim/bundle.mjs';
-import { EXEC_ARGV } from './sim/workers.mjs';
+import { bundle } from '../../harness/bundle.mjs';
+import { fork } from '../../harness/child-process.mjs';
+import { flag, range, readOptions } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { EXEC_ARGV } from '../../harness/seed-workers.mjs';
 
-process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { seeds } = readOptions({ seeds: range('1..40', { min: 0 }), record: flag });
 const [from, to] = seeds;
 const FOLDER = '.tmp/sim-profile';

@@ -1,5 +1,5 @@
 // Planted bugs in kept outputs and in `reopen`, one for each of their rules in the model campaign.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const STEP = 'src/durable/executor/logic/step-logic.ts';
 const HALTING = 'src/durable/entity/halting.ts';

@@ -31,7 +31,7 @@ export const COMMANDS = {
     'hostile-load': 'campaigns/hostile/load.mjs',
     'hostile-replay': 'campaigns/hostile/replay.mjs',
     model: 'campaigns/model/run.mjs',
-    'model-mutants': 'scripts/model-mutants.mjs',
+    'model-mutants': 'campaigns/model/mutants.mjs',
     moves: 'campaigns/moves/run.mjs',
     networks: 'campaigns/networks/run.mjs',
     'networks-loss': 'campaigns/networks/run.mjs --loss',
@@ -48,7 +48,7 @@ export const COMMANDS = {
     timing: 'campaigns/timing/run.mjs',
     'tls-join': 'campaigns/tls/join.mjs',
     topics: 'campaigns/topics/run.mjs',
-    all: '--import tsx scripts/all-campaigns.mjs',
+    all: '--import tsx campaigns/all.mjs',
   },
   bench: {
     agent: 'bench/agent/run.mjs',
@@ -83,10 +83,10 @@ export const COMMANDS = {
   },
   sim: {
     // The empty name is what runs without a name.
-    '': 'scripts/sim.mjs',
-    large: 'scripts/sim.mjs --nodes 20 --count 100',
-    long: 'scripts/sim.mjs --count 100000',
-    mutants: 'scripts/sim-mutants.mjs',
-    profile: 'scripts/sim-profile.mjs',
+    '': 'campaigns/simulation/run.mjs',
+    large: 'campaigns/simulation/run.mjs --nodes 20 --count 100',
+    long: 'campaigns/simulation/run.mjs --count 100000',
+    mutants: 'campaigns/simulation/mutants.mjs',
+    profile: 'campaigns/simulation/profile.mjs',
   },
 };

@@ -1,5 +1,5 @@
 // Planted bugs in `waitForNodes` and its redials. Only `test/simulation/gathering.ts` can find them.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const REDIALS = 'src/node/dialling/fast-redials.ts';
 const MESH = 'src/sharding/carriers/mesh.ts';

@@ -1,5 +1,5 @@
 // Runs seeds in one process per core, some seeds at a time.
-import { fork } from '../../campaigns/support/child-process.mjs';
+import { fork } from './child-process.mjs';
 
 /**
  * Most garbage of the simulation is young, and a larger young generation copies less. It has its

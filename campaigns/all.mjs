@@ -7,10 +7,10 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { spawn } from '../campaigns/support/child-process.mjs';
-import { flag, readOptions } from '../campaigns/support/options.mjs';
-import { isClean, provenance } from '../campaigns/support/provenance.mjs';
-import { circumstances, save } from '../campaigns/support/report.mjs';
+import { spawn } from '../harness/child-process.mjs';
+import { flag, readOptions } from '../harness/options.mjs';
+import { isClean, provenance } from '../harness/provenance.mjs';
+import { circumstances, save } from '../harness/report.mjs';
 import {
   crashed,
   hasFailed,
@@ -18,7 +18,7 @@ import {
   PAGE_PATH,
   recordedFigures,
   reliabilityPage,
-} from './reliability.ts';
+} from '../scripts/reliability.ts';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { record, list } = readOptions({ record: flag, list: flag });

@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const COMMITS = {
   '1a1867f': '1a1867fbefab16968fc83556b7be455532da5233',
   '66eb89d5': '66eb89d54559c0ec3fb51d5948af2b529a3370bf',
@@ -27,9 +27,11 @@ const COMMITS = {
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [
   ...['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json'],
-  ...['src', 'scripts/build.mjs', 'campaigns/support/parts.ts'],
+  ...['src', 'scripts/build.mjs'],
   ...['examples', 'test/examples/examples.test.ts'],
 ];
+/** The build also reads one of these files. It has the first path in releases up to 0.7.0. */
+const BUILT_PARTS = ['campaigns/support/parts.ts', 'harness/parts.ts'];
 /** Further programs that the tests use: those of the manual, and those that only compile. */
 const PROGRAMS = ['docs', 'test/types'];
 /** Packages of the build; the release imports others. */
@@ -66,7 +68,8 @@ export function buildRelease(release) {
   mkdirSync(fresh, { recursive: true });
   try {
     const hasPrograms = RELEASES.indexOf(release) >= RELEASES.indexOf('121bcbef');
-    const parts = hasPrograms ? [...PARTS, ...PROGRAMS] : PARTS;
+    const built = git(ROOT, 'ls-tree', '--name-only', COMMITS[release], ...BUILT_PARTS);
+    const parts = [...PARTS, String(built).trim(), ...(hasPrograms ? PROGRAMS : [])];
     const archive = git(ROOT, 'archive', '--format=tar', COMMITS[release], ...parts);
     execFileSync('tar', ['-x', '-C', fresh], { input: archive });
     provideModules(fresh);

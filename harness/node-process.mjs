@@ -1,5 +1,5 @@
 // One node in a child process, for campaigns. Runs the commands of its parent, and reports events.
-import { LocalCluster, systemPorts } from '../../dist/parts.js';
+import { LocalCluster, systemPorts } from '../dist/parts.js';
 import { counting } from './counting.mjs';
 
 const totals = new Map();

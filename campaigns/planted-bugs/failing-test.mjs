@@ -1,6 +1,6 @@
 // Runs one test on sources with a planted mistake. The files of the sources do not change.
 import { createVitest } from 'vitest/node';
-import { check } from './bundle.mjs';
+import { check } from '../../harness/bundle.mjs';
 
 /** A mistake that loses a message fails only when a poll gives up, so polls wait less here. */
 const POLL_MS = 15_000;
@@ -11,7 +11,7 @@ const TEST_MS = 120_000;
  * Throws if the test has not run or has failed in another way, which says nothing about the mistake.
  *
  * @param {{ file: string, title: string }} test
- * @param {readonly import('./bundle.mjs').Edit[]} edits
+ * @param {readonly import('../../harness/bundle.mjs').Edit[]} edits
  */
 export async function failureOf({ file, title }, edits) {
   check(edits);

@@ -1,5 +1,5 @@
 // Planted bugs in topics and metadata, one for each rule. The campaign `topics` has to find each.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const PUBLISHER = 'src/actors/topics/publisher.ts';
 const RECEIVER = 'src/actors/topics/receiver.ts';

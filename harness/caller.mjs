@@ -1,6 +1,6 @@
 // Asks actors on all nodes, and follows the advice of the errors.
 import { setTimeout as wait } from 'node:timers/promises';
-import { OverloadedError } from '../../dist/index.js';
+import { OverloadedError } from '../dist/index.js';
 
 const TIMEOUT_MS = 1_000;
 const GIVE_UP_MS = 10_000;

@@ -6,19 +6,19 @@
 //   npm run campaign -- model-mutants                  all mistakes, up to 300 seeds each
 //   npm run campaign -- model-mutants --only history   mistakes with this text in their name
 import { fileURLToPath } from 'node:url';
-import { run } from '../campaigns/support/child-process.mjs';
-import { flag, readOptions, text, whole } from '../campaigns/support/options.mjs';
-import { report } from '../campaigns/support/report.mjs';
-import { bundle } from './sim/bundle.mjs';
-import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
-import { HEAVY_JOB_MUTANTS } from './sim/heavy-job-mutants.mjs';
-import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
-import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
-import { PER_NODE_MUTANTS } from './sim/per-node-mutants.mjs';
-import { failureOf } from './sim/planted-test.mjs';
-import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
+import { bundle } from '../../harness/bundle.mjs';
+import { run } from '../../harness/child-process.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { ONCE_MUTANTS } from '../planted-bugs/at-most-once.mjs';
+import { COMPOSITION_MUTANTS } from '../planted-bugs/composition.mjs';
+import { failureOf } from '../planted-bugs/failing-test.mjs';
+import { HEAVY_JOB_MUTANTS } from '../planted-bugs/heavy-jobs.mjs';
+import { KIND_MUTANTS } from '../planted-bugs/kinds.mjs';
+import { PER_NODE_MUTANTS } from '../planted-bugs/per-node.mjs';
+import { RECOVERY_MUTANTS } from '../planted-bugs/recovery.mjs';
 
-process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const MUTANTS = [
   ...KIND_MUTANTS,
   ...COMPOSITION_MUTANTS,

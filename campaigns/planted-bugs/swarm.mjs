@@ -1,6 +1,6 @@
 // Planted bugs that the campaign `swarm` has to find, each by the rule that is meant for it. The
 // search for a bug begins at its `seed`.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const ATTEMPT = 'src/durable/executor/logic/step-attempt.ts';
 const ABOUT = 'src/node/view/about.ts';

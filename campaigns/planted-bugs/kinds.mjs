@@ -1,5 +1,5 @@
 // Planted bugs in steps, histories, feeds, indexes and posts, for the model campaign or a test.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
 const FEEDS = 'src/durable/store/memory/memory-feeds.ts';

@@ -1,5 +1,5 @@
 // Planted bugs in `perNode`, in kept shares and in the moves to nodes with room, one for each rule.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const PERMITS = 'src/durable/permits/shared-permits.ts';
 const TURNS = 'src/durable/permits/turns.ts';

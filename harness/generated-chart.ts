@@ -12,7 +12,7 @@ import {
   createMachine,
   enqueueActions,
 } from 'xstate';
-import { seededRandom } from '../../src/testing/clock/random.ts';
+import { seededRandom } from '../src/testing/clock/random.ts';
 
 export const EVENT_TYPES = ['go', 'back', 'skip', 'note.added', 'note.removed'] as const;
 /** Without `*`, which would also take the events of finished states, in an endless loop. */

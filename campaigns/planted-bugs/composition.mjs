@@ -1,5 +1,5 @@
 // Planted bugs in child entities, resolutions and replacements, for the model campaign.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const EXECUTION = 'src/durable/executor/execution.ts';
 const CHILDREN = 'src/durable/executor/child-entities.ts';

@@ -1,14 +1,14 @@
 // Planted bugs that the simulation must find. Each removes or reverses one rule of the program. An
 // edit's `find` text must occur exactly once in its file, so that an outdated edit fails the
 // command instead of silently planting nothing.
-import { edit } from './bundle.mjs';
-import { ENTITY_MUTANTS } from './entity-mutants.mjs';
-import { GATHERING_MUTANTS } from './gathering-mutants.mjs';
+import { edit } from '../../harness/bundle.mjs';
+import { ENTITY_MUTANTS } from './entities.mjs';
+import { GATHERING_MUTANTS } from './waiting-for-nodes.mjs';
 
 /**
  * @typedef {object} Mutant
  * @property {string} name
- * @property {readonly import('./bundle.mjs').Edit[]} edits
+ * @property {readonly import('../../harness/bundle.mjs').Edit[]} edits
  * @property {boolean} [entities] Only simulations whose nodes serve entities can find the bug.
  * @property {boolean} [gathering] Only the scenarios for `waitForNodes` can find the bug.
  * @property {{ file: string, title: string }} [test] Must find a bug that the seeds do not reach.

@@ -1,6 +1,6 @@
 // Planted bugs in the rules for slow crashes and blocking steps. The model campaign has neither a
 // job that kills its process nor busy time, so each bug names a test.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const ISOLATION = 'src/durable/entity/host/crash-isolation.ts';
 const STEP = 'src/durable/executor/logic/step-logic.ts';

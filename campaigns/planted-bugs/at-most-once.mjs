@@ -1,5 +1,5 @@
 // Planted bugs that repeat or lose a call that cannot be undone, for the model campaign.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const STEP = 'src/durable/executor/logic/step-logic.ts';
 const SCOPE = 'src/durable/executor/logic/holding-scope.ts';

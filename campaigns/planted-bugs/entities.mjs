@@ -1,5 +1,5 @@
 // Planted bugs in entities: plausible but wrong ways to own shards, run machines and store state.
-import { edit } from './bundle.mjs';
+import { edit } from '../../harness/bundle.mjs';
 
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
 const SESSION = 'src/durable/store/memory/memory-session.ts';

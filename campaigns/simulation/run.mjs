@@ -52,14 +52,14 @@
 import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { flag, range, readOptions, text, whole } from '../campaigns/support/options.mjs';
-import { provenance } from '../campaigns/support/provenance.mjs';
-import { report } from '../campaigns/support/report.mjs';
-import { bundle } from './sim/bundle.mjs';
-import { MUTANTS } from './sim/mutants.mjs';
-import { runSeeds } from './sim/workers.mjs';
+import { bundle } from '../../harness/bundle.mjs';
+import { flag, range, readOptions, text, whole } from '../../harness/options.mjs';
+import { provenance } from '../../harness/provenance.mjs';
+import { report } from '../../harness/report.mjs';
+import { runSeeds } from '../../harness/seed-workers.mjs';
+import { MUTANTS } from '../planted-bugs/cluster.mjs';
 
-process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const options = readOptions({
   seed: whole(undefined, { min: 0 }),
   seeds: range(undefined, { min: 0 }),

@@ -7,7 +7,7 @@ import { npmCommand } from './npm-command.mjs';
 import { provenance } from './provenance.mjs';
 import { isFigure } from './verdict.mjs';
 
-const FIGURES_DIR = fileURLToPath(new URL('../../docs/figures/', import.meta.url));
+const FIGURES_DIR = fileURLToPath(new URL('../docs/figures/', import.meta.url));
 /** The campaign measures the build of its start, even if `src/` changes meanwhile. */
 const AT_START = process.argv.includes('--record') ? provenance() : null;
 

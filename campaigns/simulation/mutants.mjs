@@ -10,21 +10,21 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { flag, readOptions, text, whole } from '../campaigns/support/options.mjs';
-import { report } from '../campaigns/support/report.mjs';
-import { bundle, check } from './sim/bundle.mjs';
-import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
-import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
-import { MUTANTS } from './sim/mutants.mjs';
-import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
-import { PER_NODE_MUTANTS } from './sim/per-node-mutants.mjs';
-import { failureOf } from './sim/planted-test.mjs';
-import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
-import { SWARM_MUTANTS } from './sim/swarm-mutants.mjs';
-import { TOPIC_MUTANTS } from './sim/topic-mutants.mjs';
-import { runSeeds } from './sim/workers.mjs';
+import { bundle, check } from '../../harness/bundle.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { report } from '../../harness/report.mjs';
+import { runSeeds } from '../../harness/seed-workers.mjs';
+import { ONCE_MUTANTS } from '../planted-bugs/at-most-once.mjs';
+import { MUTANTS } from '../planted-bugs/cluster.mjs';
+import { COMPOSITION_MUTANTS } from '../planted-bugs/composition.mjs';
+import { failureOf } from '../planted-bugs/failing-test.mjs';
+import { KIND_MUTANTS } from '../planted-bugs/kinds.mjs';
+import { PER_NODE_MUTANTS } from '../planted-bugs/per-node.mjs';
+import { RECOVERY_MUTANTS } from '../planted-bugs/recovery.mjs';
+import { SWARM_MUTANTS } from '../planted-bugs/swarm.mjs';
+import { TOPIC_MUTANTS } from '../planted-bugs/topics.mjs';
 
-process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const options = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>
     MUTANTS.some(({ name }) => name.includes(part)),

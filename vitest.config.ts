@@ -10,11 +10,11 @@ const below = (...folders: readonly string[]) =>
   folders.map((folder) => `test/${folder}/**/*.test.ts`);
 
 /** Tests with short heartbeats or broken networks, which would disturb each other. */
-const quiet = below('gate', 'networks');
+const quiet = below('processes/faults', 'processes/networks');
 
 /** Tests with real processes and servers, and others that take long. */
 const long = [
-  ...below('long', 'integration', 'docs'),
+  ...below('processes/{cluster,commands,console,entities,web}', 'manual/programs', 'campaigns'),
   'test/durable/{store/postgres/*,entities/store-outage,ownership/postgres}.test.ts',
   'test/console/drawing/own-charts.test.ts',
   'test/actors/association/resync.test.ts',

@@ -5,7 +5,13 @@ import { readOptions, whole } from '../../harness/options.mjs';
 const { seconds } = readOptions({ seconds: whole(120, { max: 86_400 }) });
 const { status } = await run(
   process.execPath,
-  ['node_modules/vitest/vitest.mjs', 'run', '--project', 'gate-quiet', 'test/gate/flap.test.ts'],
+  [
+    'node_modules/vitest/vitest.mjs',
+    'run',
+    '--project',
+    'gate-quiet',
+    'test/processes/faults/flap.test.ts',
+  ],
   { stdio: 'inherit', env: { ...process.env, CHARTMESH_FLAP_MS: String(seconds * 1_000) } },
 );
 process.exitCode = status ?? 1;

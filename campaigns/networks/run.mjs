@@ -12,9 +12,11 @@ const values = readOptions({
   seed: whole(1, { min: 0 }),
   record: flag,
 });
-const files = values.loss ? ['loss.test.ts'] : readdirSync('test/networks').filter(isTest);
+const files = values.loss
+  ? ['loss.test.ts']
+  : readdirSync('test/processes/networks').filter(isTest);
 const { lines, outcome } = await measureTests(
-  files.map((file) => `test/networks/${file}`),
+  files.map((file) => `test/processes/networks/${file}`),
   {
     CHARTMESH_NETWORKS: 'full',
     CHARTMESH_SEED: String(values.seed),

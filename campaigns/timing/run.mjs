@@ -11,7 +11,7 @@ import { LIMITS } from './limits.mjs';
 const { busy } = readOptions({ busy: flag, record: flag });
 
 /** In these folders, the waits of each test are held to their usual times. */
-const REAL_TIME = /^test\/(?:gate|integration|networks)\//;
+const REAL_TIME = /^test\/processes\/(?:cluster|faults|networks)\//;
 const files = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .map((file) => `test/${file}`)
   .filter((file) => file.endsWith('.test.ts'))

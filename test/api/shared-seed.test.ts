@@ -4,7 +4,7 @@ import { createSimulation } from '../../src/testing/index.ts';
 import { balanced, isWhole, startsMs } from './balanced-nodes.ts';
 
 describe('nodes behind a load balancer', () => {
-  // `test/long` makes a hundred starts.
+  // `test/processes/cluster/shared-seed.test.ts` makes a hundred starts.
   it('become one cluster within half a minute', { tags: 'slow' }, async () => {
     expect((await startsMs(2)).filter((ms) => ms >= 30_000)).toEqual([]);
   });

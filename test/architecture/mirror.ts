@@ -4,8 +4,8 @@ import { partOf } from './layers.ts';
 
 /** Folders without a counterpart in `src/`: tests of whole parts, and what tests share. */
 const OWN_FOLDERS = [
-  ...['architecture', 'compatibility', 'contract', 'docs', 'examples', 'gate', 'integration'],
-  ...['long', 'networks', 'package', 'readme', 'seeds', 'simulation', 'support', 'types'],
+  ...['architecture', 'campaigns', 'compatibility', 'contract', 'examples', 'manual', 'package'],
+  ...['processes', 'seeds', 'simulation', 'support', 'types'],
   ...['durable/entities', 'durable/executor/machines', 'durable/store/format-1'],
   'durable/store/format-2',
   'durable/store/format-3',

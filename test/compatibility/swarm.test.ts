@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { folderWith } from '../docs/load-source.ts';
+import { folderWith } from '../manual/programs/load-source.ts';
 import { Program } from '../support/program.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';

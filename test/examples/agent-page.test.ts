@@ -5,7 +5,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import { connect, createServer as createProxy, type Socket } from 'node:net';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import { replaced, sourceOf } from '../docs/load-source.ts';
+import { replaced, sourceOf } from '../manual/programs/load-source.ts';
 import { frameworkProject } from '../package/framework-project.ts';
 import { packedTarball } from '../package/packed.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';

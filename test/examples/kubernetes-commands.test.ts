@@ -1,7 +1,7 @@
 // @module-tag full
 /**
  * The commands of docs/guides/kubernetes.md, as written. The API server has no worker nodes, so it starts
- * no pod: this test starts the image, and test/networks/kubernetes.test.ts simulates a rolling
+ * no pod: this test starts the image, and test/processes/networks/kubernetes.test.ts simulates a rolling
  * update.
  */
 import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';

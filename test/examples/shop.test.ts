@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { blockOf } from '../../harness/manual/blocks.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
-import { blockInComments } from '../docs/comments.ts';
+import { blockInComments } from '../manual/programs/comments.ts';
 import { ROOT } from '../package/packed.ts';
 import { Program } from '../support/program.ts';
 import { describeSqlite } from '../support/sqlite.ts';

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { deadLinks } from '../../scripts/site/dead-links.mjs';
 import { omittedPages } from '../../scripts/site/sidebar.mjs';
-import { folderWith } from '../docs/load-source.ts';
+import { folderWith } from '../manual/programs/load-source.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { Program } from '../support/program.ts';
 import { ROOT } from './packed.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { blockOf } from '../../harness/manual/blocks.ts';
-import { replaced } from '../docs/load-source.ts';
+import { replaced } from '../manual/programs/load-source.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program, type ProgramOptions } from '../support/program.ts';
 

@@ -1,4 +1,4 @@
-/** A sample of the campaign; `test/long/sim.test.ts` runs more of it, and `npm run sim` all. */
+/** A sample of the campaign; `test/campaigns/sim.test.ts` runs more of it, and `npm run sim` all. */
 import { expect, it } from 'vitest';
 import { gather } from './gathering.ts';
 import { planOf } from './plan.ts';

@@ -1,5 +1,5 @@
 /**
- * What the compiler infers for sequences. `test/docs/sequence-errors.test.ts` has what it refuses.
+ * What the compiler infers for sequences. `test/manual/programs/sequence-errors.test.ts` has what it refuses.
  */
 
 import { defineKind } from 'chartmesh/durable';

@@ -1,4 +1,4 @@
-/** What `move` says before it connects. test/long/move.test.ts has real databases. */
+/** What `move` says before it connects. test/processes/commands/move.test.ts has real databases. */
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { callProgram } from '../../support/call-program.ts';

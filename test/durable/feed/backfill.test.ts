@@ -1,4 +1,4 @@
-/** `backfill` on simulated nodes. test/long/backfill.test.ts has the databases. */
+/** `backfill` on simulated nodes. test/processes/entities/backfill.test.ts has the databases. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';

@@ -1,7 +1,7 @@
 /** Large records are compressed with LZ4, unless the user has chosen a method. */
 import type pg from 'pg';
 import { expect, test } from 'vitest';
-import { blockInComments } from '../../../docs/comments.ts';
+import { blockInComments } from '../../../manual/programs/comments.ts';
 import { describePgBouncer, describePostgres } from '../../../support/postgres-server.ts';
 import { newRecord } from '../contract.ts';
 import { LIFE, read, usePostgres } from './lab.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { DueEntity } from '../../../../src/durable/store/entity-store.ts';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
-import { blockInComments } from '../../../docs/comments.ts';
+import { blockInComments } from '../../../manual/programs/comments.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
 import { usePostgres } from './lab.ts';
 

@@ -1,0 +1,101 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, test } from 'vitest';
+import { blockOf, fencesOf, PAGES } from '../../../harness/manual/blocks.ts';
+import {
+  anchors,
+  backticked,
+  localLinks,
+  section,
+  tableRows,
+} from '../../../harness/manual/markdown.ts';
+import { FIXED } from '../../../src/limits.ts';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const read = (path: string) => readFileSync(join(root, path), 'utf8');
+const { scripts, version } = packageFile();
+
+describe.each(PAGES)('%s', (page) => {
+  test('links to files and headings that exist', () => {
+    const dead = localLinks(read(page)).filter(({ path, anchor }) => {
+      const target = path === '' ? page : join(dirname(page), path);
+      if (!existsSync(join(root, target))) return true;
+      return anchor !== '' && !anchors(read(target)).includes(anchor);
+    });
+    expect(dead).toEqual([]);
+  });
+
+  // The formatter makes a list of a line that begins with a plus or a minus.
+  test('begins no list within a sentence', () => {
+    const text = read(page).replace(/^```[\s\S]*?^```$/gm, '');
+    expect(text.match(/^(?![#|]).*[^.:\n]\n\n- .*$/gm)).toBeNull();
+  });
+
+  test('names scripts that exist', () => {
+    const named = [...read(page).matchAll(/npm run ([\w:]+)/g)].map((match) => match[1] ?? '');
+    expect(named.filter((name) => !(name in scripts))).toEqual([]);
+  });
+
+  test('names files of the project that exist', () => {
+    const paths = backticked(read(page)).filter((text) =>
+      /^(?:src|test|examples|docs|scripts|bench|campaigns)\/[\w./-]*$/.test(text),
+    );
+    expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+  });
+});
+
+test('ARCHITECTURE.md shows the layers that are checked', () => {
+  const drawn = blockOf('ARCHITECTURE.md', '-> sharding ->');
+  const layers = drawn.split(/->|,|[{}\s]/).filter((word) => word !== '');
+  const present = readdirSync(join(root, 'src'))
+    .filter((name) => name !== 'README.md')
+    .map((name) => name.replace(/\.ts$/, ''));
+  expect(present.filter((name) => !layers.includes(name))).toEqual([]);
+
+  const described = tableRows(section(read('ARCHITECTURE.md'), 'Layers')).flatMap(([folder = '']) =>
+    backticked(folder).map((name) => name.replace(/\.ts$|\/$/, '')),
+  );
+  expect([...described, 'index'].sort()).toEqual([...layers].sort());
+});
+
+test('ARCHITECTURE.md names folders, files and classes that exist', () => {
+  const page = read('ARCHITECTURE.md');
+  const paths = ['Sub-folders', 'Files that are hard to find'].flatMap((heading) =>
+    tableRows(section(page, heading)).flatMap((cells) => backticked(cells.join(' '))),
+  );
+  const files = paths.filter((path) => path.includes('/'));
+  expect(files.length).toBeGreaterThan(20);
+  expect(files.filter((path) => !existsSync(join(root, 'src', path)))).toEqual([]);
+
+  const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' });
+  const text = sources.filter((name) => name.endsWith('.ts')).map((name) => read(`src/${name}`));
+  const declared = [...text.join().matchAll(/\b(?:class|interface|const) (\w+)/g)];
+  const known = new Set(declared.map(([, name]) => name));
+  const diagrams = fencesOf('ARCHITECTURE.md')
+    .map(({ code }) => code)
+    .join();
+  const named = [
+    ...backticked(page).filter((code) => /^[A-Z][a-z]+[A-Za-z]*$/.test(code)),
+    ...(diagrams.match(/\b(?:[A-Z][a-z]+){2,}\b/g) ?? []),
+  ];
+  expect(named.length).toBeGreaterThan(10);
+  expect(named.filter((name) => !known.has(name))).toEqual([]);
+});
+
+test('SECURITY.md says how much a node reads before authentication', () => {
+  const bytes = FIXED.maxPreAuthFrameBytes.toLocaleString('en');
+  expect(read('SECURITY.md').replace(/\s+/g, ' ')).toContain(`at most ${bytes} bytes each`);
+});
+
+test('CHANGELOG.md begins with the version of the package, or with unreleased changes', () => {
+  const [heading] = /^## .*/m.exec(read('CHANGELOG.md')) ?? [];
+  expect([`## [${version}]`, '## Unreleased']).toContain(heading);
+});
+
+function packageFile(): { readonly scripts: object; readonly version: string } {
+  const parsed: unknown = JSON.parse(read('package.json'));
+  const scripts: unknown = Reflect.get(Object(parsed), 'scripts');
+  const version: unknown = Reflect.get(Object(parsed), 'version');
+  return { scripts: Object(scripts), version: String(version) };
+}

@@ -1,0 +1,135 @@
+/**
+ * The README and the introductory pages: their programs run as written, and their limits and
+ * figures are those of the code and of the other pages.
+ */
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+import type { AnyStateNode } from 'xstate';
+import { blockOf } from '../../../harness/manual/blocks.ts';
+import { backticked, section, tableRows } from '../../../harness/manual/markdown.ts';
+import { FIXED, LIMITS } from '../../../src/limits.ts';
+import { clusterMachine } from '../../../src/machines/cluster.ts';
+import { peerMachine } from '../../../src/machines/peer.ts';
+import { freePort } from '../../support/free-port.ts';
+import { runProgram } from './run-program.ts';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
+const readme = read('README.md');
+
+test('the cluster of the README prints what the README shows', { tags: 'slow' }, async () => {
+  const source = blockOf('README.md', '// cluster.mjs');
+  const session = blockOf('README.md', '$ node cluster.mjs')
+    .replaceAll(/\b4001\b/g, `${await freePort()}`)
+    .replaceAll(/\b4002\b/g, `${await freePort()}`);
+  const [first = '', second = ''] = session.match(/(?<=^\$ node cluster\.mjs ).*(?= &)/gm) ?? [];
+  const env = { ...process.env, CHARTMESH_SECRET: 'as long as a secret ought to be' };
+  const a = runProgram(source, { args: first.split(' '), env });
+  await a.until(/running/);
+  const b = runProgram(source, { args: second.split(' '), env });
+  await b.until(/^up: /m);
+  a.child.kill('SIGTERM');
+  await b.until(/^down: .*\n/m);
+  expect(b.stdout).toBe(session.replace(/^\$ .*\n/gm, ''));
+  expect([await a.exit(), a.stderr, b.stderr]).toEqual([0, '', '']);
+});
+
+test('the first service of the guide prints what its page shows', { tags: 'slow' }, async () => {
+  const source = blockOf('docs/cluster/services.md', '// greet.mjs');
+  const session = blockOf('docs/cluster/services.md', '$ node greet.mjs')
+    .replaceAll(/\b4003\b/g, `${await freePort()}`)
+    .replaceAll(/\b4004\b/g, `${await freePort()}`);
+  const [first = '', second = ''] = session.match(/(?<=^\$ node greet\.mjs )[^&\n]*\d/gm) ?? [];
+  const env = { ...process.env, CHARTMESH_SECRET: 'as long as a secret ought to be' };
+  const greeter = runProgram(source, { args: first.split(' '), env });
+  await greeter.until(/ready\n/);
+  const caller = runProgram(source, { args: second.split(' '), env });
+  expect(await caller.exit(), caller.log).toBe(0);
+  expect(greeter.stdout + caller.stdout).toBe(session.replace(/^\$ .*\n/gm, ''));
+});
+
+test('each arrow in the charts of the README is a transition of a node', () => {
+  const pathOf = (node: AnyStateNode) => node.path;
+  const arrowsOf = (node: AnyStateNode): string[] => {
+    const transitions = [...node.transitions.values(), node.always ?? []].flat();
+    const targets = transitions.flatMap(({ target = [] }) => target.flatMap(pathOf));
+    return [
+      ...node.path.flatMap((from) => targets.map((to) => `${from} --> ${to}`)),
+      ...Object.values(node.states).flatMap(arrowsOf),
+    ];
+  };
+  const real = [clusterMachine.root, peerMachine.root].flatMap(arrowsOf);
+  const drawn = blockOf('README.md', 'stateDiagram').match(/\w+ --> \w+/g) ?? [];
+  expect(drawn).toHaveLength(10);
+  expect(drawn.filter((arrow) => !real.includes(arrow))).toEqual([]);
+});
+
+test('the README names the supported versions of XState and RxJS', () => {
+  const { xstate, rxjs } = JSON.parse(read('package.json')).peerDependencies;
+  const text = section(readme, 'Installing').replace(/\s+/g, ' ');
+  expect(text).toContain(xstate.replace(/^\^((\d+)\..*)/, 'XState $2, from $1'));
+  expect(text).toContain(rxjs.replace(/^\^((\d+)\..*)/, 'RxJS $2, from $1'));
+});
+
+test('the page on installing lists what can be imported', () => {
+  const listed = tableRows(read('docs/start/installing.md')).map(
+    ([path = '']) => backticked(path)[0],
+  );
+  const { exports }: { readonly exports: object } = JSON.parse(read('package.json'));
+  const modules = Object.keys(exports).filter((path) => !path.endsWith('.json'));
+  expect(listed.sort()).toEqual(modules.map((path) => path.replace('.', 'chartmesh')).sort());
+});
+
+test('the limits that the page on scaling names are the limits', () => {
+  const text = read('docs/production/scaling.md').replace(/\s+/g, ' ');
+  expect(text).toContain(
+    `${LIMITS.maxNodes.toLocaleString('en')} known nodes, ` +
+      `${FIXED.maxRecordBytes / 1_024} KiB in each chunk of a message, ` +
+      `${LIMITS.maxPendingHandshakes} handshakes at once`,
+  );
+});
+
+test('each headline figure of the README is a ratio of two rates in docs/internals/performance.md', () => {
+  const tables = read('docs/internals/performance.md').split('\n\n').map(tableRows);
+  const rateOf = (cell = '') => Number(cell.replaceAll(',', '').replace(/k$/, 'e3'));
+  const ratiosTo = (rival: string) =>
+    tables.flatMap((rows) => {
+      const [ours = [], theirs = []] = ['chartmesh', rival].map((name) =>
+        rows.find(([first]) => first?.startsWith(name)),
+      );
+      return ours.map((cell, column) => rateOf(cell) / rateOf(theirs[column]));
+    });
+  const text = section(readme, 'Performance').replace(/ *\n +/g, ' ');
+  /** Each figure as the name of the alternative, and the rate of chartmesh divided by its rate. */
+  const ratioIn = (claim: string, name: string) => {
+    const [, faster, factor] = /^(.*) is ([\d.]+) times as fast$/.exec(claim) ?? [];
+    return { name, ratio: faster === name ? 1 / Number(factor) : Number(factor) };
+  };
+  const figures = text
+    .split('\n\n')
+    .flatMap(tableRows)
+    .flatMap(([, name = '', ...claims]) => claims.map((claim) => ratioIn(claim, name)));
+  expect(figures).toHaveLength(10);
+  for (const name of ['BullMQ on PostgreSQL', 'BullMQ on Redis', 'Graphile Worker']) {
+    const claim = new RegExp(`${name} is [\\d.]+ times as fast(?=[,.])`).exec(text)?.[0] ?? '';
+    figures.push(ratioIn(claim, name));
+  }
+  const calls = /(\d+) times as fast as calls in the framework moleculer/.exec(text)?.[1];
+  figures.push({ name: 'moleculer', ratio: Number(calls) });
+  // Both pages round their figures.
+  const unfounded = figures.filter(
+    ({ name, ratio }) => !ratiosTo(name).some((found) => Math.abs(found / ratio - 1) < 0.06),
+  );
+  expect(unfounded).toEqual([]);
+});
+
+test('the figures of topics in the README are ratios of the published rates', () => {
+  const rateOf = (cell = '') => Number.parseInt(cell.replaceAll(',', ''), 10);
+  const [three, ten] = tableRows(section(read('docs/internals/performance.md'), 'Topics')).map(
+    ([, ours, redis]) => (rateOf(ours) / rateOf(redis)).toFixed(1),
+  );
+  expect(readme.replace(/\s+/g, ' ')).toContain(
+    `${three} times as fast as Redis pub/sub among three processes, and ${ten} times as fast among ten`,
+  );
+});

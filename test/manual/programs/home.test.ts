@@ -1,0 +1,43 @@
+/** The home page of the site: its program does what the page says. */
+import { expect, test } from 'vitest';
+import { blockOf } from '../../../harness/manual/blocks.ts';
+import { describeSqlite } from '../../support/sqlite.ts';
+import { runFiles } from '../pages/run-program.ts';
+import { folderWith, replaced } from './load-source.ts';
+
+const program = blockOf('docs/home.md', '// shop.ts');
+const TO_THE_END = `
+  await order.result();
+  console.log((await order.snapshot())?.value);
+  await Cluster.stop();`;
+
+describeSqlite('the program of the home page', () => {
+  test('charges the order, and does not charge it again when it is repeated', async () => {
+    const cwd = folderWith({});
+    for (const printed of [/^charging with the key orders\/o-17\S+\npaid\n$/, /^paid\n$/]) {
+      const shop = runFiles({ 'shop.ts': program + TO_THE_END }, 'shop.ts', { cwd });
+      expect([await shop.exit(), shop.stdout, shop.stderr]).toEqual([
+        0,
+        expect.stringMatching(printed),
+        '',
+      ]);
+    }
+  });
+
+  test('continues the charge of a killed process with the same key', async () => {
+    const cwd = folderWith({});
+    const hanging = replaced(program, /console\.log\(`.*`\)/, 'new Promise(() => $&)');
+    const killed = runFiles({ 'shop.ts': hanging }, 'shop.ts', { cwd });
+    await killed.until(/charging.*\n/);
+    killed.child.kill('SIGKILL');
+    await killed.exit();
+
+    const next = runFiles({ 'shop.ts': program + TO_THE_END }, 'shop.ts', { cwd });
+    expect(await next.exit(), next.log).toBe(0);
+    expect(next.stdout).toBe(`${killed.stdout}paid\n`);
+  });
+});
+
+test('the trace of the home page is that of the tutorial, whose test runs it', () => {
+  expect(blockOf('docs/home.md', 'Violated')).toBe(blockOf('docs/start/tutorial.md', 'Violated'));
+});

@@ -1,0 +1,87 @@
+/** The programs of docs/production run as they are written. */
+import { expect, onTestFinished, test } from 'vitest';
+import { blockOf, everyBlockOf } from '../../../harness/manual/blocks.ts';
+import { freePort } from '../../support/free-port.ts';
+import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
+import { describeSqlite } from '../../support/sqlite.ts';
+import { runFiles } from '../pages/run-program.ts';
+import { replaced } from './load-source.ts';
+
+const run = (source: string, variables = {}) =>
+  runFiles({ 'main.ts': source }, 'main.ts', { env: { ...process.env, ...variables } });
+
+const get = (port: number, path: string) => fetch(`http://127.0.0.1:${port}${path}`);
+
+/** A service listens on all interfaces, which a test must not. */
+function onLoopback(source: string): string {
+  const node = replaced(source, 'Cluster.start({', "$& host: '127.0.0.1',");
+  return replaced(node, /(?<=listen\()\w+/, "$&, '127.0.0.1'");
+}
+
+test('deploys: a running step finishes once while its node stops', async () => {
+  const program = run(blockOf('docs/production/deploys.md', 'startNode'));
+  expect(await program.exit(), program.log).toBe(0);
+  expect([program.stdout]).toEqual(everyBlockOf('docs/production/deploys.md', 'text'));
+  expect(program.stderr).toBe('');
+});
+
+describeSqlite('monitoring', () => {
+  test('serves its health, and counts an order that is stuck', async () => {
+    const [metrics, health] = [await freePort(), await freePort()];
+    const source = onLoopback(blockOf('docs/production/monitoring.md', 'PrometheusExporter'))
+      .replace('port: 9464', `host: '127.0.0.1', port: ${metrics}`)
+      .replace('8080', `${health}`)
+      .replace('600_000', '1');
+    const program = run(`${source} await orders.create('o-1'); console.log('created');`);
+    await program.until(/created/);
+    await expect
+      .poll(async () => (await get(metrics, '/metrics')).text())
+      .toMatch(/^chartmesh_entity_stuck\{entity="orders",state="packing".*\} 1$/m);
+    expect((await get(health, '/readyz')).status).toBe(200);
+  });
+});
+
+describePostgres('on PostgreSQL', () => {
+  async function startServer() {
+    const server = await PostgresServer.start();
+    onTestFinished(() => server.stop());
+    const { host, user } = server.options;
+    return { server, urlOf: (name: string) => `postgres://${user}@/${name}?host=${host}` };
+  }
+
+  test('checklist: two nodes become ready, refuse staging, and stop at SIGTERM', async () => {
+    const { urlOf } = await startServer();
+    const source = onLoopback(blockOf('docs/production/checklist.md', 'healthHandler'));
+    const shared = { DATABASE_URL: urlOf('postgres'), CHARTMESH_SECRET: 'x'.repeat(32) };
+    const nodes = [];
+    for (const port of [await freePort(), await freePort()]) {
+      nodes.push(run(source, { ...shared, DEPLOY_ENV: 'production', PORT: `${port}` }));
+      await expect.poll(async () => (await get(port, '/readyz')).status).toBe(200);
+    }
+    const staging = run(source, { ...shared, DEPLOY_ENV: 'staging' });
+    expect(await staging.exit(), staging.log).toBe(1);
+    expect(staging.stderr).toContain("reason: 'environment'");
+    for (const node of nodes) {
+      node.child.kill('SIGTERM');
+      expect(await node.exit(), node.log).toBe(0);
+    }
+  });
+
+  test('scaling: two kinds in two databases exchange a message', async () => {
+    const { server, urlOf } = await startServer();
+    await server.tool('createdb', ['parcels']);
+    const program = run(blockOf('docs/production/scaling.md', 'PARCELS_URL'), {
+      ORDERS_URL: urlOf('postgres'),
+      PARCELS_URL: urlOf('parcels'),
+    });
+    expect(await program.exit(), program.log).toBe(0);
+    expect(program.stdout).toBe(blockOf('docs/production/scaling.md', 'orders/o-1 pack'));
+    expect(program.stderr).toBe('');
+    const query = 'select kind from chartmesh.chartmesh_entity';
+    const kindsIn = (name: string) => server.tool('psql', ['-At', '-d', name, '-c', query]);
+    expect([await kindsIn('postgres'), await kindsIn('parcels')]).toEqual([
+      'orders\n',
+      'parcels\n',
+    ]);
+  });
+});

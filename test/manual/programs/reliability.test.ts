@@ -1,0 +1,191 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { COMMANDS } from '../../../harness/commands.mjs';
+import { section, tableRows } from '../../../harness/manual/markdown.ts';
+import { provenance, releaseOf } from '../../../harness/provenance.mjs';
+import {
+  crashed,
+  hasFailed,
+  notOfRelease,
+  outdated,
+  PAGE_PATH,
+  recordedFigures,
+  reliabilityPage,
+} from '../../../scripts/reliability.ts';
+import { runProgram } from '../pages/run-program.ts';
+import { folderWith } from './load-source.ts';
+
+const recorded = recordedFigures();
+const MEASURED = { version: '1.2.0', commit: 'abc123', source: 'def456' };
+const racesWith = (changes: Partial<typeof MEASURED>) =>
+  recorded
+    .filter(({ name }) => name === 'races')
+    .map((each) => ({ ...each, ...MEASURED, ...changes }));
+const races = racesWith({});
+
+test('docs/internals/reliability.md is made of the figures that were recorded', () => {
+  const advice =
+    'docs/internals/reliability.md is stale: run `npm run docs:reliability` and commit it';
+  expect(readFileSync(PAGE_PATH, 'utf8'), advice).toBe(reliabilityPage(recorded));
+});
+
+test('a release has only passed results of its own version', () => {
+  const results = releaseOf() === null ? [] : recorded;
+  const others = notOfRelease(results, provenance().version);
+  const advice =
+    'CHANGELOG.md has no section "Unreleased", so this commit is a release: add that section, or ' +
+    'run `npm run campaign -- all --record` and commit the results';
+  expect(
+    others.map(({ name, version, commit }) => `${name}: ${version} (${commit})`),
+    advice,
+  ).toEqual([]);
+  expect(results.filter(hasFailed).map(({ name }) => name)).toEqual([]);
+});
+
+test.each([
+  [{}, true, true],
+  [{ commit: '789abc' }, true, true],
+  [{ source: '789abc' }, true, true],
+  [{ version: '1.1.0' }, false, false],
+  [{ version: 'after 1.2.0' }, false, false],
+  [{ commit: 'abc123+' }, false, false],
+  [{ commit: 'unknown' }, false, false],
+])(
+  'a result with %j counts for 1.2.0: %s, and need not be repeated: %s',
+  (changes, counts, isKept) => {
+    expect(notOfRelease(racesWith(changes), '1.2.0')).toHaveLength(counts ? 0 : 1);
+    expect(outdated(racesWith(changes), MEASURED)).toHaveLength(isKept ? 0 : 1);
+  },
+);
+
+test('a failed campaign is repeated only after a change of the sources', () => {
+  const failed = races.map((figures) => crashed(figures, 1));
+  expect(outdated(failed, MEASURED)).toHaveLength(0);
+  expect(outdated(failed, { ...MEASURED, source: '789abc' })).toHaveLength(1);
+});
+
+describe('the code that a campaign measures', () => {
+  function checkout(changelog: string) {
+    const folder = folderWith({
+      'CHANGELOG.md': `# Changelog\n\n${changelog}\n\n## [1.1.0]\n`,
+      'package.json': '{ "version": "1.2.0" }',
+      'src/index.ts': 'one',
+      'docs/figures/races.json': 'one',
+    });
+    const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
+    const git = (...args: string[]) =>
+      execFileSync('git', [...author, ...args], { cwd: folder, stdio: 'pipe' });
+    const commit = () => {
+      git('add', '.');
+      git('commit', '--no-gpg-sign', '--message', 'Change');
+    };
+    git('init');
+    commit();
+    return { folder, commit };
+  }
+
+  test.each([
+    ['## [1.2.0]', '1.2.0', '1.2.0'],
+    ['## Unreleased', null, 'after 1.1.0'],
+    ['## [Unreleased]\n\n## [1.2.0]', null, 'after 1.2.0'],
+  ])('with %j in the changelog is the release %s, and the version %j', (text, release, version) => {
+    const { folder } = checkout(text);
+    expect([releaseOf(folder), provenance(folder).version]).toEqual([release, version]);
+  });
+
+  test('stays the same when results are written and committed, and changes with src/', () => {
+    const { folder, commit } = checkout('## [1.2.0]');
+    const first = provenance(folder);
+    expect(first.commit).toMatch(/^[0-9a-f]{7,}$/);
+
+    writeFileSync(`${folder}/docs/figures/races.json`, 'two');
+    expect(provenance(folder)).toEqual(first);
+    commit();
+    expect(provenance(folder).source).toBe(first.source);
+
+    writeFileSync(`${folder}/src/index.ts`, 'two');
+    expect(provenance(folder).commit).toMatch(/\+$/);
+    commit();
+    expect(provenance(folder).source).not.toBe(first.source);
+  });
+});
+
+test('every recorded campaign can be repeated by the command it names', () => {
+  for (const { command } of recorded) {
+    const [, script = '', name = ''] = /^npm run (\w+)(?: -- (\w[\w-]*))?/.exec(command) ?? [];
+    expect(Object.keys(COMMANDS[script] ?? {}), command).toContain(name);
+  }
+});
+
+test('a campaign has one row under its guarantee: the test, the result, the version and the command', () => {
+  expect(tableRows(section(reliabilityPage(races), 'Membership converges'))).toEqual([
+    [
+      'Two nodes dial each other simultaneously, 10,000 times',
+      '**passed** 7 of 7; races without exactly one session: 0',
+      '',
+      '1.2.0 at abc123',
+      '`campaign -- races`',
+    ],
+  ]);
+});
+
+test('a row says that its code had uncommitted changes', () => {
+  expect(reliabilityPage(racesWith({ commit: 'abc123+' }))).toContain('| 1.2.0, modified |');
+});
+
+test('a slow run passes, and its row has the rounded time without a goal', () => {
+  const slow = { goal: 'at most 5 s', measured: '5,437.5 ms', ok: false };
+  const failed = races.map((figures) => ({
+    ...figures,
+    rows: figures.rows.map((row) => (row.what === 'the slowest race' ? { ...row, ...slow } : row)),
+  }));
+  expect(reliabilityPage(failed)).toContain(
+    '| **passed** 7 of 7; races without exactly one session: 0 | the slowest race: 5,400 ms |',
+  );
+  expect(failed.map(hasFailed)).toEqual([false]);
+});
+
+const LOST = { what: 'events lost', goal: 'none', measured: '2', ok: false };
+const SLOW = { what: 'the slowest ask', goal: 'at most 250 ms', measured: '560 ms', ok: false };
+const EARLY = { what: 'first nodeDown', goal: 'at least 900 ms', measured: '17 ms', ok: false };
+
+test('a broken guarantee fails its campaign, and is named', () => {
+  const failed = races.map((figures) => ({ ...figures, rows: [...figures.rows, LOST] }));
+  expect(reliabilityPage(failed)).toContain(
+    '| **failed** 1 of 8; races without exactly one session: 0; events lost: 2 (goal: none) |',
+  );
+  expect(failed.map(hasFailed)).toEqual([true]);
+});
+
+test('a campaign that has crashed is shown as failed, without its earlier figures', () => {
+  const failed = races.map((figures) => crashed(figures, 'SIGKILL'));
+  expect(reliabilityPage(failed)).toContain(
+    '| **failed** 1 of 1; exit status of the campaign: SIGKILL (goal: 0) |  | 1.2.0 at abc123 |',
+  );
+  expect(failed.map(hasFailed)).toEqual([true]);
+});
+
+test.each([
+  [1, 'FAILED', { rows: [LOST] }],
+  [1, 'FAILED', { rows: [EARLY] }],
+  [0, 'figure, above its goal', { rows: [SLOW] }],
+  [1, 'FAILED', { rows: [SLOW], judgesSpeed: true }],
+])('a report exits with %i, and says %j, for %j', async (code, result, figures) => {
+  const program = runProgram(`
+    import { report } from '../../../harness/report.mjs';
+    report(${JSON.stringify({ name: 'new', title: 'A new campaign', ...figures })});
+  `);
+  expect(await program.exit(), program.log).toBe(code);
+  expect(program.stdout).toContain(result);
+});
+
+test('a campaign without a summary shows its title, and counts its goals', () => {
+  const unknown = races.map((figures) => ({ ...figures, name: 'new', title: 'A new campaign' }));
+  expect(reliabilityPage(unknown)).toContain('| A new campaign | **passed** 7 of 7 |');
+});
+
+test('a summary that names a goal which was not recorded is an error', () => {
+  const others = races.map((figures) => ({ ...figures, name: 'rotation' }));
+  expect(() => reliabilityPage(others)).toThrow('rotation.json has no row with');
+});

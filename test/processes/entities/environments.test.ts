@@ -1,0 +1,169 @@
+/** The option `environment`, the command `adopt`, and a kind that has changed its store. */
+import { copyFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { blockOf } from '../../../harness/manual/blocks.ts';
+import {
+  check,
+  defineKind,
+  type EntityStore,
+  entities,
+  migrateAll,
+  postgresStore,
+  sqliteStore,
+} from '../../../src/durable/index.ts';
+import { systemClock } from '../../../src/system/clock.ts';
+import { usePostgres } from '../../durable/store/postgres/lab.ts';
+import { callProgram } from '../../support/call-program.ts';
+import { LocalNode } from '../../support/local-node.ts';
+import { describePostgres } from '../../support/postgres-server.ts';
+import { describeSqlite, newFile } from '../../support/sqlite.ts';
+
+const kind = defineKind({ name: 'orders', machine: createMachine({}) });
+
+interface Database {
+  /** The value for `--store`. */
+  readonly address: string;
+  readonly store: EntityStore;
+  copy(): Promise<Database>;
+}
+
+async function createOrder(store: EntityStore, environment?: string): Promise<void> {
+  const { cluster } = await LocalNode.start({ store, environment });
+  await entities(cluster, kind).create('o-1', undefined, { timeoutMs: 60_000 });
+  await cluster.stop();
+}
+
+function onEachDatabase(newDatabase: () => Promise<Database>): void {
+  test('a copy is refused by other environments until it is adopted', async () => {
+    const original = await newDatabase();
+    await createOrder(original.store, 'production');
+    const { store, address } = await original.copy();
+    await expect(LocalNode.start({ store, environment: 'staging' })).rejects.toThrow(
+      'it belongs to the environment "production", and this node has "staging"',
+    );
+    await expect(LocalNode.start({ store })).rejects.toMatchObject({
+      message: expect.stringContaining('has no `environment`'),
+      hint: expect.stringContaining('chartmesh adopt'),
+      retryable: false,
+    });
+    const { cluster } = await LocalNode.start({ nodeName: 'own', environment: 'staging' });
+    const asOwnStore = entities(cluster, kind, { store }).started;
+    await expect(asOwnStore).rejects.toMatchObject({ reason: 'environment' });
+
+    const [, , ...words] = blockOf('docs/production/databases.md', 'chartmesh adopt')
+      .trim()
+      .split(' ');
+    const args = words.map((word) => (word === '"$STAGING_STORE"' ? address : word));
+    expect(await callProgram(args.slice(0, -1), {})).toMatchObject({ code: 2 });
+    expect(await callProgram(args, {})).toMatchObject({ code: 0 });
+    const open = async (on: EntityStore, environment: string | null) =>
+      (await on.open('default', systemClock, { environment })).close();
+    await open(store, 'staging');
+    await expect(open(store, 'production')).rejects.toThrow('environment "staging"');
+    await open(original.store, 'production');
+
+    await callProgram(['adopt', '--store', address, '--yes'], {});
+    await open(store, null);
+  });
+
+  test.each(['staging', undefined])(
+    'a node of the environment %s cannot post to the store of another',
+    async (environment) => {
+      const { store } = await newDatabase();
+      await createOrder(store, 'production');
+      const { cluster } = await LocalNode.start({ nodeName: 'own', environment });
+      const orders = entities(cluster, kind, { store });
+      await expect(orders.started).rejects.toMatchObject({ reason: 'environment' });
+      await expect(orders.get('o-1').post({ type: 'pay' })).rejects.toMatchObject({
+        delivered: 'no',
+        cause: { reason: 'environment' },
+      });
+    },
+  );
+
+  test('commands, `check` and `migrateAll` need no environment', async () => {
+    const { store, address } = await newDatabase();
+    await createOrder(store, 'production');
+    const { stdout } = await callProgram(['ls', 'entities', 'orders', '--store', address], {});
+    expect(stdout).toContain('o-1');
+    const next = defineKind({ name: 'orders', machine: kind.machine, index: { all: () => 'x' } });
+    expect(await check(next, { store })).toMatchObject({ ok: true, total: 1 });
+    expect(await migrateAll(next, { store })).toMatchObject({ ok: true, migrated: 1 });
+    await expect(LocalNode.start({ store })).rejects.toThrow('environment "production"');
+  });
+
+  test('a guest stores no environment', async () => {
+    const { store } = await newDatabase();
+    for (const options of [{}, { environment: 'laptop', mustExist: true }]) {
+      await (await store.open('default', systemClock, options)).close();
+    }
+    const opened = store.open('default', systemClock, { environment: 'production' });
+    await expect(opened.then((session) => session.close())).resolves.toBeUndefined();
+  });
+
+  test("entities that a kind has left in the cluster's store are reported", async () => {
+    const [main, own] = [await newDatabase(), await newDatabase()];
+    await createOrder(main.store);
+    const { cluster } = await LocalNode.start({ store: main.store });
+    const reports: string[] = [];
+    cluster.events$.subscribe((event) => {
+      if (event.type === 'entity.troubled') reports.push(`${event.entity} ${event.code}`);
+    });
+    await entities(cluster, kind, { store: { ...main.store } }).started;
+    await entities(cluster, { name: 'new', machine: kind.machine, store: own.store }).started;
+    expect(reports).toEqual([]);
+    entities(cluster, kind, { store: own.store, ifServed: 'replace' });
+    await expect.poll(() => reports).toEqual(['orders ENTITIES_LEFT_BEHIND']);
+  });
+}
+
+describePostgres('environments on PostgreSQL', () => {
+  const lab = usePostgres();
+  const newDatabase = async (settings = ''): Promise<Database> => {
+    const { database } = await lab.database(settings);
+    return {
+      address: `postgres://test@/${database}?host=${lab.server.options.host}`,
+      store: postgresStore(lab.pool({ database })),
+      copy: () => newDatabase(`template ${database}`),
+    };
+  };
+  onEachDatabase(newDatabase);
+
+  test('a role without CREATE stores the environment', async () => {
+    const [options, user] = [await lab.database(), await lab.role()];
+    await lab.open(options);
+    await lab.sql(
+      options,
+      `revoke create on schema public from public;
+      grant select, insert, update, delete on all tables in schema public to ${user}`,
+    );
+    const store = postgresStore(lab.pool({ ...options, user }));
+    await createOrder(store, 'production');
+    await expect(LocalNode.start({ store })).rejects.toThrow('environment "production"');
+  });
+
+  test('a node whose store is replaced while it runs takes no lease, and runs no feed', async () => {
+    const { store } = await newDatabase();
+    const session = await store.open('default', systemClock, { environment: 'staging' });
+    lab.atEnd(() => session.close());
+    const restored = { environment: 'production', adopts: true };
+    await (await store.open('default', systemClock, restored)).close();
+    const refusal = { reason: 'environment' };
+    await expect(session.join(7, 'a', [], 4)).rejects.toMatchObject(refusal);
+    await expect(session.beginFeed('orders/mail', 1_000)).rejects.toMatchObject(refusal);
+  });
+});
+
+describeSqlite('environments on SQLite', () => {
+  const databaseAt = (address: string): Database => ({
+    address,
+    store: sqliteStore(address),
+    copy: async () => {
+      const file = newFile();
+      copyFileSync(address, file);
+      return databaseAt(file);
+    },
+  });
+  onEachDatabase(async () => databaseAt(newFile()));
+});

@@ -1,0 +1,69 @@
+/**
+ * Goals of the tests of real networks, which the campaigns `networks` and `timing` report. A test
+ * checks counts and sizes. Whether something was fast enough is only judged by the campaigns.
+ */
+import { expect, type TestOptions, test } from 'vitest';
+import { writeFigure } from '../../support/timing.ts';
+
+/** The full form of a test, which `npm run campaign -- networks` asks for, takes minutes. */
+export const isFull = process.env.CHARTMESH_NETWORKS === 'full';
+
+/** Picks a count or duration: `short` in the gate, `full` in the full form. */
+export function inForm<T>(short: T, full: T): T {
+  return isFull ? full : short;
+}
+
+/** A test that only the campaign `networks` and `.ci/run --full` have time for. */
+export function fullTest(name: string, options: TestOptions, work: () => Promise<void>): void {
+  if (isFull) test(`${name} (full form)`, options, work);
+}
+
+/** What a reader of the table must know. */
+export function remark(text: string): void {
+  console.log(text);
+  writeFigure({ remark: text });
+}
+
+/** Records the figure before it asserts, so that the table also shows a missed goal. */
+export function note(what: string, goal: string, measured: string, ok: boolean): void {
+  writeFigure({ what, goal, measured, ok });
+  expect(ok, `${what}: ${goal}, measured ${measured}`).toBe(true);
+}
+
+export function atMost(what: string, limit: number, value: number, unit: string): void {
+  note(what, `at most ${limit} ${unit}`, `${shown(value)} ${unit}`, value <= limit);
+}
+
+/** A goal for speed, which a busy machine may miss. The test goes on. */
+export function speedGoal(what: string, limit: number, value: number, unit = 'ms'): void {
+  const [goal, measured] = [`at most ${limit} ${unit}`, `${shown(value)} ${unit}`];
+  writeFigure({ what, goal, measured, ok: value <= limit });
+}
+
+/** No time may be below `least`. `most` is a goal for speed. */
+export function within(
+  what: string,
+  [least, most]: readonly [number, number],
+  values: readonly number[],
+  unit = 'ms',
+): void {
+  const [low, high] = [Math.min(...values), Math.max(...values)];
+  const range = low === high ? shown(low) : `${shown(low)} to ${shown(high)}`;
+  const [goal, measured] = [`${least} to ${most} ${unit}`, `${range} ${unit}`];
+  writeFigure({ what, goal, measured, ok: low >= least && high <= most });
+  expect(low, what).toBeGreaterThanOrEqual(least);
+}
+
+export function exactly(what: string, wanted: number, value: number): void {
+  note(what, wanted === 0 ? 'none' : `${wanted}`, `${value}`, value === wanted);
+}
+
+/** The 99th percentile. */
+export function p99(values: readonly number[]): number {
+  const sorted = [...values].sort((a, b) => a - b);
+  return sorted[Math.ceil(sorted.length * 0.99) - 1] ?? Number.NaN;
+}
+
+function shown(value: number): string {
+  return `${Math.round(value * 10) / 10}`;
+}

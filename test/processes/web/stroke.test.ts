@@ -1,0 +1,124 @@
+/** The pen of docs/recipes/cursors.md in Chromium, behind nginx, during a rolling deploy. */
+import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
+import type { Browser } from 'playwright-core';
+import { expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../../../harness/manual/blocks.ts';
+import { runFiles } from '../../manual/pages/run-program.ts';
+import { describeBrowser, openBrowser } from '../../support/browser.ts';
+import { freePort } from '../../support/free-port.ts';
+import { describeNginx, startNginx } from '../../support/nginx.ts';
+
+const MAIN = `
+  import { createServer } from 'node:http';
+  import { Cluster } from 'chartmesh';
+  import { toNode } from 'chartmesh/web';
+  import { serveBoards } from './api.ts';
+  const { port, nodePort, seeds } = JSON.parse(process.argv[2]);
+  await Cluster.start({ nodeName: 'n', host: '127.0.0.1', port: nodePort, seeds, stopOnSignals: true });
+  const { boards, api } = serveBoards(Cluster);
+  await boards.list();
+  async function route(request) {
+    if (request.method === 'POST') return api(request);
+    if (request.url.endsWith('/create')) await boards.create('sketch');
+    return new Response('<!doctype html><link rel="icon" href="data:,">', {
+      headers: { 'content-type': 'text/html' },
+    });
+  }
+  createServer(toNode(route)).listen(port, '127.0.0.1', () => console.log('ready'));`;
+
+/** Records what the user would notice: failed events, and a queue that grows. */
+const PAGE = `
+  globalThis.pen = openPen(location.hash.slice(1), 'sketch');
+  globalThis.notes = { failures: [], longestQueue: 0, isDeployed: false };
+  pen.board.subscribe(({ failure, pending }) => {
+    if (failure) notes.failures.push(failure.reason);
+    notes.longestQueue = Math.max(notes.longestQueue, pending.length);
+  });`;
+
+/** Draws 600 points at 60 Hz, and more if the deploy takes longer. Resolves to their number. */
+const STROKE = `new Promise((resolve) => {
+  let drawn = 0;
+  const timer = setInterval(() => {
+    pen.move([drawn, 2 * drawn], true);
+    drawn += 1;
+    if (drawn < (notes.isDeployed ? 600 : 9_000)) return;
+    clearInterval(timer);
+    resolve(drawn);
+  }, 1_000 / 60);
+})`;
+
+async function openPage(browser: Browser, url: string) {
+  const { outputFiles } = buildSync({
+    stdin: {
+      contents: blockOf('docs/recipes/cursors.md', '// pen.ts') + PAGE,
+      loader: 'ts',
+      resolveDir: fileURLToPath(new URL('.', import.meta.url)),
+    },
+    bundle: true,
+    write: false,
+  });
+  const page = await browser.newPage();
+  await page.goto(url);
+  const devTools = await page.context().newCDPSession(page);
+  await devTools.send('Network.enable');
+  await devTools.send('Network.emulateNetworkConditions', {
+    offline: false,
+    latency: 150,
+    downloadThroughput: -1,
+    uploadThroughput: -1,
+  });
+  await page.addScriptTag({ content: outputFiles[0]?.text ?? '' });
+  await expect.poll(() => page.evaluate('pen.board.getSnapshot().status')).toBe('active');
+  return page;
+}
+
+describeBrowser('a pen in a browser', () => {
+  describeNginx("behind Debian's nginx", () => {
+    test('a stroke at 60 Hz arrives whole over a link of 150 ms during a rolling deploy', {
+      timeout: 300_000,
+    }, async () => {
+      const newPorts = async () => ({ port: await freePort(), nodePort: await freePort() });
+      const ports = [await newPorts(), await newPorts()];
+      const seeds = ports.map(({ nodePort }) => `127.0.0.1:${nodePort}`);
+      const files = {
+        'board.ts': blockOf('docs/recipes/cursors.md', '// board.ts'),
+        'api.ts': blockOf('docs/recipes/cursors.md', '// api.ts'),
+        'main.ts': MAIN,
+      };
+      async function start(at: number) {
+        const args = [JSON.stringify({ ...ports[at], seeds })];
+        const server = runFiles(files, 'main.ts', { args });
+        await server.until(/ready/);
+        return server;
+      }
+      const servers = [await start(0), await start(1)];
+      const site = blockOf('docs/guides/web-servers.md', 'proxy_pass').replace(
+        /:300([01]) /g,
+        (_, at) => `:${ports[Number(at)]?.port} `,
+      );
+      const url = await startNginx(site);
+      expect((await fetch(`${url}/create`)).status).toBe(200);
+      const browser = await openBrowser();
+      onTestFinished(() => browser.close());
+      const ann = await openPage(browser, `${url}/#ann`);
+      const bob = await openPage(browser, `${url}/#bob`);
+
+      const drawing = ann.evaluate<number>(STROKE);
+      // The test reports a failure below, unless it has failed before.
+      drawing.catch(() => {});
+      await expect.poll(() => bob.evaluate('pen.points().length')).toBeGreaterThan(60);
+      for (const [at, server] of servers.entries()) {
+        server.child.kill('SIGTERM');
+        expect(await server.exit(), server.log).toBe(0);
+        await start(at);
+      }
+      await ann.evaluate('notes.isDeployed = true');
+
+      const stroke = Array.from({ length: await drawing }, (_, at) => [at, 2 * at]);
+      await expect.poll(() => bob.evaluate('pen.points()')).toEqual(stroke);
+      // One event is on its way, and all later points wait in a second one.
+      expect(await ann.evaluate('notes')).toMatchObject({ failures: [], longestQueue: 2 });
+    });
+  });
+});

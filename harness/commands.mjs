@@ -48,7 +48,7 @@ export const COMMANDS = {
     timing: 'campaigns/timing/run.mjs',
     'tls-join': 'campaigns/tls/join.mjs',
     topics: 'campaigns/topics/run.mjs',
-    all: '--import tsx campaigns/all.mjs',
+    all: '--import tsx scripts/all-campaigns.mjs',
   },
   bench: {
     agent: 'bench/agent/run.mjs',

@@ -39,7 +39,7 @@ describe.each(PAGES)('%s', (page) => {
 
   test('names files of the project that exist', () => {
     const paths = backticked(read(page)).filter((text) =>
-      /^(?:src|test|examples|docs|scripts|bench|campaigns)\/[\w./-]*$/.test(text),
+      /^(?:src|test|examples|docs|scripts|bench|campaigns|harness)\/[\w./-]*$/.test(text),
     );
     expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
   });

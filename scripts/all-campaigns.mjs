@@ -18,7 +18,7 @@ import {
   PAGE_PATH,
   recordedFigures,
   reliabilityPage,
-} from '../scripts/reliability.ts';
+} from './reliability.ts';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { record, list } = readOptions({ record: flag, list: flag });

@@ -1,4 +1,4 @@
-import type { PostgresServer } from '../../harness/postgres-server.mjs';
+import type { PostgresServer } from './postgres-server.mjs';
 
 export declare class CountingProxy {
   readonly options: PostgresServer['options'] & { readonly port: number };

@@ -8,7 +8,7 @@ const PROGRAM = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url)
 
 /** Starts the page. Resolves to the line with its address, or to null without a page. */
 export async function servePage(seed) {
-  const child = spawn(process.execPath, [PROGRAM, 'page', '--seed', seed, '--no-open'], {
+  const child = spawn(process.execPath, [PROGRAM, 'console', '--seed', seed, '--no-open'], {
     env: { ...process.env, CHARTMESH_SECRET: SECRET },
     stdio: ['ignore', 'pipe', 'inherit'],
   });

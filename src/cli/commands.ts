@@ -45,6 +45,7 @@ const snapshot: Command = {
 export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand> = new Map(
   Object.entries({
     members,
+    console: page,
     page,
     ls,
     show,

@@ -6,7 +6,8 @@ export const HELP = `Inspects and manages a running cluster.
 Inspect:
   chartmesh doctor               checks for common problems, and suggests fixes
   chartmesh members              the nodes, with their metadata; also \`ls nodes\`
-  chartmesh page                 the console in a browser: charts, states, problems
+  chartmesh console              the console in a browser: charts, states, problems
+  chartmesh page                 the same as console
   chartmesh ls                   how many actors and entities are in which state
   chartmesh ls actors [KIND]     rooms and machines of \`spawn\`, with state, age and node
   chartmesh ls entities [KIND]   the same for entities, asleep or awake
@@ -104,7 +105,7 @@ Options for deploys and stores:
   --skip-finished        \`check\` and \`migrate\` do not read finished entities
   --cancel               \`move\` ends an interrupted move that has deleted nothing yet
 
-Options of \`page\`:
+Options of \`console\`:
   --port, --host         where the console listens. Default: a port of 127.0.0.1
   --no-open              prints the address of the console, and opens no browser
   --manage               lets the console act on entities; its address then has a token

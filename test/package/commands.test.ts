@@ -62,7 +62,7 @@ describeUnless(namespaceProblem(), 'with the addresses and ports of the page', (
     terminal.goOffline('10.0.0.1');
     const seed = terminal.start('node seed.mjs');
     await seed.until(/started/);
-    const page = terminal.start(blockOf('docs/production/console.md', 'chartmesh page'));
+    const page = terminal.start(blockOf('docs/production/console.md', 'chartmesh console'));
     const [address] = await page.until(/http:\S+/);
     expect(address).toBe('http://127.0.0.1:4380/');
     await expect.poll(opened).toBe(`${address}\n`);

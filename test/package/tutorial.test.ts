@@ -20,7 +20,7 @@ const steps = {
   history: blockOf('docs/start/tutorial.md', 'chartmesh history'),
   second: blockOf('docs/start/tutorial.md', '# without orders'),
   payOther: blockOf('docs/start/tutorial.md', 'ask orders/o-2'),
-  page: blockOf('docs/start/tutorial.md', 'chartmesh page'),
+  page: blockOf('docs/start/tutorial.md', 'chartmesh console'),
   rename: blockOf('docs/start/tutorial.md', '+  initial'),
   check: blockOf('docs/start/tutorial.md', 'chartmesh check'),
   migrate: blockOf('docs/start/tutorial.md', '+  version'),

@@ -1,4 +1,4 @@
-/** `chartmesh page`: serves the console on this machine, until the program is stopped. */
+/** `chartmesh console`: serves the console on this machine, until the program is stopped. */
 
 import { ConsoleServer } from '../../console/handler.ts';
 import { RIGHTS } from '../../console/protocol/views.ts';

@@ -202,7 +202,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const filters = `--state ${quoted(state)} --older ${Math.floor(declaredMs / 1_000)}s`;
       const remedy =
         kind === machine
-          ? 'See them in the console: chartmesh page'
+          ? 'See them in the console: chartmesh console'
           : `If their work hangs, run: chartmesh retry ${name} ${filters} --restart`;
       return one(count, `in ${state} for more than ${durationText(declaredMs)}`, remedy);
     }

@@ -34,6 +34,7 @@ test('a usage error exits with code 2 and says what is missing, before connectin
   expect(await mistake('ls', 'entities', '--older', '2 weeks')).toContain('such as 2d, 3h');
   expect(await mistake('ls', 'a', 'b', 'c')).toBe('chartmesh: usage: chartmesh ls [WHAT] [KIND]');
   expect(await mistake('show')).toBe('chartmesh: usage: chartmesh show KEY|NODE');
+  expect(await mistake('console', '--port', '99999')).toContain('takes a number up to 65535');
   expect(await mistake('page', '--port', '99999')).toContain('takes a number up to 65535');
   expect(await mistake('members', '--port', '80')).toContain('are for the command page');
   const seed = ['--seed', '127.0.0.1:4369'];

@@ -163,8 +163,8 @@ describe('a shop of three processes', () => {
       expect(await json('ask', 'shelf', 'box')).toEqual({ ...nothing, stdout: '{"kg":2}\n' });
     });
 
-    test('`page` prints its address', async () => {
-      const page = new Program([PROGRAM, 'page', '--json', '--port', '0', '--no-open'], {
+    test.each(['console', 'page'])('`%s` prints its address', async (command) => {
+      const page = new Program([PROGRAM, command, '--json', '--port', '0', '--no-open'], {
         env: { ...process.env, ...env() },
       });
       onTestFinished(() => page.dispose());

@@ -1,14 +1,22 @@
 /** The memory budget for views that pages have received, which are the bases of later changes. */
 import { preview } from '../errors.ts';
 import { WEB } from '../limits/web.ts';
+import type { Clock } from '../ports.ts';
 import { isTree, type Tree, treeOf } from './json-tree.ts';
-import type { Settings } from './options.ts';
 
 export interface KeptView {
   readonly caller: string;
   /** Equal for all views of one entity. */
   readonly entity: string;
   readonly tree: Tree;
+}
+
+type Budget = 'stateBytes' | 'stateBytesPerCaller';
+
+/** The part of the handler's settings that the budget depends on. */
+interface Settings {
+  readonly limits: Readonly<Record<Budget, number>>;
+  readonly live: { readonly clock: Pick<Clock, 'now'> };
 }
 
 type Purpose = keyof typeof WEB.viewShares;
@@ -72,7 +80,7 @@ export class KeptViews {
   }
 
   /** An exhausted budget fails no request, so it is a warning, and does not reach `onError`. */
-  #isWithin(limit: 'stateBytes' | 'stateBytesPerCaller', bytes: number, caller: string): boolean {
+  #isWithin(limit: Budget, bytes: number, caller: string): boolean {
     const { limits, live } = this.#settings;
     const share = WEB.viewShares[this.#purpose];
     if (bytes <= limits[limit] * share) return true;

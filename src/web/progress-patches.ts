@@ -2,9 +2,13 @@
 import type { Frame } from '../client/protocol.ts';
 import { patchOf } from '../codec/patch.ts';
 import { sizeOf } from './held-states.ts';
-import type { Shown } from './views.ts';
 
-type Sent = Pick<Shown, 'revision' | 'progress'>;
+interface Sent {
+  readonly revision?: number;
+  /** As JSON. */
+  readonly progress?: string | undefined;
+}
+
 type Change = Omit<Extract<Frame, { type: 'patch' }>, 'type' | 'at'>;
 
 export interface PatchMemory {

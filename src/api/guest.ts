@@ -16,20 +16,24 @@ import type { ClusterConfig } from './config/config.ts';
 
 const LISTENING = ['host', 'port', 'lastPort', 'advertiseHost', 'advertisePort'] as const;
 
-type GuestOptions = Omit<
-  ClusterConfig,
-  'nodeName' | 'ifRunning' | 'metadata' | 'waitForNodes' | (typeof LISTENING)[number]
-> & {
+/** The options that a guest lacks, or that have another meaning for it. @inline */
+type NodeOption =
+  | 'nodeName'
+  | 'ifRunning'
+  | 'metadata'
+  | 'waitForNodes'
+  | (typeof LISTENING)[number];
+
+export interface GuestConfig extends Omit<ClusterConfig, NodeOption> {
   /** The prefix of the name in the guest's id. Default 'guest'. */
   readonly nodeName?: string | undefined;
-};
-
-export interface GuestConfig extends GuestOptions {
   /** At least one node of the cluster, as for `Cluster.start`. */
   readonly seeds: string | readonly string[];
 }
 
-export interface StoreGuestConfig extends GuestOptions {
+export interface StoreGuestConfig extends Omit<ClusterConfig, NodeOption> {
+  /** The prefix of the name in the guest's id. Default 'guest'. */
+  readonly nodeName?: string | undefined;
   /**
    * The cluster's store, in which the guest finds the addresses of the nodes. The guest writes to
    * it only when it posts to a kind that no node serves.

@@ -27,6 +27,7 @@ const STORE_ADVICE = {
   retryable: ['timeout', 'unreachable', 'connection_lost', 'read_only', 'full', 'overloaded'],
 } as const;
 
+/** The `reason` of a `StoreError`. */
 export type StoreErrorReason = keyof typeof STORE_ADVICE.hints;
 
 const TEXTS: Record<StoreErrorReason, string> = {

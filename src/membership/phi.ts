@@ -3,6 +3,7 @@
  * phi accrual failure detector" (Hayashibara and others), in the form used by Akka.
  */
 
+/** The settings of the phi accrual failure detector, which the option `phiAccrual` enables. */
 export interface PhiOptions {
   /** The suspicion at which a node is down. 8 means one mistake in 10^8 heartbeats. */
   readonly threshold: number;

@@ -19,6 +19,7 @@ export interface EntityAskOptions extends AskOptions {
   readonly by?: string | undefined;
 }
 
+/** Selects the page of entries that `history` returns. */
 export interface HistoryPage {
   /** The pagination cursor: the `seq` of the last entry of the previous page. */
   readonly after?: number | undefined;

@@ -39,6 +39,7 @@ export interface Effects {
   readonly running: DialEffects | null;
 }
 
+/** The type of `Cluster.actor`: the XState actor that takes a node from its start to its stop. */
 export type Lifecycle = ActorRefFrom<typeof clusterMachine>;
 
 /**

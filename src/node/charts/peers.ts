@@ -19,6 +19,7 @@ interface Parts {
   readonly emitted: (id: NodeId, emitted: PeerEmitted) => void;
 }
 
+/** The XState actor that decides whether another node is up. `Cluster.peerActor` returns it. */
 export type PeerActor = ActorRefFrom<typeof peerMachine>;
 
 export class Peers extends Part<Parts> {

@@ -67,10 +67,10 @@ async function generate() {
 
 /** The name under which programs import each source file. */
 function modulesOf({ name, exports }) {
-  const modules = Object.entries(exports).filter(([, files]) => files.default);
+  const modules = Object.entries(exports).filter(([, files]) => files.types);
   return new Map(
     modules.map(([path, files]) => [
-      files.default.replace(/^\.\/dist(.*)\.js$/, 'src$1.ts'),
+      files.types.replace(/^\.\/dist(.*)\.d\.ts$/, 'src$1.ts'),
       path.replace('.', name),
     ]),
   );

@@ -5,6 +5,9 @@ import { Source } from './source.mjs';
 import { tableOf } from './tables.mjs';
 import { TOPICS, topicOf } from './topics.mjs';
 
+/** These pages describe their errors themselves. All other errors are on the page of errors. */
+const KEEP_ERRORS = ['client', 'low-level'];
+
 export class Model {
   #typedoc;
   /** The node of the source for each reflection. */
@@ -51,8 +54,8 @@ export class Model {
     const entryPoints = [...project.children];
     for (const each of exported) {
       const { reflection, declaration, entries } = each;
-      const topic = topicOf(reflection.name, fileOf(declaration).slice('src/'.length), entries[0]);
-      if (topic.name !== 'client' && isError(reflection, declaration, ts)) {
+      const topic = topicOf(reflection.name, fileOf(declaration).slice('src/'.length), entries);
+      if (!KEEP_ERRORS.includes(topic.name) && isError(reflection, declaration, ts)) {
         this.pages
           .get('errors')
           .errors.push(errorSection(ts, this.source, each, this.#declarations));
@@ -144,7 +147,7 @@ const byName = (a, b) => (a.name < b.name ? -1 : 1);
 function rankOf(reflection) {
   const comments = [reflection, ...(reflection.signatures ?? [])].map(({ comment }) => comment);
   return (
-    Number(/^Cluster(?:Config|Event|Error)?$/.test(reflection.name)) * 2 +
+    Number(/^(?:Cluster(?:Config|Event|Error)?|WarningCode)$/.test(reflection.name)) * 2 +
     Number(comments.some((comment) => comment?.getTag('@example')))
   );
 }

@@ -1,7 +1,7 @@
 // Makes the pages of the reference from TypeDoc's Markdown and the generated tables.
 import { commandTables } from './commands.mjs';
 import { blocks, code, headingsOf, slugOf, table } from './markdown.mjs';
-import { metricTables, warningTables } from './tables.mjs';
+import { metricTables } from './tables.mjs';
 
 const NOTICE = '<!-- Written by `npm run docs:reference`, from the comments of the source. -->';
 
@@ -9,7 +9,7 @@ const NOTICE = '<!-- Written by `npm run docs:reference`, from the comments of t
 const REPEATS =
   /^#+ (?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of|Extended by)\n/;
 
-const TABLES = { warnings: warningTables, metrics: metricTables, commands: commandTables };
+const TABLES = { metrics: metricTables, commands: commandTables };
 
 /** The text of each page by its file name. `written` gives TypeDoc's text for a page. */
 export function pagesOf({ pages, source }, written) {

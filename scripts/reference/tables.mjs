@@ -1,4 +1,4 @@
-// The tables of events, warnings, metrics, limits and commented unions.
+// The tables of events, metrics, limits and commented unions.
 import { readdirSync, readFileSync } from 'node:fs';
 import { blocks, code, table } from './markdown.mjs';
 
@@ -14,7 +14,7 @@ export function tableOf(source, declaration) {
   const members = source.membersOf(declaration);
   const isLiteral = ({ node }) => /^['`]/.test(node.getText());
   if (members.some(({ comment }) => comment) && members.every(isLiteral)) {
-    return unionTable(source, declaration, 'Value');
+    return unionTable(source, declaration);
   }
   const properties = source.propertiesOf(declaration);
   if (properties.length === 0 || !properties.every(({ initializer }) => initializer)) return null;
@@ -53,7 +53,7 @@ function limitTables(rows) {
   );
 }
 
-function unionTable(source, declaration, title) {
+function unionTable(source, declaration) {
   const rows = source.membersOf(declaration).map(({ node, comment }) => [
     code(
       node
@@ -63,7 +63,7 @@ function unionTable(source, declaration, title) {
     ),
     comment,
   ]);
-  return table([title, 'Meaning'], rows);
+  return table(['Value', 'Meaning'], rows);
 }
 
 function eventTable(source, declaration) {
@@ -91,21 +91,6 @@ function eventTable(source, declaration) {
     ),
     '### Fields',
     table(['Event', 'Field', 'Type', 'Description'], fieldRows),
-  );
-}
-
-export function warningTables(source) {
-  const section = (title, file, name) => {
-    const declaration = source.declaration(`src/inspect/${file}.ts`, name);
-    return blocks(
-      `## ${title}`,
-      source.commentOf(declaration),
-      unionTable(source, declaration, 'Code'),
-    );
-  };
-  return blocks(
-    section('Process warnings', 'warning-codes', 'WarningCode'),
-    section('Codes of `entity.troubled`', 'trouble-code', 'TroubleCode'),
   );
 }
 

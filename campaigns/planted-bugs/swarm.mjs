@@ -102,7 +102,7 @@ export const SWARM_MUTANTS = [
     seed: 6,
     edits: [
       edit(
-        'src/sharding/rooms/room-server.ts',
+        'src/rooms/room-server.ts',
         "'replace' && room?.state?.status === 'done'",
         "'replace' && room",
       ),
@@ -114,7 +114,7 @@ export const SWARM_MUTANTS = [
     seed: 35,
     edits: [
       edit(
-        'src/sharding/rooms/room-children.ts',
+        'src/rooms/room-children.ts',
         'else unnamed.add(child);',
         'else delete children[child.id];',
       ),
@@ -124,9 +124,7 @@ export const SWARM_MUTANTS = [
     name: 'a room ignores its receipts',
     rule: 'a click runs twice',
     seed: 32,
-    edits: [
-      edit('src/sharding/rooms/conditional-ask.ts', 'earlier?.find(caller, once)', 'undefined'),
-    ],
+    edits: [edit('src/rooms/conditional-ask.ts', 'earlier?.find(caller, once)', 'undefined')],
   },
   {
     name: 'a closed page stays online',

@@ -32,8 +32,8 @@ export const GATHERING_MUTANTS = [
   ),
   bug(
     'a waiting node takes rooms',
-    edit('src/sharding/rooms/rooms.ts', 'await actors.whenStarted();', ''),
-    edit('src/sharding/rooms/rooms.ts', ' || actors.isGathering', ''),
+    edit('src/rooms/rooms.ts', 'await actors.whenStarted();', ''),
+    edit('src/rooms/rooms.ts', ' || actors.isGathering', ''),
     edit(
       MESH,
       'if (this.#actors.isGathering) {',

@@ -7,7 +7,7 @@ const ENTRIES: Record<string, string> = {
   '': 'index',
   '/machine': 'machine',
   '/durable': 'durable/index',
-  '/sharding': 'sharding/index',
+  '/sharding': 'entries/sharding',
   '/testing': 'testing/index',
   '/web': 'web/index',
 };

@@ -5,7 +5,7 @@ import type { Answer } from '../actors/refs/messages.ts';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
 import type { Entities, EntitiesOf } from '../durable/entity-types.ts';
 import type { EventOf } from '../durable/kind.ts';
-import type { Rooms } from '../sharding/rooms/room-types.ts';
+import type { Rooms } from '../rooms/room-types.ts';
 import type { Caller } from './caller.ts';
 
 /** The machine behind a result of `entities` or `rooms`. */

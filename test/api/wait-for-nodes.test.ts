@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { parseConfig } from '../../src/api/config/config.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
+import { meshTransport, Node, rooms } from '../../src/entries/sharding.ts';
 import { type ClusterConfig, createGuest, InvalidClusterConfigError } from '../../src/index.ts';
 import { cron } from '../../src/machine.ts';
-import { meshTransport, Node, rooms } from '../../src/sharding/index.ts';
 import { createSimulation, type SimulationOptions } from '../../src/testing/index.ts';
 
 const clusterSecret = 'the secret of these simulated nodes';

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';
+import { type Envelope, meshTransport } from '../../src/entries/sharding.ts';
 import {
   type ClusterConfig,
   type ClusterEvent,
@@ -11,7 +12,6 @@ import {
   NodeId,
   type Ref,
 } from '../../src/index.ts';
-import { type Envelope, meshTransport } from '../../src/sharding/index.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
 import { callProgram } from '../support/call-program.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';

@@ -1,6 +1,6 @@
 /** Rooms whose machines throw move to and from nodes of 0.7.0, which lack `ifThrows`. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Rooms } from '../../src/sharding/index.ts';
+import type { Rooms } from '../../src/entries/sharding.ts';
 import { type Build, Member, type Scene } from './member.ts';
 import { describeRelease } from './release.ts';
 

@@ -3,7 +3,7 @@ import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
 import { eventFor, machineOf, reorderRegions } from '../../campaigns/moves/plain.ts';
-import type { Rooms } from '../../src/sharding/index.ts';
+import type { Rooms } from '../../src/entries/sharding.ts';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 import { type Build, Member, type Scene } from './member.ts';
 import { describeRelease } from './release.ts';

@@ -1,11 +1,11 @@
 /** Retry loops of applications depend on which reasons are retryable. */
 import { expect, test } from 'vitest';
-import { AskError, type AskReason, ConnectError, type ConnectReason } from '../../src/index.ts';
 import {
   HandlerTimeoutError,
   RequestTimeoutError,
   ShardOwnerLostError,
-} from '../../src/sharding/index.ts';
+} from '../../src/entries/sharding.ts';
+import { AskError, type AskReason, ConnectError, type ConnectReason } from '../../src/index.ts';
 
 const entriesOf = <TReason extends string>(table: Record<TReason, boolean>) =>
   Object.entries(table) as [TReason, boolean][];

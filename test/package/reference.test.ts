@@ -31,13 +31,13 @@ test('the reference is up to date', { timeout: COMMANDS_LIMIT_MS }, async () => 
 
 test('the reference has a heading for each exported value and type, as it is spelt', async () => {
   const headings = new Set(allPages().match(/(?<=^## (?:~~)?)[\w$]+(?=$|[(~])/gm));
-  const { exports }: { exports: Record<string, { default?: string }> } = JSON.parse(
+  const { exports }: { exports: Record<string, { types?: string }> } = JSON.parse(
     read('package.json'),
   );
   const names = [];
-  for (const [path, { default: built }] of Object.entries(exports)) {
-    if (built === undefined) continue;
-    const written = exportsIn(built.replace(/^\.\/dist(.*)\.js$/, 'src$1.ts'));
+  for (const [path, { types }] of Object.entries(exports)) {
+    if (types === undefined) continue;
+    const written = exportsIn(types.replace(/^\.\/dist(.*)\.d\.ts$/, 'src$1.ts'));
     // Types exist only in the source. The values show that no form of export was overlooked there.
     const values = Object.keys(await import(path.replace('.', 'chartmesh')));
     expect(

@@ -8,7 +8,7 @@ import {
   messageHandler,
   Node,
   on,
-} from '../../src/sharding/index.ts';
+} from '../../src/entries/sharding.ts';
 import type { SimulatedNode } from '../../src/testing/index.ts';
 import { sleep, timeOf } from '../api/services.ts';
 import { forAll, KEYS, rooms, SHARDS } from './rooms.ts';

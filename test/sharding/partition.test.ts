@@ -5,7 +5,7 @@ import {
   Node,
   ShardingError,
   shardsForNode,
-} from '../../src/sharding/index.ts';
+} from '../../src/entries/sharding.ts';
 import { createSimulation, type SimulatedNode } from '../../src/testing/index.ts';
 import { inGate } from '../support/gate.ts';
 

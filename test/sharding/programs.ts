@@ -25,7 +25,7 @@ import {
   typedRequest,
   withHeader,
   withTtl,
-} from '../../src/sharding/index.ts';
+} from '../../src/entries/sharding.ts';
 import { createTestCluster } from '../../src/testing/sharding.ts';
 import type { MakeWorld } from './contract.ts';
 import { failureOf } from './failure-of.ts';

@@ -1,6 +1,5 @@
 /** Simulated nodes that serve keys, and the node `gate`, which only calls them. */
 import { assign, createMachine } from 'xstate';
-import { reply } from '../../src/index.ts';
 import {
   type ActorHandlerOptions,
   actorHandler,
@@ -11,7 +10,8 @@ import {
   message,
   Node,
   type ServerHandler,
-} from '../../src/sharding/index.ts';
+} from '../../src/entries/sharding.ts';
+import { reply } from '../../src/index.ts';
 import {
   createSimulation,
   type SimulatedNode,

@@ -1,8 +1,7 @@
 /**
  * The application of one process, which serves its share of the shards and sends keyed requests.
  */
-import type { ClusterEvent } from '../../src/inspect/events.ts';
-import type { Timer } from '../../src/ports.ts';
+
 import {
   Client,
   type Envelope,
@@ -11,7 +10,9 @@ import {
   meshTransport,
   Node,
   ShardingError,
-} from '../../src/sharding/index.ts';
+} from '../../src/entries/sharding.ts';
+import type { ClusterEvent } from '../../src/inspect/events.ts';
+import type { Timer } from '../../src/ports.ts';
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { between, chance, pick, whole } from './draw.ts';
 import type { Life, WatchedActors } from './life.ts';

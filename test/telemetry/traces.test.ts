@@ -3,8 +3,8 @@ import { context, createTraceState, ROOT_CONTEXT, SpanKind, trace } from '@opent
 import { expect, onTestFinished, test } from 'vitest';
 import { sendTo, setup } from 'xstate';
 import { type EntityRef, entities, memoryStore } from '../../src/durable/index.ts';
+import { actorHandler, Client, meshTransport, Node } from '../../src/entries/sharding.ts';
 import { type Ref, reply } from '../../src/index.ts';
-import { actorHandler, Client, meshTransport, Node } from '../../src/sharding/index.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { Collected } from '../support/telemetry.ts';

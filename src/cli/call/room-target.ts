@@ -3,8 +3,8 @@ import type { AskOptions } from '../../actors/association/association.ts';
 import type { LocalCluster } from '../../api/cluster.ts';
 import { EntityError } from '../../errors/durable.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
-import type { RoomRef, Rooms } from '../../sharding/rooms/room-types.ts';
-import { RoomHandle, rooms } from '../../sharding/rooms/rooms.ts';
+import type { RoomRef, Rooms } from '../../rooms/room-types.ts';
+import { RoomHandle, rooms } from '../../rooms/rooms.ts';
 import { NotFoundError } from '../terminal/failures.ts';
 
 export interface RoomTarget {

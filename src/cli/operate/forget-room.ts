@@ -1,5 +1,5 @@
 /** `forget` of a room. */
-import { RoomHandle } from '../../sharding/rooms/rooms.ts';
+import { RoomHandle } from '../../rooms/rooms.ts';
 import type { Call } from '../call/call.ts';
 import { confirm, RecreatedError } from '../call/confirm.ts';
 import { askNode } from '../call/nodes.ts';

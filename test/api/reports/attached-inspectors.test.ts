@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine, type InspectionEvent } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
-import { rooms } from '../../../src/sharding/index.ts';
+import { rooms } from '../../../src/entries/sharding.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
 

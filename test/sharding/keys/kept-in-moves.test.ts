@@ -12,9 +12,9 @@ import {
   raise,
   setup,
 } from 'xstate';
+import { message } from '../../../src/entries/sharding.ts';
 import { cron, reply, startEntity } from '../../../src/machine.ts';
-import { message } from '../../../src/sharding/index.ts';
-import { add, counter, fail } from '../rooms/site.ts';
+import { add, counter, fail } from '../../rooms/site.ts';
 import { forAll, KEYS, moving, room, rooms } from '../rooms.ts';
 
 async function deploy(first: AnyStateMachine, next = first) {

@@ -1,0 +1,191 @@
+/**
+ * Implements `snapshots$`. A keyed request, which waits during a move, finds the room. It is then
+ * observed like an actor until it leaves that node.
+ */
+import * as v from 'valibot';
+import { withMatches } from '../actors/refs/matches.ts';
+import type { Sink } from '../actors/refs/observe.ts';
+import { EntityError, type EntityErrorReason } from '../errors/durable.ts';
+import { fieldsOf } from '../fields.ts';
+import { ROOMS } from '../limits/rooms.ts';
+import { LIMITS } from '../limits.ts';
+import type { Timer } from '../ports.ts';
+import { failure, type State, UPDATE, type Update } from './protocol.ts';
+import type { RoomClient } from './room-client.ts';
+import { roomError } from './room-errors.ts';
+
+const LOST = "it was lost in a crash, a partition or a move, or was deleted. See the nodes' logs";
+const TOO_MANY = 'this process follows too many rooms and actors. Raise `limits.maxObservers`';
+
+interface RoomSink extends Sink<unknown> {
+  /** Gets each update as it arrives, also that of a key without a room. */
+  updated?(update: Update): void;
+}
+
+/** The followed rooms of all kinds on one node. The subscribers of a room share its follower. */
+export class Followers {
+  readonly #byRoom = new Map<string, Follower>();
+  readonly #queued = new Set<Follower>();
+  #lookups = 0;
+
+  subscribe(client: RoomClient, key: string, sink: RoomSink): () => void {
+    const room = `${client.name}/${key}`;
+    const present = this.#byRoom.get(room);
+    if (present) return present.add(sink);
+    // An owner applies the same limit, and moves can bring all of these rooms to one owner.
+    if (this.#byRoom.size >= (client.actors.openLife?.limits ?? LIMITS).maxObservers) {
+      sink.error(roomError(room, 'snapshots$', failure('overloaded', TOO_MANY)));
+      return () => {};
+    }
+    const follower = new Follower(this, client, key, room);
+    this.#byRoom.set(room, follower);
+    this.enqueue(follower);
+    return follower.add(sink);
+  }
+
+  /** Whether the room is followed, and runs on this node. */
+  isLocal(client: RoomClient, key: string): boolean {
+    return this.#byRoom.get(`${client.name}/${key}`)?.isLocal === true;
+  }
+
+  enqueue(follower: Follower): void {
+    this.#queued.add(follower);
+    if (this.#lookups < ROOMS.maxLookups) void this.#lookUp();
+  }
+
+  remove(follower: Follower): void {
+    this.#byRoom.delete(follower.room);
+    this.#queued.delete(follower);
+  }
+
+  /** The run of the node has ended. */
+  completeAll(): void {
+    for (const follower of [...this.#byRoom.values()]) follower.finish();
+  }
+
+  async #lookUp(): Promise<void> {
+    this.#lookups += 1;
+    for (const follower of this.#queued) {
+      this.#queued.delete(follower);
+      await follower.find();
+    }
+    this.#lookups -= 1;
+  }
+}
+
+/** Its methods of `Sink` get the updates from the room's present owner. */
+class Follower implements Sink<unknown> {
+  readonly room: string;
+  /** False while the room is being looked up, as during a move. */
+  isLocal = false;
+  readonly #all: Followers;
+  readonly #client: RoomClient;
+  readonly #key: string;
+  readonly #sinks = new Set<RoomSink>();
+  #update: Update | undefined;
+  #last: { readonly id: number; readonly revision: number; readonly state: State } | null = null;
+  /** Whether the last update had no state, so that the room's end follows. */
+  #isEnding = false;
+  #isOver = false;
+  #subscription: { unsubscribe(): void } | null = null;
+  #failingSince: number | null = null;
+  #retry: Timer = null;
+
+  constructor(all: Followers, client: RoomClient, key: string, room: string) {
+    this.#all = all;
+    this.#client = client;
+    this.#key = key;
+    this.room = room;
+  }
+
+  add(sink: RoomSink): () => void {
+    this.#sinks.add(sink);
+    if (this.#update) sink.updated?.(this.#update);
+    if (this.#last) sink.next(this.#last.state);
+    return () => {
+      if (this.#sinks.delete(sink) && this.#sinks.size === 0) this.#close();
+    };
+  }
+
+  async find(): Promise<void> {
+    try {
+      const ref = await this.#client.request(this.#key, 'find', undefined);
+      this.isLocal = ref.nodeId === this.#client.actors.openLife?.self.id;
+      if (!this.#isOver) this.#subscription = ref.snapshots$.subscribe(this);
+    } catch (error) {
+      this.error(error);
+    }
+  }
+
+  next(update: unknown): void {
+    const parsed = v.safeParse(UPDATE, update);
+    if (!parsed.success) return this.#fail('unreadable');
+    const [id, revision, state] = parsed.output;
+    this.#failingSince = null;
+    this.#update = parsed.output;
+    for (const sink of this.#sinks) sink.updated?.(parsed.output);
+    if (this.#last && id !== this.#last.id) return this.#fail('not_found', LOST);
+    if (id === null) return;
+    this.#isEnding = state === undefined;
+    if (state === undefined || (this.#last && revision <= this.#last.revision)) return;
+    this.#last = { id, revision, state: withMatches(state) };
+    for (const sink of [...this.#sinks]) sink.next(state);
+    if (state.status === 'done') this.finish();
+  }
+
+  complete(): void {
+    this.isLocal = false;
+    if (this.#isEnding || this.#isStopping) this.finish();
+    else if (!this.#isOver) this.#all.enqueue(this);
+  }
+
+  error(error: unknown): void {
+    this.isLocal = false;
+    if (this.#isOver) return;
+    const { reason, cause } = fieldsOf(error);
+    if (this.#isStopping) this.finish();
+    else if (reason === 'failed') this.#fail('not_found', cause);
+    else if (reason === 'not_serializable') this.#fail('not_storable', cause);
+    else if (reason === 'unreadable') this.#fail(reason, cause);
+    else if (reason === 'busy' && !this.#last) this.#fail('overloaded', TOO_MANY);
+    else if (reason === 'overloaded' && !this.#last) this.#fail(reason, cause);
+    else this.#retryAfter(error);
+  }
+
+  finish(): void {
+    for (const sink of this.#close()) sink.complete();
+  }
+
+  get #isStopping(): boolean {
+    // Before the node's first start, the subscription waits.
+    return this.#client.codec !== null && this.#client.actors.openLife?.isLeaving() !== false;
+  }
+
+  #retryAfter(error: unknown): void {
+    const { clock } = this.#client;
+    const { reason, cause } = error instanceof EntityError ? error : failure('timeout', error);
+    this.#failingSince ??= clock.now();
+    const failingMs = clock.now() - this.#failingSince;
+    if (this.#last && reason === 'not_served' && failingMs >= ROOMS.unservedMs) {
+      return this.#fail('not_found', LOST);
+    }
+    if (failingMs >= ROOMS.unreachedMs) return this.#fail(reason, cause);
+    const delayMs = Math.min(Math.max(failingMs, ROOMS.minRetryMs), ROOMS.maxRetryMs);
+    this.#retry = clock.setTimeout(() => this.#all.enqueue(this), delayMs);
+  }
+
+  #fail(reason: EntityErrorReason, cause?: unknown): void {
+    const error = roomError(this.room, 'snapshots$', failure(reason, cause));
+    for (const sink of this.#close()) sink.error(error);
+  }
+
+  /** Returns the remaining subscribers. One that subscribes again gets a new follower. */
+  #close(): readonly Sink<unknown>[] {
+    if (this.#isOver) return [];
+    this.#isOver = true;
+    this.#all.remove(this);
+    this.#client.clock.clearTimeout(this.#retry);
+    this.#subscription?.unsubscribe();
+    return [...this.#sinks];
+  }
+}

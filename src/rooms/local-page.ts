@@ -1,0 +1,47 @@
+/** One node's part of a list of rooms. */
+import * as v from 'valibot';
+import { matchesState, type StateValue } from 'xstate';
+import { MOVES } from '../limits/moves.ts';
+import { statesOf } from '../xstate/machines.ts';
+import { listedState } from './listed-state.ts';
+import { failure, type Outcome, QUERY, type Query, type Result } from './protocol.ts';
+import type { Room, RoomHost } from './room.ts';
+
+/** Answers for those of the requested shards that are not moving, and names them. */
+export function localPage(host: RoomHost, carrier: Room['carrier'], query: unknown): Outcome {
+  if (!v.is(QUERY, query)) return failure('unreadable');
+  const shards = query.shards.filter((shard) => carrier.isSettled(shard));
+  const paths = new Set(statesOf(host.machine.root).map(([path]) => path));
+  const unknownStates = query.states.filter((state) => !paths.has(`.${state}`));
+  const page: Result<'list'> = { shards, items: [], isCut: false, unknownStates };
+  let size = 0;
+  for (const room of firstRooms(host.rooms.values(), { ...query, shards })) {
+    const bytes = listedState(room);
+    size += Buffer.byteLength(room.key) + bytes.length;
+    page.isCut = size > MOVES.maxStateBytes && page.items.length > 0;
+    if (page.isCut) break;
+    page.items.push([room.key, bytes]);
+  }
+  return [page];
+}
+
+/** The matching rooms with the lowest keys. It sorts at most two pages at a time. */
+function firstRooms(rooms: Iterable<Room>, { shards, states, after, limit }: Query): Room[] {
+  const wanted = new Set(shards);
+  let found: Room[] = [];
+  let lastKey: string | undefined;
+  for (const room of rooms) {
+    if (room.key <= after || (lastKey !== undefined && room.key > lastKey)) continue;
+    if (!room.exists || !wanted.has(room.subscription.shard)) continue;
+    const isIn = (state: string) => matchesState(state, room.state?.value as StateValue);
+    if (states.length > 0 && !states.some(isIn)) continue;
+    if (found.push(room) < 2 * limit) continue;
+    found = firstByKey(found, limit);
+    lastKey = found.at(-1)?.key;
+  }
+  return firstByKey(found, limit);
+}
+
+export function firstByKey<T extends { readonly key: string }>(items: T[], limit: number): T[] {
+  return items.sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, limit);
+}

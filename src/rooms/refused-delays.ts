@@ -1,0 +1,65 @@
+/** Decides what becomes of a room whose machine throws while no caller waits for the result. */
+import type { AnyActorRef, EventObject } from 'xstate';
+import type { MovableMachine } from '../actors/moving/movable-machine.ts';
+import { ROOMS } from '../limits/rooms.ts';
+import { PRESENCE_DELAY } from '../sharding/live/departures.ts';
+import type { Delay } from '../xstate/delays.ts';
+import { isAfter } from '../xstate/ids.ts';
+
+/** `problem` and `note` are the parts of a warning before and after the error. */
+export type Verdict =
+  | { readonly isKept: true; readonly problem: string | null }
+  | { readonly isKept: false; readonly note: string };
+
+const ENDS: Verdict = { isKept: false, note: '' };
+const NEEDS_OPTION: Verdict = {
+  isKept: false,
+  note: ". To keep such a room, pass `ifThrows: 'keep'` to rooms()",
+};
+const GIVES_UP: Verdict = { isKept: false, note: '. That delay had failed for an hour' };
+const DROPS: Verdict = { isKept: true, problem: 'keeps its state, but has dropped a departure' };
+const RETRIES = `keeps its state, and retries a delay every ${ROOMS.retryDelayMs / 1_000} s for up to an hour`;
+
+export class RefusedDelays {
+  readonly #movable: MovableMachine;
+  readonly #keeps: boolean;
+  /** The first failure on each node is reported, since a deploy may have changed the error. */
+  #hasWarned = false;
+
+  /** `keeps` is true for `ifThrows: 'keep'`. */
+  constructor(movable: MovableMachine, keeps: boolean) {
+    this.#movable = movable;
+    this.#keeps = keeps;
+  }
+
+  /** Whether the actor takes the event of a delay that has already failed. */
+  isRetry(actor: AnyActorRef, event: EventObject): boolean {
+    return this.#delayOf(actor, event)?.failures !== undefined;
+  }
+
+  /** Whether the event is a `viewer.left` to which `trackPresence` has given its own transition. */
+  isDeparture(type: string): boolean {
+    return type === 'viewer.left' && this.#movable.firingDelay?.id === PRESENCE_DELAY;
+  }
+
+  /** The actor has thrown on this event. Schedules the retry, if there is one. */
+  judge(actor: AnyActorRef, event: EventObject): Verdict {
+    if (this.isDeparture(event.type)) return this.#keeps ? DROPS : NEEDS_OPTION;
+    const delay = this.#delayOf(actor, event);
+    // Leaving its state cancels an `after`, and the delay of presence only compares deadlines. The
+    // retry of any other delayed event could land in a later round.
+    if (!delay || !(isAfter(delay.id) || delay.id === PRESENCE_DELAY)) return ENDS;
+    if (!this.#keeps) return NEEDS_OPTION;
+    const { failures = 0 } = delay;
+    if (failures >= ROOMS.maxDelayRetries) return GIVES_UP;
+    this.#movable.repeatDelay({ ...delay, failures: failures + 1 }, ROOMS.retryDelayMs);
+    const isReported = !this.#hasWarned || failures % ROOMS.retriesPerWarning === 0;
+    this.#hasWarned = true;
+    return { isKept: true, problem: isReported ? RETRIES : null };
+  }
+
+  #delayOf(actor: AnyActorRef, event: EventObject): Delay | null {
+    const delay = this.#movable.firingDelay;
+    return delay?.event === event && delay.target === actor ? delay : null;
+  }
+}

@@ -1,0 +1,77 @@
+/** One ask to a room, from its event until its outcome. */
+import type { AnyActorRef } from 'xstate';
+import { onAbort } from '../actors/association/on-abort.ts';
+import { type Asker, ReplyTo } from '../actors/association/reply-to.ts';
+import { pathsBelow } from '../actors/moving/own-actors.ts';
+import { isCollection } from '../codec/walk.ts';
+import type { AskReason, Delivered } from '../errors/actors.ts';
+import { isPlain } from '../fields.ts';
+import type { NodeId } from '../membership/node-id.ts';
+import type { Clock } from '../ports.ts';
+import { type Failure, failure, type Outcome } from './protocol.ts';
+
+/**
+ * A caller cancels its request in the same way after a timeout and after an abort, and that can
+ * arrive just before the owner's deadline. A cancel in this last share counts as a timeout.
+ */
+const DEADLINE_TOLERANCE = 0.1;
+
+export class RoomAsk implements Asker {
+  readonly nodeId: NodeId;
+  readonly replyTo: ReplyTo;
+  /** Set if a transition has thrown. It takes precedence over a reply. */
+  refusal: Failure | undefined;
+  outcome: Outcome | undefined;
+  #resolve: ((outcome: Outcome) => void) | undefined;
+
+  constructor(nodeId: NodeId, number: number, timeoutMs: number) {
+    this.nodeId = nodeId;
+    this.replyTo = new ReplyTo(this, 0, number, timeoutMs);
+  }
+
+  /** Resolves when the machine replies, or the caller stops waiting. */
+  later(signal: AbortSignal, clock: Clock, timedOut: () => void): Promise<Outcome> {
+    const lateAt = clock.now() + this.replyTo.timeoutMs * (1 - DEADLINE_TOLERANCE);
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+      onAbort(signal, () => {
+        const { isDone } = this.replyTo;
+        this.replyTo.fail('timeout', 'yes');
+        if (!isDone && clock.now() >= lateAt) timedOut();
+      });
+    });
+  }
+
+  reply(_by: number, _ask: number, value: unknown): void {
+    this.#settle([value]);
+  }
+
+  fail(_by: number, _ask: number, reason: AskReason, delivered: Delivered, cause?: unknown): void {
+    this.#settle(failure(reason === 'timeout' ? reason : 'forgotten', cause, delivered));
+  }
+
+  hold(): void {}
+
+  #settle(outcome: Outcome): void {
+    this.outcome = outcome;
+    this.#resolve?.(outcome);
+  }
+}
+
+/** All objects in the contexts and inputs of a machine's actors, and in its delayed events. */
+export function objectsIn(root: AnyActorRef, events: readonly object[]): ReadonlySet<object> {
+  const found = new Set(events);
+  const add = (value: unknown) => {
+    if (typeof value === 'object' && value !== null) found.add(value);
+  };
+  for (const [actor] of pathsBelow(root)) {
+    add(actor.getSnapshot().context);
+    add(actor.getSnapshot().input);
+  }
+  // The loop also visits what it adds, each object once. A `Walk` would copy each container.
+  for (const each of found) {
+    if (isPlain(each)) for (const name in each) add(each[name]);
+    else if (isCollection(each)) for (const part of each) add(part);
+  }
+  return found;
+}

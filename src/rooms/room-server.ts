@@ -1,0 +1,239 @@
+/** Serves one node's share of a kind of rooms, until that run of the node ends. */
+
+import * as v from 'valibot';
+import type { AnyStateMachine, EventObject } from 'xstate';
+import type { ActorNode } from '../actors/actor-node.ts';
+import { type Pause, pauseBefore } from '../actors/association/planned.ts';
+import type { SavedState } from '../actors/moving/state-codec.ts';
+import { isEvent } from '../actors/running/actor-facts.ts';
+import { check } from '../actors/running/standard-schema.ts';
+import { NotSerializableError } from '../errors/actors.ts';
+import { fieldsOf } from '../fields.ts';
+import { MOVES } from '../limits/moves.ts';
+import { ROOMS } from '../limits/rooms.ts';
+import type { MeshTransport } from '../sharding/carriers/mesh.ts';
+import type { Envelope } from '../sharding/envelope/envelope.ts';
+import { keyOf } from '../sharding/keys/key-options.ts';
+import { isPresenceReport } from '../sharding/live/presence-event.ts';
+import { Node } from '../sharding/node/node.ts';
+import { Call } from '../sharding/transport/call.ts';
+import { adopters } from '../sharding/transport/moving-parts.ts';
+import type { Adopter, ShardSubscription } from '../sharding/transport/shard-subscription.ts';
+import type { HandlerContext, ServerHandler } from '../sharding/transport/transport.ts';
+import { INIT_EVENT, isInternalEvent } from '../xstate/logic.ts';
+import { askIf } from './conditional-ask.ts';
+import { localPage } from './local-page.ts';
+import { type Answer, ASK_IF, type AskIf, failure, type Outcome, threw } from './protocol.ts';
+import { Room, type RoomHost } from './room.ts';
+import { RoomChecks } from './room-checks.ts';
+import { RoomCodec } from './room-codec.ts';
+import type { RoomKind } from './room-types.ts';
+
+const NOT_AN_EVENT = 'an event needs a `type` that does not start with "xstate.", and no `replyTo`';
+
+export class RoomServer implements RoomHost, Adopter {
+  readonly node: ActorNode;
+  readonly name: string;
+  readonly machine: AnyStateMachine;
+  readonly codec: RoomCodec;
+  readonly moveCodec: RoomCodec;
+  readonly checks: RoomChecks;
+  readonly ifThrows: RoomHost['ifThrows'];
+  readonly rooms = new Map<string, Room>();
+  readonly outwaitsRequests = true;
+  readonly #kind: RoomKind;
+  readonly #sweep: Pause;
+
+  constructor(node: ActorNode, kind: RoomKind, machine: AnyStateMachine) {
+    this.node = node;
+    this.name = kind.name;
+    this.machine = machine;
+    this.codec = new RoomCodec(node);
+    this.moveCodec = new RoomCodec(node, MOVES.maxStateValues);
+    this.checks = new RoomChecks(node);
+    this.ifThrows = kind.ifThrows ?? 'end';
+    this.#kind = kind;
+    const forgetAfterMs = kind.forgetAfterMs ?? ROOMS.forgetAfterMs;
+    const sweepMs = Math.min(Math.max(forgetAfterMs / 4, ROOMS.minSweepMs), ROOMS.maxSweepMs);
+    const sweep = () => {
+      for (const room of this.rooms.values()) room.removeIfUnused(forgetAfterMs);
+      if (this.rooms.size > 0) this.#sweep.plan();
+    };
+    this.#sweep = pauseBefore(sweep, node.ports.clock, sweepMs);
+  }
+
+  /** Resolves once the node has its shards, or has failed to get them. */
+  async start(transport: MeshTransport): Promise<void> {
+    const { codec, node } = this;
+    const handler: ServerHandler = (envelope, context) => {
+      const answer = this.#answer(envelope, context);
+      if (!(answer instanceof Promise)) return codec.writeOutcome(answer);
+      return answer.then((outcome) => codec.writeOutcome(outcome));
+    };
+    adopters.set(handler, this);
+    // The seed gives each kind other owners, which evens out the load of several kinds.
+    const scheme = { numShards: ROOMS.shards, seed: this.name };
+    const server = new Node({ transport, ...scheme, handler, clock: node.ports.clock });
+    void server
+      .run()
+      .catch((error: unknown) => node.isOver || node.drain.hasBegun || node.reporter.bug(error))
+      .then(() => this.#sweep.stop());
+    await server.started.catch(() => {});
+  }
+
+  nameOf(key: string): string {
+    return `${this.name}/${key}`;
+  }
+
+  adopt(key: string, state: SavedState, subscription: ShardSubscription): void {
+    const room = this.rooms.get(key) ?? this.#add(key, subscription);
+    try {
+      room.adopt(state);
+    } catch (error) {
+      room.carrier.lost(key, error);
+      room.removeIfVacant();
+    }
+  }
+
+  #answer(envelope: Envelope, context: HandlerContext): Answer {
+    const subscription = context instanceof Call ? context.subscription : null;
+    if (!subscription?.carrier) return failure('not_served');
+    const request = this.codec.decode(envelope.data);
+    if (!Array.isArray(request)) return failure('unreadable');
+    const value: unknown = request[0];
+    if (envelope.type === 'list') return localPage(this, subscription.carrier, value);
+    const key = keyOf(envelope);
+    const room = this.rooms.get(key);
+    // Any caller can cause these two requests, so they must not keep the room from `forgetAfterMs`.
+    if (envelope.type === 'read') return [room?.update];
+    if (envelope.type === 'askIf') return this.#askIf(key, value, subscription, context);
+    room?.used();
+    switch (envelope.type) {
+      case 'ask':
+        return this.#ask(key, value, subscription, context);
+      case 'create':
+      case 'replace':
+        if (envelope.type === 'replace' && room?.state?.status === 'done')
+          return this.#replace(room, value, subscription);
+        return this.#withRoom(key, subscription, (each) => this.#create(each, value));
+      case 'open':
+        return reported(
+          key,
+          subscription,
+          this.#withRoom(key, subscription, (each) => {
+            const outcome = this.#create(each, value);
+            return Array.isArray(outcome) ? [each.update] : outcome;
+          }),
+        );
+      case 'find':
+        return this.#withRoom(key, subscription, (each) => {
+          each.expectSubscriber();
+          return [this.node.refTo(each.number)];
+        });
+      case 'snapshot':
+        return [room?.state];
+      case 'forget':
+        if (room?.exists) room.forget();
+        return [undefined];
+      default:
+        return failure('not_served', `${this.node.self.id} does not know this call`);
+    }
+  }
+
+  #create(room: Room, given: unknown): Outcome {
+    const { input: inputOf } = this.#kind;
+    if (given === undefined && inputOf) {
+      return (!room.exists && room.create(inputOf(room.key))) || [undefined];
+    }
+    if (room.exists) return room.hasInput(given) ? [undefined] : failure('exists');
+    return room.create(given) ?? [undefined];
+  }
+
+  /** The new room is another actor, so that the old one's subscribers still get its final state. */
+  #replace(finished: Room, input: unknown, subscription: ShardSubscription): Answer {
+    const { key } = finished;
+    const next = this.#add(key, subscription);
+    const answer = this.#withRoom(key, subscription, (room) => this.#create(room, input));
+    if (this.rooms.has(key)) finished.replacedBy(next);
+    else this.rooms.set(key, finished);
+    return answer;
+  }
+
+  #askIf(
+    key: string,
+    request: unknown,
+    subscription: ShardSubscription,
+    context: HandlerContext,
+  ): Answer {
+    if (!v.is(ASK_IF, request)) return failure('unreadable');
+    return askIf(this, key, request, () => {
+      this.rooms.get(key)?.used();
+      const answer = this.#ask(key, request.event, subscription, context, request);
+      // The handler itself reports a throw on its report of presence, which has no sender.
+      return request.by === undefined ? answer : reported(key, subscription, answer);
+    });
+  }
+
+  #ask(
+    key: string,
+    given: unknown,
+    subscription: ShardSubscription,
+    context: HandlerContext,
+    web?: AskIf,
+  ): Answer {
+    const { input, schema } = this.#kind;
+    if (!isOwnEvent(given)) return failure('not_an_event', NOT_AN_EVENT);
+    const isReport = web !== undefined && isPresenceReport(given, web.by);
+    const checked = schema && !isReport ? check(schema, given) : undefined;
+    if (checked?.ok === false) return failure('invalid', checked.problem);
+    // The event gets its `replyTo` in place, and a schema may return a frozen or shared object.
+    const event = checked ? { ...fieldsOf(checked.value) } : given;
+    if (!isOwnEvent(event)) return failure('not_an_event', NOT_AN_EVENT);
+    if (web?.by !== undefined) Object.assign(event, { by: web.by });
+    const present = this.rooms.get(key);
+    if (present?.exists) return present.ask(event, context);
+    if (!input) return failure('not_found');
+    return this.#withRoom(key, subscription, (room) => {
+      const answer = room.create(input(key), event) ?? room.ask(event, context);
+      if ('reason' in answer && answer.delivered === 'no') room.vacate();
+      return answer;
+    });
+  }
+
+  /** Calls `use` with the key's room, or with a vacant one. `use` may run the kind's own code. */
+  #withRoom(key: string, subscription: ShardSubscription, use: (room: Room) => Answer): Answer {
+    const { table, limits, self } = this.node;
+    if (!this.rooms.has(key) && table.isFull(limits.maxActors)) {
+      const problem = `${self.id} has ${limits.maxActors} rooms and actors. Raise \`limits.maxActors\``;
+      return failure('overloaded', problem);
+    }
+    const room = this.rooms.get(key) ?? this.#add(key, subscription);
+    try {
+      return use(room);
+    } catch (error) {
+      if (error instanceof NotSerializableError) return failure('not_storable', error);
+      return threw(error, INIT_EVENT);
+    } finally {
+      room.removeIfVacant();
+    }
+  }
+
+  #add(key: string, subscription: ShardSubscription): Room {
+    this.#sweep.plan();
+    return new Room(this, key, subscription);
+  }
+}
+
+/** A page does not get the error of a machine, so the node reports why it has refused a request. */
+function reported(key: string, { carrier }: ShardSubscription, answer: Answer): Answer {
+  // If the event was delivered, the room has already reported the throw.
+  if ('reason' in answer && answer.reason === 'threw' && answer.delivered === 'no') {
+    const problem = 'has refused the request of a page, because it threw';
+    carrier?.warn(key, 'CHARTMESH_ROOM_THREW', problem, answer.cause, ` (${answer.site})`);
+  }
+  return answer;
+}
+
+function isOwnEvent(value: unknown): value is EventObject {
+  return isEvent(value) && !isInternalEvent(value.type) && value.replyTo === undefined;
+}

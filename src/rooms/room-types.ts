@@ -1,0 +1,186 @@
+/** The public types of rooms. Each is a subset of its counterpart for entities. */
+import type { Observable } from 'rxjs';
+import type {
+  AnyEventObject,
+  AnyStateMachine,
+  EventFromLogic,
+  InputFrom,
+  StateValueFrom,
+} from 'xstate';
+import type { AskOptions } from '../actors/association/association.ts';
+import type { StateOf } from '../actors/refs/behavior-types.ts';
+import type { Answer, Question } from '../actors/refs/messages.ts';
+import type { StandardSchema } from '../actors/running/standard-schema.ts';
+import type { StatePath } from '../xstate/state-path.ts';
+
+/**
+ * `ifThrows`, and the options of `defineKind` that need no store. `rooms` also takes the
+ * result of that call.
+ */
+export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
+  /** The name of the kind, the same on all nodes. It has at most 249 bytes, and no slash. */
+  readonly name: string;
+  /**
+   * What each room runs. Without it, and on a guest, the process only calls the rooms of others.
+   *
+   * Each room and each child gets its own copy of a constant `context`. Never modify a context in
+   * place: a refused event cannot undo that.
+   *
+   * A move takes 1,000,000 values, and 4 MB of state and input together. An array's item counts
+   * as a value, and each field of an object as two. `snapshot`, `list` and `snapshots$` take 65,000
+   * values, and `snapshots$` at most `limits.maxMessageBytes`. At half of that, the node warns once
+   * with `CHARTMESH_LARGE_STATE`. It checks a room whenever the number of its events has doubled.
+   *
+   * A first state that cannot move is refused as `not_storable`. A later one keeps running, and is
+   * lost in its next move. Each node tries the move after its first ten events of each type, and
+   * warns with `CHARTMESH_CANNOT_MOVE`. That trial reads getters, so they must have no effects.
+   *
+   * A reference to a stopped child keeps its last snapshot through a move. If that is no data or
+   * does not fit, the reference becomes undefined, with the same warning. A child that a new field
+   * of the context spawns is stopped in a moved room, which warns with `CHARTMESH_NOT_STARTED`.
+   *
+   * A machine with `meta.defer`, `startEntity`, `runEntity`, `askEntity` or a step with a `limit`
+   * is refused, since those need a store. A `sendTo(entity(...))`, or a `startEntity` within
+   * `enqueueActions`, does nothing, and the node warns with `CHARTMESH_NOT_STARTED`.
+   */
+  readonly machine?: TMachine | undefined;
+  /**
+   * Computes the machine's input from the key. With this option, the first event that the new
+   * machine accepts creates the room, also after the loss of an earlier one. If that event throws,
+   * no room remains, but the entry actions and invocations of the initial state have started.
+   */
+  readonly input?: ((key: string) => InputFrom<NoInfer<TMachine>>) | undefined;
+  /** Validates the event of each `ask`, without `replyTo`. The machine gets the schema's output. */
+  readonly schema?: StandardSchema | undefined;
+  /**
+   * Deletes a room, finished or not, after this long without a call, an event, a subscriber, a
+   * pending delay or a pending promise. `Infinity` keeps it. Default 3,600,000.
+   */
+  readonly forgetAfterMs?: number | undefined;
+  /**
+   * What happens if a guard or an `assign` throws on an `after` or on `viewer.left`. `'end'`
+   * deletes the room, which frees its key. `'keep'` refuses the transition: none of its actions
+   * run, the room stays as it was, and the node warns with `CHARTMESH_ROOM_THREW`. Default `'end'`.
+   *
+   * A refused `after` fires again every ten seconds until its state is left, also after a move, so
+   * the room continues once a fix is deployed. After an hour of failures, the room ends. Retries
+   * run on a copy of the context, but what the first attempt has changed in place stays.
+   *
+   * With `'keep'`, each `viewer.left` is a transition of its own. If it throws, it is dropped, and
+   * the caller has still left `online`. If an `always` throws on the shorter list, the departure is
+   * retried like an `after`.
+   *
+   * With either value, a room ends if it throws on another delayed event, in `onDone` or in
+   * `onError`, or does not handle the error of an invocation. A child's `after` that throws still
+   * goes to its parent's `onError`, if there is one.
+   */
+  readonly ifThrows?: 'keep' | 'end' | undefined;
+  /** Has no effect on rooms. */
+  readonly requireNames?: boolean | undefined;
+}
+
+/** @inline */
+type RoomState<TMachine extends AnyStateMachine> = Omit<StateOf<TMachine>, 'matches'> & {
+  matches(state: StateValueFrom<TMachine>): boolean;
+};
+
+/** A handle without the type of its machine takes any event. @inline */
+type RoomQuestion<TEvent> = unknown extends TEvent ? AnyEventObject : Question<TEvent>;
+
+/** The handle of one room, on whichever node it runs. A call times out after 10 s by default. */
+export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
+  readonly kind: string;
+  readonly key: string;
+  /**
+   * Sends an event at most once, and resolves to the machine's reply, or to undefined. If the
+   * machine keeps `replyTo`, the ask waits for its reply, and fails as `forgotten` in a move. A
+   * copy of the whole event keeps it too. If that ask times out, the node warns with
+   * `CHARTMESH_UNANSWERED_ASK`, once for each event type.
+   *
+   * If a guard, an `assign` or a `reply` throws, the ask fails as `threw`, and the room is as it
+   * was. If that happens in a child to which the room has passed an event, and no `onError` handles
+   * it, only the child's transition is undone, and `delivered` is `yes`. Any other action runs
+   * after its transition: if it throws, the node warns with `CHARTMESH_ROOM_THREW`.
+   *
+   * @throws EntityError, NotSerializableError, InvalidEntityOptionError
+   */
+  ask<TType extends EventFromLogic<TMachine>['type']>(
+    event: { readonly type: TType } & RoomQuestion<EventFromLogic<TMachine>>,
+    options?: AskOptions,
+  ): Promise<Answer<EventFromLogic<TMachine>, { readonly type: TType }>>;
+  /**
+   * The room's state, or undefined if no room has this key.
+   *
+   * @throws EntityError, InvalidEntityOptionError
+   */
+  snapshot(options?: AskOptions): Promise<RoomState<TMachine> | undefined>;
+  /**
+   * Emits the state once the room exists, and then the latest state after each change. It follows
+   * the room through moves, and may skip states, but never repeats one or goes back. All
+   * subscribers in a process share the objects, so do not modify them.
+   *
+   * It completes in a final state, after `forget`, and when this node stops. It fails with an
+   * `EntityError`: `not_found` if the room is lost, is across a partition, or is deleted while the
+   * subscription moves; `overloaded` if this process already follows `limits.maxObservers` rooms;
+   * and with the last error if the key's owner cannot be reached for a minute.
+   */
+  readonly snapshots$: Observable<RoomState<TMachine>>;
+}
+
+/** @inline */
+export type RoomCreateOptions = AskOptions & {
+  readonly ifExists?: 'keep' | 'replaceFinished' | undefined;
+};
+
+/** All rooms of one kind in the cluster. */
+export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
+  /**
+   * Returns the handle of a key, without sending anything.
+   *
+   * @throws InvalidEntityOptionError
+   */
+  get(key: string): RoomRef<TMachine>;
+  /**
+   * Creates a room. If it exists, the call succeeds with the same input, and otherwise fails as
+   * `exists`. A room counts against `limits.maxActors` of its node, beyond which the call fails as
+   * `overloaded`. A full node still accepts the rooms that move to it.
+   *
+   * With `ifExists: 'keep'`, an existing room stays, whatever its input was. `'replaceFinished'`
+   * keeps a running room too, and replaces a finished one. Of concurrent calls, one replaces
+   * it. If the new room cannot start, the finished one stays.
+   *
+   * @throws EntityError, InvalidArgumentError, NotSerializableError, InvalidEntityOptionError
+   */
+  create(
+    key: string,
+    ...rest: undefined extends InputFrom<TMachine>
+      ? [input?: InputFrom<TMachine>, options?: RoomCreateOptions]
+      : [input: InputFrom<TMachine>, options?: RoomCreateOptions]
+  ): Promise<RoomRef<TMachine>>;
+  /**
+   * Stops and deletes a room, if it exists.
+   *
+   * @throws EntityError, InvalidEntityOptionError
+   */
+  forget(key: string, options?: AskOptions): Promise<void>;
+  /**
+   * Reads a page of rooms, ordered by key. Each node searches all of its rooms. The call waits for
+   * moving rooms, and fails if a node does not answer, or as `too_large` beyond 64 MiB.
+   *
+   * A room is listed without its `output`, or without fields of its context, if they cannot be sent
+   * or are too large. Its node then warns with `CHARTMESH_FIELDS_OMITTED`.
+   *
+   * @throws EntityError, InvalidEntityOptionError
+   */
+  list(
+    query?: {
+      /** A state such as `'open.bidding'`, or several of which a room must be in one. */
+      readonly in?: StatePath<TMachine> | readonly StatePath<TMachine>[];
+      /** The last key of the previous page. */
+      readonly after?: string | undefined;
+      /** Default 100, at most 1,000. */
+      readonly limit?: number | undefined;
+    },
+    options?: AskOptions,
+  ): Promise<(RoomState<TMachine> & { readonly key: string })[]>;
+}

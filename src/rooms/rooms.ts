@@ -1,0 +1,206 @@
+import type { Observable } from 'rxjs';
+import type { AnyStateMachine } from 'xstate';
+import type { ActorNode } from '../actors/actor-node.ts';
+import { ActorsOwner } from '../actors/actor-owners.ts';
+import type { Actors, NodeRun } from '../actors/actors.ts';
+import type { AskOptions } from '../actors/association/association.ts';
+import { withMatches } from '../actors/refs/matches.ts';
+import { stream } from '../actors/refs/observe.ts';
+import { ownedByThisCopy } from '../errors/copies.ts';
+import { EntityError } from '../errors/durable.ts';
+import { checkIfExists } from '../errors/if-exists.ts';
+import { InvalidShardingOptionError } from '../errors/sharding.ts';
+import { preview } from '../errors.ts';
+import { ROOMS } from '../limits/rooms.ts';
+import type { NodeId } from '../membership/node-id.ts';
+import { type MeshCluster, MeshTransport } from '../sharding/carriers/mesh.ts';
+import { unnamedInvocations } from './arrival.ts';
+import { checkAskOptions, checkedKey } from './call-arguments.ts';
+import { Followers } from './followers.ts';
+import { LiveRooms, liveRooms } from './live-rooms.ts';
+import { RoomClient } from './room-client.ts';
+import { checkedKind, machinesIn } from './room-kind.ts';
+import { listRooms } from './room-list.ts';
+import { RoomServer } from './room-server.ts';
+import type { RoomCreateOptions, RoomKind, Rooms } from './room-types.ts';
+
+/** What the kinds of one cluster object share. */
+const byCluster = new WeakMap<
+  Actors,
+  { readonly names: Set<string>; readonly followers: Followers }
+>();
+
+/**
+ * Serves this node's share of a kind of rooms, and returns the handle of all its rooms. A room is a
+ * machine with a key, which lives in the memory of one node. The handle is a subset of that of
+ * `entities`. Call this once for each name, before or after `start`; it lasts through restarts.
+ *
+ * When a node joins or stops, rooms move as with `handOver` of `actorHandler`, and calls wait in
+ * their order. A room is lost if its node crashes, if its state cannot move or does not fit the
+ * next node's machine, or if one of its delays or invocations ends in an unhandled error. Except
+ * after a crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can
+ * create the same key. Afterwards the room whose state has changed more often stays, or on a tie
+ * that of the key's owner. The other is reported as lost. Changes by `trackPresence` do not count.
+ *
+ * A broken link is a partition if it is not restored within 2 s. Until then, no room is lost, also
+ * during a move, and calls wait even if they time out. The stop of a node must outlast that wait:
+ * it gets 5 s for its rooms, or `leaveTimeoutMs` if that is set.
+ *
+ * The inspector, `chartmesh ls`, `show` and the console name a room by kind and key, as
+ * `lots/vase`.
+ *
+ * Subscribers get neither `emit` nor the states of children, so keep what they need in the context.
+ * As in plain XState, an `always` that never settles blocks the process, unless the machine sets
+ * `options: { maxIterations: 1000 }`.
+ *
+ * A room differs from an entity in these ways:
+ *
+ * - A crash, an incompatible machine, or an unhandled error of a delay or invocation ends it. Its
+ *   subscribers get `not_found`. With `ifThrows: 'keep'`, it survives an `after` that throws.
+ * - It gains a new field of the context by itself, where an entity needs a migration.
+ * - If an action throws, the node warns, and the new state stands.
+ * - It is deleted after `forgetAfterMs` without a call, subscriber, delay or promise, by default an
+ *   hour. No room is evicted: at `limits.maxActors`, `create` fails.
+ * - A subscription may start after an ask of the same tick, and so skip the state before it.
+ * - An ask that awaits a later reply fails in a move.
+ * - A copy of a whole event keeps its ask open until the room replies, and its `replyTo` shows the
+ *   node's address in snapshots. Store only the fields that you need.
+ * - After a move, `onSnapshot` runs once more, as after any restore in XState, and parallel regions
+ *   may take an event in another order.
+ * - It drops a finished child of `spawnChild` without an id. Other finished children move whole, so
+ *   their output must be data.
+ * - It cannot use what needs a store, such as `meta.defer`, `startEntity` and `once`.
+ *
+ * @example
+ * ```ts
+ * import { Cluster } from 'chartmesh';
+ * import { rooms } from 'chartmesh/sharding';
+ * import { createMachine } from 'xstate';
+ *
+ * const machine = createMachine({
+ *   initial: 'waiting',
+ *   states: { waiting: { on: { begin: 'playing' } }, playing: {} },
+ * });
+ *
+ * await Cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 4001 });
+ * const games = rooms(Cluster, { name: 'games', machine });
+ * const game = await games.create('table-1');
+ * game.snapshots$.subscribe({ next: ({ value }) => console.log(value), error: console.error });
+ * await game.ask({ type: 'begin' });
+ * ```
+ *
+ * @throws InvalidShardingOptionError, UnsupportedXStateError
+ */
+export function rooms<TMachine extends AnyStateMachine = AnyStateMachine>(
+  cluster: MeshCluster,
+  kind: RoomKind<TMachine>,
+): Rooms<TMachine>;
+export function rooms(cluster: MeshCluster, given: RoomKind): object {
+  const internals = ActorsOwner.internals(cluster?.actors);
+  if (!internals) throw new InvalidShardingOptionError('a cluster is required', cluster);
+  const { actors, clock } = internals;
+  const kind = checkedKind(given);
+  const { name, machine } = kind;
+  const followers = register(actors, name);
+  // An ask that awaits a later reply must not block other rooms. Each caller bounds the number and
+  // the duration of its own requests.
+  const options = { clock, maxConcurrentHandlers: Infinity, handlerTimeoutMs: Infinity };
+  const transport = new MeshTransport(internals, `rooms:${name}`, options, ROOMS.ownerWaitMs);
+  const client = new RoomClient(internals, name, transport);
+  const live = new LiveRooms(kind, client, followers, internals.random);
+  const warnings = machine ? unnamedInvocations(name, machinesIn(machine)) : [];
+
+  async function serve(node: ActorNode): Promise<void> {
+    await actors.whenStarted();
+    if (!machine || node.isGuest || node.isOver || actors.isGathering) return;
+    node.host.warn?.(warnings.splice(0));
+    await new RoomServer(node, kind, machine).start(transport);
+  }
+  function begin({ node }: NodeRun): void {
+    node.stops.add(() => followers.completeAll());
+    node.stops.add(() => live.watches.suspend());
+    void client.begin(node, serve(node));
+    live.watches.resume();
+  }
+  actors.runStarts.add(begin);
+  if (actors.openLife) begin(actors.openLife);
+
+  const get = (key: string) => new RoomHandle(client, followers, checkedKey(key));
+  const handle = {
+    get,
+    create: async (key: string, input: unknown, options?: RoomCreateOptions) => {
+      const room = get(key);
+      await create(client, key, input, options);
+      return room;
+    },
+    forget: async (key: string, options?: AskOptions) =>
+      client.request(checkedKey(key), 'forget', undefined, options),
+    list: (query: unknown, options?: AskOptions) => listRooms(client, query, options),
+  };
+  liveRooms.set(ownedByThisCopy(handle), live);
+  return handle;
+}
+
+async function create(
+  client: RoomClient,
+  key: string,
+  input: unknown,
+  given: RoomCreateOptions = {},
+): Promise<void> {
+  checkAskOptions(given, 'ifExists');
+  const { ifExists, ...options } = given;
+  checkIfExists(ifExists);
+  try {
+    await client.request(
+      key,
+      ifExists === 'replaceFinished' ? 'replace' : 'create',
+      input,
+      options,
+    );
+  } catch (error) {
+    if (!(ifExists && EntityError.is(error) && error.reason === 'exists')) throw error;
+  }
+}
+
+function register(actors: Actors, name: string): Followers {
+  const shared = byCluster.get(actors) ?? { names: new Set(), followers: new Followers() };
+  if (shared.names.has(name)) {
+    const rule = `rooms() was already called with the name ${preview(name)}: share that call's result`;
+    throw new InvalidShardingOptionError(rule);
+  }
+  shared.names.add(name);
+  byCluster.set(actors, shared);
+  return shared.followers;
+}
+
+export class RoomHandle {
+  readonly kind: string;
+  readonly key: string;
+  readonly #client: RoomClient;
+  readonly #followers: Followers;
+
+  constructor(client: RoomClient, followers: Followers, key: string) {
+    this.kind = client.name;
+    this.key = key;
+    this.#client = client;
+    this.#followers = followers;
+  }
+
+  /** The node that serves the key of a handle, whether or not the room exists. */
+  static async ownerOf(room: object, options?: AskOptions): Promise<NodeId> {
+    if (!(#client in room)) throw new TypeError('the handle of a room is required');
+    return (await room.#client.request(room.key, 'find', undefined, options)).nodeId;
+  }
+
+  ask(event: unknown, options?: AskOptions): Promise<unknown> {
+    return this.#client.request(this.key, 'ask', event, options);
+  }
+
+  async snapshot(options?: AskOptions): Promise<unknown> {
+    return withMatches(await this.#client.request(this.key, 'snapshot', undefined, options));
+  }
+
+  get snapshots$(): Observable<unknown> {
+    return stream((sink) => this.#followers.subscribe(this.#client, this.key, sink));
+  }
+}

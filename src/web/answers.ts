@@ -3,11 +3,11 @@ import { CLIENT } from '../client/limits.ts';
 import type { Outcome } from '../client/protocol.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
-import { ChangeBackoff } from './change-backoff.ts';
-import { changeOf } from './changes.ts';
-import { jsonOf } from './json-tree.ts';
-import { type KeptView, KeptViews } from './kept-views.ts';
 import type { Settings } from './options.ts';
+import { ChangeBackoff } from './views/change-backoff.ts';
+import { changeOf } from './views/changes.ts';
+import { jsonOf } from './views/json-tree.ts';
+import { type KeptView, KeptViews } from './views/kept-views.ts';
 import { type Encode, jsonWith, type Shown } from './views.ts';
 
 interface Kept {

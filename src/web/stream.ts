@@ -10,14 +10,14 @@ import type { LiveReport } from '../durable/machine/live-reports.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
 import { type Caller, remainingMs } from './caller.ts';
-import { ChangeBackoff } from './change-backoff.ts';
-import { changeOf } from './changes.ts';
 import type { FrameSink, FrameSource } from './exchange.ts';
-import { bytesOf } from './held-states.ts';
-import { jsonOf } from './json-tree.ts';
-import type { KeptView, KeptViews } from './kept-views.ts';
 import type { Settings } from './options.ts';
-import { type PatchMemory, ProgressPatches } from './progress-patches.ts';
+import { ChangeBackoff } from './views/change-backoff.ts';
+import { changeOf } from './views/changes.ts';
+import { bytesOf } from './views/held-states.ts';
+import { jsonOf } from './views/json-tree.ts';
+import type { KeptView, KeptViews } from './views/kept-views.ts';
+import { type PatchMemory, ProgressPatches } from './views/progress-patches.ts';
 import {
   jsonWith,
   MISSING,

@@ -4,11 +4,11 @@ import { fieldsOf } from '../fields.ts';
 import { WEB } from '../limits/web.ts';
 import { countPageStream } from '../system/page-streams.ts';
 import type { Caller } from './caller.ts';
-import { HeldStates } from './held-states.ts';
-import { KeptViews } from './kept-views.ts';
 import type { Settings } from './options.ts';
 import { Refusal, type Report } from './refusal.ts';
 import { type Memory, Stream, type Wanted } from './stream.ts';
+import { HeldStates } from './views/held-states.ts';
+import { KeptViews } from './views/kept-views.ts';
 import type { Views } from './views.ts';
 import { isKey } from './writes.ts';
 

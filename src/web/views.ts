@@ -12,9 +12,9 @@ import { WEB } from '../limits/web.ts';
 import { Audience } from './audience.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
-import { jsonOf, serialized, type Tree } from './json-tree.ts';
 import { copyOf, ownContext, quickContext } from './own-context.ts';
 import { isForLog, isOverload, type Report } from './refusal.ts';
+import { jsonOf, serialized, type Tree } from './views/json-tree.ts';
 
 /**
  * A `State` for one caller. It is written only once, since each watcher costs that at each step.

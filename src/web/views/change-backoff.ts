@@ -3,7 +3,7 @@
  * time, computing the difference takes several times as long as serializing the view, and saves
  * few bytes. The decision depends only on this page's views, so it reveals nothing about others.
  */
-import { WEB } from '../limits/web.ts';
+import { WEB } from '../../limits/web.ts';
 import type { Tree } from './json-tree.ts';
 
 export class ChangeBackoff {

@@ -1,8 +1,8 @@
 /** Counts the memory of the entity states that streams keep in this process. */
 
-import { isBytes, isMap, isSet } from '../codec/realm.ts';
-import { isError } from '../errors/short-text.ts';
-import { isPlain } from '../fields.ts';
+import { isBytes, isMap, isSet } from '../../codec/realm.ts';
+import { isError } from '../../errors/short-text.ts';
+import { isPlain } from '../../fields.ts';
 
 /** Streams share the state of an entity, so each `id` counts once, however many hold it. */
 export class HeldStates {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { patched } from '../../src/codec/patch.ts';
-import { changeOf } from '../../src/web/changes.ts';
-import { serialized, treeOf } from '../../src/web/json-tree.ts';
-import { RandomJson } from './random-json.ts';
+import { patched } from '../../../src/codec/patch.ts';
+import { changeOf } from '../../../src/web/views/changes.ts';
+import { serialized, treeOf } from '../../../src/web/views/json-tree.ts';
+import { RandomJson } from '../random-json.ts';
 
 const lines = Array.from({ length: 200 }, (_, at) => `line ${at}`);
 const named = (names: string[]) => Object.fromEntries(names.map((name) => [name, 1]));

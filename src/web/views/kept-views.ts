@@ -1,7 +1,7 @@
 /** The memory budget for views that pages have received, which are the bases of later changes. */
-import { preview } from '../errors.ts';
-import { WEB } from '../limits/web.ts';
-import type { Clock } from '../ports.ts';
+import { preview } from '../../errors.ts';
+import { WEB } from '../../limits/web.ts';
+import type { Clock } from '../../ports.ts';
 import { isTree, type Tree, treeOf } from './json-tree.ts';
 
 export interface KeptView {

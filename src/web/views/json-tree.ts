@@ -1,10 +1,10 @@
 /** Views as immutable trees of JSON, so that viewers and states can share their equal parts. */
 import { types } from 'node:util';
-import { emptiedByJson } from '../client/json.ts';
-import { InvalidWebOptionError } from '../errors/web.ts';
-import { preview } from '../errors.ts';
-import { fieldsOf } from '../fields.ts';
-import { WEB } from '../limits/web.ts';
+import { emptiedByJson } from '../../client/json.ts';
+import { InvalidWebOptionError } from '../../errors/web.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { WEB } from '../../limits/web.ts';
 import { sizeOf } from './held-states.ts';
 
 export type Part = Tree | string | number | boolean | null;

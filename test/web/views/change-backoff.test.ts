@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { openBoard } from './board.ts';
+import { openBoard } from '../board.ts';
 
 /** A value that makes up most of the view, and has nothing in common with that of another round. */
 const rowsOf = (round: number) => JSON.stringify(`${round}`.padEnd(20_000, '.'));

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { run } from '../../harness/child-process.mjs';
-import { freePort } from '../support/free-port.ts';
-import { openBoard, TEXT } from './board.ts';
-import { RandomJson } from './random-json.ts';
+import { run } from '../../../harness/child-process.mjs';
+import { freePort } from '../../support/free-port.ts';
+import { openBoard, TEXT } from '../board.ts';
+import { RandomJson } from '../random-json.ts';
 
 function watchWarnings(): unknown[] {
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});

@@ -1,6 +1,6 @@
 /** The progress that one stream has last sent of each entity, so that it can send only changes. */
-import type { Frame } from '../client/protocol.ts';
-import { patchOf } from '../codec/patch.ts';
+import type { Frame } from '../../client/protocol.ts';
+import { patchOf } from '../../codec/patch.ts';
 import { sizeOf } from './held-states.ts';
 
 interface Sent {

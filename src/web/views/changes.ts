@@ -1,5 +1,5 @@
 /** The difference between two views of one caller, as the JSON of a `Patch`. */
-import { WEB } from '../limits/web.ts';
+import { WEB } from '../../limits/web.ts';
 import { areEqual, isTree, type Part, serialized, type Tree } from './json-tree.ts';
 
 type Splice = readonly [removed: number, added: number];

@@ -1,11 +1,12 @@
 /**
- * What the compiler infers for sequences. `test/manual/programs/sequence-errors.test.ts` has what it refuses.
+ * The types that the compiler infers for sequences. The mistakes that it must refuse are in
+ * `test/manual/programs/sequence-errors.test.ts`.
  */
 
 import { defineKind } from 'chartmesh/durable';
-import { type Outcome, type StepArgs, sequence } from 'chartmesh/machine';
+import { type Outcome, type Sequence, type StepArgs, sequence } from 'chartmesh/machine';
 import { testEntities } from 'chartmesh/testing';
-import type { OutputFrom } from 'xstate';
+import type { OutputFrom, ProvidedActor } from 'xstate';
 
 /** Unlike an assignment, this tells `any` from other types. */
 type Same<A, B> =
@@ -62,3 +63,23 @@ sequence<{ user: string }>()
   // @ts-expect-error: a mail needs `to`
   .ifFailed(mailKind, () => ({ input: {} }))
   .done(({ rows }) => rows + 1);
+
+// A function that takes a `Sequence` infers the types of the parts so far.
+function finish<I, R, A extends ProvidedActor, D extends string, L>(
+  parts: Sequence<I, R, A, D, L>,
+) {
+  return parts.done((data) => data);
+}
+const counted = finish(sequence<{ id: string }>().step('rows', () => 3));
+true satisfies Same<OutputFrom<typeof counted>, Outcome<{ id: string; rows: number }>>;
+
+// An object that a program has written itself is a `Sequence` without `ifFailed`.
+const empty = sequence<{ id: string }>();
+const { step, invoke, each, start, sleep, endUnless, done } = empty;
+({ step, invoke, each, start, sleep, endUnless, done }) satisfies Sequence<
+  { id: string },
+  unknown,
+  never,
+  never,
+  never
+>;

@@ -1,5 +1,5 @@
 import { Cluster } from 'chartmesh';
-import { rooms } from 'chartmesh/sharding';
+import { rooms } from 'chartmesh/rooms';
 import { expose, web } from 'chartmesh/web';
 import * as v from 'valibot';
 import { machine } from './room.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rooms } from 'chartmesh/sharding';
+import { rooms } from 'chartmesh/rooms';
 import { createSimulation } from 'chartmesh/testing';
 import { machine } from './room.ts';
 

@@ -7,6 +7,7 @@ const ENTRIES: Record<string, string> = {
   '': 'index',
   '/machine': 'machine',
   '/durable': 'durable/index',
+  '/rooms': 'rooms/index',
   '/sharding': 'entries/sharding',
   '/testing': 'testing/index',
   '/web': 'web/index',

@@ -1,4 +1,5 @@
-// Requests and notifies to shards and keys, exported as `chartmesh/sharding`.
+// The public exports of `chartmesh/sharding`: requests to shards and keys. Released programs also
+// import rooms from here, so this file is in a layer above both.
 export type { Handler, Server } from '../actors/refs/behavior.ts';
 export type {
   SchemaIssue,
@@ -6,8 +7,42 @@ export type {
   StandardSchema,
 } from '../actors/running/standard-schema.ts';
 export type { Delivered } from '../errors/actors.ts';
-export * from '../errors/handlers.ts';
-export * from '../errors/sharding.ts';
+export {
+  ActorEndedError,
+  HandlerClosedError,
+  HandlerError,
+  HandlerTimeoutError,
+  InvalidPayloadError,
+  KeyRequiredError,
+  MessageTypeError,
+  MissingKeyHeaderError,
+  SelfRequestError,
+  UnknownMessageError,
+} from '../errors/handlers.ts';
+export {
+  EnvelopeExpiredError,
+  InvalidEnvelopeError,
+  InvalidShardCountError,
+  InvalidShardError,
+  InvalidShardingOptionError,
+  MissingPackageError,
+  NodeStoppedError,
+  NoShardSubscriberError,
+  type OverloadedPart,
+  PayloadTooLargeError,
+  RequestCancelledError,
+  RequestTimeoutError,
+  ReservedHeaderError,
+  ShardingError,
+  ShardOverloadedError,
+  ShardOwnerLostError,
+  ShardsDifferError,
+  SubscribeError,
+  TransportClosedError,
+  TransportDownError,
+  UnhashableTextError,
+  UnknownFailureError,
+} from '../errors/sharding.ts';
 export { SHARDING } from '../limits/sharding.ts';
 export type { Clock, Logger, Random, Timer } from '../ports.ts';
 export type { RoomKind, RoomRef, Rooms } from '../rooms/room-types.ts';
@@ -43,7 +78,13 @@ export {
   typedRequest,
 } from '../sharding/client/scoped-client.ts';
 export type { Bytes } from '../sharding/envelope/bytes.ts';
-export * from '../sharding/envelope/envelope.ts';
+export {
+  Envelope,
+  type EnvelopeInit,
+  type EnvelopeOption,
+  withHeader,
+  withTtl,
+} from '../sharding/envelope/envelope.ts';
 export { type Headers, KEY_HEADER } from '../sharding/envelope/headers.ts';
 export {
   type ActorHandlerOptions,
@@ -68,4 +109,22 @@ export type {
   CarriedTransport,
   TransportOptions,
 } from '../sharding/transport/carried-transport.ts';
-export type * from '../sharding/transport/transport.ts';
+export type {
+  ClientTransport,
+  CloseOptions,
+  HandlerContext,
+  LiveTransport,
+  NotifyFailure,
+  Part,
+  PartWatcher,
+  RequestOptions,
+  RequestOutcome,
+  ServerHandler,
+  ServerTransport,
+  ShardServer,
+  Stranger,
+  SubscribeOptions,
+  Subscription,
+  Transport,
+  TransportLoad,
+} from '../sharding/transport/transport.ts';

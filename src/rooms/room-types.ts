@@ -79,8 +79,11 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
   readonly requireNames?: boolean | undefined;
 }
 
-/** @inline */
-type RoomState<TMachine extends AnyStateMachine> = Omit<StateOf<TMachine>, 'matches'> & {
+/** The state of a room, as `snapshot`, `snapshots$` and `list` return it. */
+export type RoomState<TMachine extends AnyStateMachine = AnyStateMachine> = Omit<
+  StateOf<TMachine>,
+  'matches'
+> & {
   matches(state: StateValueFrom<TMachine>): boolean;
 };
 
@@ -127,8 +130,9 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   readonly snapshots$: Observable<RoomState<TMachine>>;
 }
 
-/** @inline */
+/** The options of `create`. */
 export type RoomCreateOptions = AskOptions & {
+  /** What happens if the key has a room. By default, the call succeeds only with the same input. */
   readonly ifExists?: 'keep' | 'replaceFinished' | undefined;
 };
 

@@ -74,7 +74,7 @@ const byCluster = new WeakMap<
  * @example
  * ```ts
  * import { Cluster } from 'chartmesh';
- * import { rooms } from 'chartmesh/sharding';
+ * import { rooms } from 'chartmesh/rooms';
  * import { createMachine } from 'xstate';
  *
  * const machine = createMachine({

@@ -4,8 +4,8 @@ import { onTestFinished, vi } from 'vitest';
 import { assign, setup } from 'xstate';
 import { type ConnectOptions, connect } from '../../src/client/index.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { rooms } from '../../src/entries/sharding.ts';
 import { type PresenceEvent, trackPresence } from '../../src/machine.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { expose, type WebOptions, web } from '../../src/web/index.ts';
 

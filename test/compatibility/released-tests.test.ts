@@ -9,10 +9,19 @@ import { expect, onTestFinished, test } from 'vitest';
 import { describeRelease, PREVIOUS } from './release.ts';
 import { ReleasedSuite, RUN_LIMIT_MS } from './released-suite.ts';
 
-const FOLDERS = ['actors', 'api', 'sharding', 'cli', 'testing', 'durable/entities'];
+const FOLDERS = [
+  'actors',
+  'api',
+  'sharding',
+  'cli',
+  'testing',
+  'durable/entities',
+  'web',
+  'client',
+];
 
 /** Today's path for each source file that has moved, and has changed too much for git to tell. */
-const ALIASES: Record<string, string> = {};
+const ALIASES: Record<string, string> = { 'src/sharding/index.ts': 'src/entries/sharding.ts' };
 
 /** Files and tests that fail only on a changed internal, each with that internal. */
 const CHANGED_INTERNALS: Record<string, string> = {};

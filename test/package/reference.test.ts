@@ -52,7 +52,10 @@ test('the reference has a heading for each exported value and type, as it is spe
 
 test.each([
   ['kinds', '\n## defineKind()\n'],
-  ['machines', '\n## step()\n'],
+  ['steps', '\n## step()\n'],
+  ['rooms', 'Import from `chartmesh/rooms`.\n\n## rooms()\n'],
+  ['low-level', '\n## Stranger\n'],
+  ['low-level', '\n## ~~EntityOptions~~\n'],
   ['stores', '\n## postgresStore()\n'],
   ['errors', '\n## EntityError\n\n`ENTITY_FAILED`'],
   ['errors', '\n| `failed` | The actor threw: see `cause`. |  |\n'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type AnyActorRef, assign, createMachine, setup } from 'xstate';
-import { rooms } from '../../src/entries/sharding.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 
 test('the `src` of a child is its logic or its name through two moves', {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { rooms } from '../../src/entries/sharding.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { counter, site } from './site.ts';
 
 test('the last node of a kind waits for a connected node that is about to serve it', async () => {

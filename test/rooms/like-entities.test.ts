@@ -13,8 +13,8 @@ import {
   stopChild,
 } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { rooms } from '../../src/entries/sharding.ts';
 import { now, reply } from '../../src/machine.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { add, counter, fail, follow, type Kind, type Open, site } from './site.ts';
 
 const durably: Open = (cluster, kind) =>

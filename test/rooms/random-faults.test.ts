@@ -1,7 +1,7 @@
 /** Nodes join, stop and stall, and links are reset, while rooms are asked, followed and listed. */
 import { expect, test } from 'vitest';
 import { createMachine, fromCallback, sendTo } from 'xstate';
-import { type Rooms, rooms } from '../../src/entries/sharding.ts';
+import { type Rooms, rooms } from '../../src/rooms/index.ts';
 import { seededRandom } from '../../src/testing/index.ts';
 import { KEYS } from '../sharding/rooms.ts';
 import { inGate } from '../support/gate.ts';

@@ -1,7 +1,7 @@
 /** Rooms outlast a broken link for two seconds, at any moment of a move. */
 // @module-tag slow
 import { expect, test } from 'vitest';
-import { rooms } from '../../src/entries/sharding.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { forAll, KEYS } from '../sharding/rooms.ts';
 import { counter, site } from './site.ts';
 

@@ -1,9 +1,9 @@
 import { expect, expectTypeOf, test } from 'vitest';
 import { fromPromise, setup, spawnChild } from 'xstate';
 import { defineKind, type EntitiesOf } from '../../src/durable/index.ts';
-import { type Rooms, rooms } from '../../src/entries/sharding.ts';
 import { createCluster } from '../../src/index.ts';
 import { askEntity, limit, type ReplyTo, runEntity, startEntity, step } from '../../src/machine.ts';
+import { type Rooms, rooms } from '../../src/rooms/index.ts';
 import { counter } from './site.ts';
 
 const start = startEntity('mails', () => ({}));

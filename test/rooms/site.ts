@@ -1,7 +1,7 @@
 /** Simulated nodes that serve the kind `lots`, and the node `gate`, which only calls it. */
 import { type AnyStateMachine, assign, createMachine } from 'xstate';
-import { type RoomKind, type RoomRef, type Rooms, rooms } from '../../src/entries/sharding.ts';
 import { reply } from '../../src/machine.ts';
+import { type RoomKind, type RoomRef, type Rooms, rooms } from '../../src/rooms/index.ts';
 import type { SimulationOptions } from '../../src/testing/index.ts';
 import { moving, rooms as simulatedNodes } from '../sharding/rooms.ts';
 

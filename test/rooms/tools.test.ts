@@ -3,8 +3,8 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, type InspectionEvent } from 'xstate';
-import { rooms } from '../../src/entries/sharding.ts';
 import { createGuest } from '../../src/index.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { counter, fail, follow, site } from './site.ts';

@@ -7,7 +7,7 @@ import {
   entities,
 } from '../../src/durable/index.ts';
 import { definitionOf } from '../../src/durable/kind.ts';
-import { rooms } from '../../src/entries/sharding.ts';
+import { rooms } from '../../src/rooms/index.ts';
 
 export const ENGINES = ['entities', 'rooms'] as const;
 export type Engine = (typeof ENGINES)[number];

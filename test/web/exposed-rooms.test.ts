@@ -1,7 +1,7 @@
 /** What the handler does only for rooms. The other tests run on rooms and on entities. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { rooms } from '../../src/entries/sharding.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { liveRooms } from '../../src/rooms/live-rooms.ts';
 import { RoomClient } from '../../src/rooms/room-client.ts';
 import { expose, web } from '../../src/web/index.ts';

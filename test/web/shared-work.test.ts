@@ -1,7 +1,7 @@
 /** The work that the handler skips or shares must not change what a caller may do or see. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { rooms } from '../../src/entries/sharding.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { liveRooms } from '../../src/rooms/live-rooms.ts';
 import { RoomClient } from '../../src/rooms/room-client.ts';
 import { expose, web } from '../../src/web/index.ts';

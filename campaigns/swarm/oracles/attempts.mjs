@@ -104,7 +104,7 @@ function judgeCall(world, calls, index) {
   if (fate === 'refusal' && !isLate && !abort) find('a refusal is retried');
   const failedAt = Math.min(endOf(call), call.at + timeoutOf(part));
   if (!hasSucceeded && next.at < failedAt + MIN_BACKOFF_MS) find('a retry has no backoff');
-  // A checkpoint renews the default retries (`retries` in docs/reference/machines.md).
+  // A checkpoint renews the default retries (`retries` in docs/reference/steps.md).
   if (checkpoints && retries === undefined) return;
   // A command gives the step all its retries again.
   const spent = calls

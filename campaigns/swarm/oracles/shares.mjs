@@ -71,7 +71,7 @@ function judgeBacklog(world, limit, calls, from, to) {
     );
 }
 
-/** A step added to a busy node suspends shares (`limit` in docs/reference/machines.md). */
+/** A step added to a busy node suspends shares (`limit` in docs/reference/limits.md). */
 function lastArrival({ diary, epoch }, before) {
   const creations = diary.requests.filter(({ type }) => type === 'create').map(({ at }) => at);
   const retries = diary.events.flatMap(({ retryAt }) => (retryAt ? retryAt - epoch : []));

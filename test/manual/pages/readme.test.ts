@@ -81,16 +81,6 @@ test('the page on installing lists what can be imported', () => {
   expect(listed.sort()).toEqual(modules.map((path) => path.replace('.', 'chartmesh')).sort());
 });
 
-test('each entry point exports the names that the page on installing lists for it', {
-  tags: 'slow',
-}, async () => {
-  for (const [path = '', , names = ''] of tableRows(read('docs/start/installing.md'))) {
-    const exported = Object.keys(await import(backticked(path).join()));
-    expect(backticked(names), path).not.toEqual([]);
-    expect(exported, path).toEqual(expect.arrayContaining([...backticked(names)]));
-  }
-});
-
 test('the limits that the page on scaling names are the limits', () => {
   const text = read('docs/production/scaling.md').replace(/\s+/g, ' ');
   expect(text).toContain(

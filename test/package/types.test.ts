@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { backticked, tableRows } from '../../harness/manual/markdown.ts';
 import { type Consumer, installConsumer, packedTarball, ROOT, unpacked } from './packed.ts';
 
 let consumer: Consumer;
@@ -34,6 +35,17 @@ test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry',
   expect(compile(resolution, [...entries, './missing'])).toEqual([
     expect.stringContaining("TS2307: Cannot find module 'chartmesh/missing'"),
   ]);
+});
+
+test('each entry point exports the names that the page on installing lists for it', () => {
+  const rows = tableRows(readFileSync(join(ROOT, 'docs/start/installing.md'), 'utf8'));
+  const imports = rows.map(
+    ([path = '', , names = '']) => `export { ${backticked(names)} } from '${backticked(path)}';`,
+  );
+  expect(imports).toContain("export { rooms,EntityError } from 'chartmesh/rooms';");
+  for (const [at, line] of imports.entries()) consumer.write(`listed-${at}.mjs`, line);
+  consumer.write('listed.mjs', imports.map((_, at) => `import './listed-${at}.mjs';`).join(''));
+  expect(consumer.node('listed.mjs')).toMatchObject({ status: 0, stderr: '' });
 });
 
 // TypeScript 5 ignores `exports` with `"module": "commonjs"`. TypeScript 7 has no such mode.

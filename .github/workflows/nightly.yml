@@ -1,4 +1,4 @@
-# The full gate, with one job for each step: see CONTRIBUTING.md.
+# The full gate, with one job for each step: see docs/contributing/gate.md.
 name: Nightly
 
 on:

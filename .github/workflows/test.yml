@@ -1,4 +1,4 @@
-# The quick tests as a newcomer runs them, and the other steps of the gate: see CONTRIBUTING.md.
+# The quick tests as a newcomer runs them, and the other steps of the gate: see docs/contributing/gate.md.
 name: Test
 
 on:

@@ -89,8 +89,16 @@ test('SECURITY.md says how much a node reads before authentication', () => {
 });
 
 test('CHANGELOG.md begins with the version of the package, or with unreleased changes', () => {
-  const [heading] = /^## .*/m.exec(read('CHANGELOG.md')) ?? [];
-  expect([`## [${version}]`, '## Unreleased']).toContain(heading);
+  const [, newest] = /^## \[(.*)\]/m.exec(read('CHANGELOG.md')) ?? [];
+  expect([version, 'Unreleased']).toContain(newest);
+});
+
+test('CHANGELOG.md dates each release, and has only the sections of Keep a Changelog', () => {
+  const headings = read('CHANGELOG.md').match(/^###? .*/gm) ?? [];
+  const release = /^## \[(Unreleased\]|\d+\.\d+\.\d+\] - \d{4}-\d\d-\d\d)$/;
+  const section = /^### (Added|Changed|Deprecated|Removed|Fixed|Security)$/;
+  expect(headings).toContain('## [0.7.0] - 2027-01-01');
+  expect(headings.filter((line) => !release.test(line) && !section.test(line))).toEqual([]);
 });
 
 function packageFile(): { readonly scripts: object; readonly version: string } {

@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describeUnless } from '../support/describe-unless.ts';
+import { describeUnless } from '../../support/describe-unless.ts';
 
-const FOLDER = fileURLToPath(new URL('../../../shared/seeds', import.meta.url));
+const FOLDER = fileURLToPath(new URL('../../../../shared/seeds', import.meta.url));
 
 export const DOCUMENTS = {
   english: 'noex-cluster.en.md',

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
-import { ConnectError, type LocalCluster, retryPolicy } from '../../src/index.ts';
-import { createTestCluster } from '../../src/testing/index.ts';
-import { freePort } from '../support/free-port.ts';
+import { ConnectError, type LocalCluster, retryPolicy } from '../../../src/index.ts';
+import { createTestCluster } from '../../../src/testing/index.ts';
+import { freePort } from '../../support/free-port.ts';
 
 /** The three patterns that the cluster module of distribute recommends, said with our calls. */
 

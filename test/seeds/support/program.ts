@@ -1,7 +1,7 @@
 /** A program as a real process: its lines as they come, signals, its end. */
 import type { ChildProcess } from 'node:child_process';
-import { spawn } from '../../harness/child-process.mjs';
-import { freePort } from '../support/free-port.ts';
+import { spawn } from '../../../harness/child-process.mjs';
+import { freePort } from '../../support/free-port.ts';
 
 export interface ProgramOptions {
   readonly cwd: string;

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { startEnd } from '../actors/actor-pair.ts';
+import { startEnd } from '../../actors/actor-pair.ts';
+import { freePorts, killPrograms, Program } from '../support/program.ts';
+import { createProject, type Project } from '../support/project.ts';
 import { describeWithDocuments, fragmentWith } from './documents.ts';
-import { freePorts, killPrograms, Program } from './program.ts';
-import { createProject, type Project } from './project.ts';
 import { normaliser } from './transcript.ts';
 
 /** In the shape that the documents know. */

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePorts, killPrograms, Program } from '../support/program.ts';
+import { createProject, type Project } from '../support/project.ts';
 import { describeWithDocuments, fragmentsOf, fragmentWith } from './documents.ts';
-import { freePorts, killPrograms, Program } from './program.ts';
-import { createProject, type Project } from './project.ts';
 import { normaliser } from './transcript.ts';
 
 const LAST_HEARTBEAT = /^ {4}Poslední heartbeat: /;

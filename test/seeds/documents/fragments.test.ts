@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePorts, killPrograms, Program } from '../support/program.ts';
+import { createProject, type Project } from '../support/project.ts';
 import { describeWithDocuments, fragmentWith } from './documents.ts';
 import { partsOf, reporting } from './paragraphs.ts';
-import { freePorts, killPrograms, Program } from './program.ts';
-import { createProject, type Project } from './project.ts';
 
 const IMPORT_CLUSTER = "import { Cluster } from 'noex/distribution';\n";
 const IMPORT_NODE_ID = "import { NodeId } from 'noex/distribution';\n";

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePorts, killPrograms, Program } from '../support/program.ts';
+import { createProject, type Project } from '../support/project.ts';
 import { describeWithDocuments, fragmentWith } from './documents.ts';
-import { freePorts, killPrograms, Program } from './program.ts';
-import { createProject, type Project } from './project.ts';
 
 /** The fragment listens on a fixed port, which may be taken: this moves it, not the fragment. */
 const MOVE_PORT = `

@@ -5,7 +5,7 @@ import { everyBlockOf } from '../../harness/manual/blocks.ts';
 import { backticked, section, tableRows } from '../../harness/manual/markdown.ts';
 import * as sharding from '../../src/entries/sharding.ts';
 import * as chartmesh from '../../src/index.ts';
-import { createProject } from './project.ts';
+import { createProject } from './support/project.ts';
 
 const page = readFileSync(new URL('../../docs/start/coming-from.md', import.meta.url), 'utf8');
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createProject, type Project } from '../support/project.ts';
 import { describeWithDocuments, type Fragment, fragmentsOf } from './documents.ts';
 import { nested, partsOf } from './paragraphs.ts';
-import { createProject, type Project } from './project.ts';
 
 const NAMES = ['english', 'czech', 'tutorial'] as const;
 

@@ -1,3 +1,4 @@
+/** Checks the page of the manual that maps the names of the three libraries to ours. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
@@ -24,7 +25,7 @@ test('docs/start/coming-from.md shows code that compiles and runs', () => {
   }
 });
 
-/** The code in the second column: the first one is about the other library. */
+/** The code in the second column of a table. The first column describes the other library. */
 const ours = (heading: string) =>
   tableRows(section(page, heading)).flatMap(([, text = '']) => backticked(text));
 

@@ -3,7 +3,7 @@ import { ConnectError, type LocalCluster, retryPolicy } from '../../../src/index
 import { createTestCluster } from '../../../src/testing/index.ts';
 import { freePort } from '../../support/free-port.ts';
 
-/** The three patterns that the cluster module of distribute recommends, said with our calls. */
+/** The three patterns that distribute recommends, written with the calls of chartmesh. */
 
 const started: LocalCluster[] = [];
 afterEach(async () => {
@@ -17,7 +17,7 @@ async function startNode(nodeName: string, port = 0): Promise<LocalCluster> {
   return node;
 }
 
-/** What a failed call tells: ConnectIgnored there is one of two reasons here. */
+/** Resolves to `ok`, or to the reason. `ConnectIgnored` is `self` or `already_connected`. */
 async function reasonOf(call: Promise<unknown>): Promise<string> {
   return call.then(
     () => 'ok',
@@ -25,7 +25,7 @@ async function reasonOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
-test('bootstrap: connect to each of a list, and go on with those that answer', async () => {
+test('a node that connects to each entry of a list ends up with those that answer', async () => {
   const peer = await startNode('peer');
   const own = await startNode('own');
   const dead = `dead@127.0.0.1:${await freePort()}`;
@@ -38,7 +38,7 @@ test('bootstrap: connect to each of a list, and go on with those that answer', a
   expect(own.getConnectedNodes().map(({ id }) => id)).toEqual([peer.getLocalNodeId()]);
 });
 
-test('retry with backoff: a node that starts meanwhile is reached within the attempts', async () => {
+test('a connect that is retried with backoff reaches a node that starts meanwhile', async () => {
   const own = await startNode('own');
   const port = await freePort();
   const policy = retryPolicy.withMaxAttempts(retryPolicy.defaultWithJitter(), 5);
@@ -61,7 +61,7 @@ test('retry with backoff: a node that starts meanwhile is reached within the att
   expect(failures).toEqual(['refused', 'refused']);
 });
 
-test('watch: who comes and goes is told without asking, and a ping changes nothing', async () => {
+test('listeners are notified when a node joins and leaves, but not when it is pinged', async () => {
   const own = await startNode('own');
   const peer = await startNode('peer');
   const peerId = peer.getLocalNodeId();

@@ -19,11 +19,11 @@ describeWithDocuments('the three-node program of the tutorial', () => {
     project?.remove();
   });
 
-  test('type-checks', () => expect(diagnostics).toEqual([]));
+  test('compiles without a type error', () => expect(diagnostics).toEqual([]));
 
-  // At the same time: each needs the ten seconds until the program's first report.
+  // The cases run concurrently, because each waits ten seconds for the program's first report.
   test.concurrent.each(['cluster-node.js', 'cluster-node-esm.mjs'])(
-    'prints what it promises when three processes meet and one leaves: %s',
+    'as %s, prints the documented lines when three processes meet and one leaves',
     async (file) => {
       const ports = await freePorts(3);
       const start = (name: string, index: number, ...seeds: readonly string[]) =>
@@ -102,7 +102,7 @@ describeWithDocuments('the three-node program of the tutorial', () => {
   );
 });
 
-/** The program reports every 10 s; when, relative to the rest, depends on the machine. */
+/** Drops the reports that come every 10 s, because their position depends on the host's speed. */
 function withoutReports(lines: readonly string[]): readonly string[] {
   return lines.filter((line) => !/Connected to \d+ nodes:$|^ {2}- /.test(line));
 }

@@ -5,7 +5,7 @@ import { createProject, type Project } from '../support/project.ts';
 import { describeWithDocuments, fragmentWith } from './documents.ts';
 import { normaliser } from './transcript.ts';
 
-/** In the shape that the documents know. */
+/** The module that the example imports but does not show: a server object as in noex. */
 const BEHAVIORS = `
 export const workerBehavior = {
   init: async () => ({ jobs: 0 }),
@@ -36,9 +36,9 @@ describeWithDocuments('the complete example', () => {
     });
   }
 
-  test('type-checks', () => expect(diagnostics).toEqual([]));
+  test('compiles without a type error', () => expect(diagnostics).toEqual([]));
 
-  test('runs in three processes that meet, and says goodbye on SIGTERM', async () => {
+  test('forms a cluster of three processes, and leaves it gracefully on SIGTERM', async () => {
     const ports = await freePorts(3);
     const output = ({ lines }: Program) => lines.map(normaliser(ports));
     const seed1 = `one@localhost:${ports[0]}`;
@@ -100,7 +100,7 @@ describeWithDocuments('the complete example', () => {
     for (const program of [one, two, three]) expect(program.stderr).not.toMatch(/chartmesh/i);
   });
 
-  test('has a worker for whoever wants one, from another process of the cluster', async () => {
+  test('lets another process of the cluster spawn the registered worker and ask it', async () => {
     const [port] = await freePorts(1);
     const one = launch('one', port, {});
     await one.untilLine(/Connected nodes/);
@@ -112,7 +112,7 @@ describeWithDocuments('the complete example', () => {
     expect(await worker.ask('another')).toEqual({ job: 'another', before: 1 });
   });
 
-  test('takes an empty CLUSTER_SEEDS for none', async () => {
+  test('starts without seeds when CLUSTER_SEEDS is empty', async () => {
     const ports = await freePorts(2);
     const alone = launch('alone', ports[0], { CLUSTER_SEEDS: '' });
     await alone.untilLine(/Connected nodes: 0/);
@@ -121,7 +121,7 @@ describeWithDocuments('the complete example', () => {
     expect(await alone.end('SIGTERM')).toEqual({ code: 0, signal: null });
   });
 
-  test('keeps the healthy nodes unharmed by one with a wrong secret, and that one alive', async () => {
+  test('with a wrong secret keeps running alone, and does not disturb the other nodes', async () => {
     const ports = await freePorts(4);
     const seed1 = `one@localhost:${ports[0]}`;
     const one = launch('one', ports[0], {});
@@ -133,7 +133,7 @@ describeWithDocuments('the complete example', () => {
       CLUSTER_SECRET: 'another secret altogether',
     });
     await stranger.untilLine(/Connected nodes/);
-    // A fourth, healthy one: whatever the stranger caused would have been printed before it.
+    // Any event caused by the stranger would be printed before this fourth node has joined.
     const four = launch('four', ports[3], { CLUSTER_SEEDS: seed1 });
     await Promise.all([one.untilLine(/joined: four/), two.untilLine(/joined: four/)]);
 

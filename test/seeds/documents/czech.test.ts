@@ -6,7 +6,7 @@ import { normaliser } from './transcript.ts';
 
 const LAST_HEARTBEAT = /^ {4}Poslední heartbeat: /;
 
-/** The page shows no whole program: its fragments, in blocks of their own, make this one. */
+/** The page contains no complete program, so this one is assembled from its fragments. */
 function program(): string {
   const block = (marker: string) => `{\n${fragmentWith('czech', marker).text}\n}`;
   return [
@@ -21,7 +21,7 @@ function program(): string {
   ].join('\n');
 }
 
-/** The lists of seeds it recommends, the one without names for Kubernetes among them. */
+/** The lists of seeds that the page recommends. The one for Kubernetes has no node names. */
 function seedLists(): readonly string[] {
   return fragmentsOf('czech').flatMap(({ text }) => text.match(/(?<=^seeds: )\[.*\]$/m) ?? []);
 }
@@ -50,9 +50,9 @@ describeWithDocuments('the fragments of the Czech page', () => {
     project?.remove();
   });
 
-  test('type-check', () => expect(diagnostics).toEqual([]));
+  test('compile without a type error', () => expect(diagnostics).toEqual([]));
 
-  test('tell of nodes, answer questions and end on SIGTERM', async () => {
+  test('print the events and statistics of two nodes, and stop gracefully on SIGTERM', async () => {
     const ports = await freePorts(2);
     const start = (name: string, index: number, ...seeds: readonly string[]) =>
       new Program({
@@ -104,7 +104,7 @@ describeWithDocuments('the fragments of the Czech page', () => {
     ]);
   });
 
-  test('start with each of the recommended lists of seeds, though none answers', async () => {
+  test('start a node with each recommended list of seeds, even if no seed answers', async () => {
     const lists = new Program({ cwd: project.folder, args: ['out/seed-lists.mjs'] });
     expect(await lists.exit()).toEqual({ code: 0, signal: null });
     expect(lists.lines).toEqual(['running 2', 'running 1']);

@@ -1,8 +1,8 @@
-/** The documents whose programs must run here. They are no part of the repository. */
+/** Reads the code blocks of the noex documents, which lie outside the repository. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describeUnless } from '../../support/describe-unless.ts';
+import { describe } from 'vitest';
 
 const FOLDER = fileURLToPath(new URL('../../../../shared/seeds', import.meta.url));
 
@@ -16,20 +16,30 @@ export type DocumentName = keyof typeof DOCUMENTS;
 
 const missing = Object.values(DOCUMENTS).filter((file) => !existsSync(join(FOLDER, file)));
 
-/** A `describe` that is skipped where the documents are missing, also in CI: no clone has them. */
+/**
+ * A `describe` whose tests are skipped if a document is missing. This also holds in CI, because no
+ * clone contains the documents. `body` runs in any case, so only hooks and tests may read them.
+ *
+ * The suite is skipped before it runs. If a test skipped itself, as with `describeUnless`, Vitest
+ * would show its file as passed.
+ */
 export function describeWithDocuments(title: string, body: () => void): void {
+  if (missing.length === 0) return void describe(title, body);
   const problem = `needs documents that are not in the repository: ../shared/seeds lacks ${missing.join(', ')}`;
-  describeUnless(missing.length === 0 ? null : problem, title, body, { mustRun: false });
+  // Vitest prints no reason for a skipped suite. The gate's summary reads it from `meta`.
+  console.log(`Skipped "${title}": ${problem}`);
+  const meta: object = { missing: problem };
+  describe(title, { skip: true, meta }, body);
 }
 
 export interface Fragment {
   readonly document: DocumentName;
-  /** Where it begins, counted from 1: the only name it has. */
+  /** The line on which the block begins, counted from 1. It identifies the block in errors. */
   readonly line: number;
   readonly text: string;
 }
 
-/** Every fenced block of TypeScript, in order. */
+/** Returns the fenced TypeScript blocks of a document, in their order. */
 export function fragmentsOf(document: DocumentName): readonly Fragment[] {
   const lines = readFileSync(join(FOLDER, DOCUMENTS[document]), 'utf8').split('\n');
   const fragments: Fragment[] = [];
@@ -44,14 +54,16 @@ export function fragmentsOf(document: DocumentName): readonly Fragment[] {
   return fragments;
 }
 
-/** The only block that holds all of the markers. */
+/** Returns the block that contains all markers. Throws unless there is exactly one. */
 export function fragmentWith(document: DocumentName, ...markers: readonly string[]): Fragment {
   const found = fragmentsOf(document).filter(({ text }) =>
     markers.every((marker) => text.includes(marker)),
   );
   const [fragment] = found;
   if (!fragment || found.length > 1) {
-    throw new Error(`${found.length} blocks of ${DOCUMENTS[document]} hold ${markers.join(', ')}`);
+    throw new Error(
+      `${found.length} blocks of ${DOCUMENTS[document]} contain ${markers.join(', ')}`,
+    );
   }
   return fragment;
 }

@@ -14,7 +14,7 @@ function report(name: string, value: unknown): void {
 const NODE_RUNNING = `
 await Cluster.start({ nodeName: 'worker1', host: '127.0.0.1', port: Number(process.env.PORT) });
 `;
-/** What the fragment takes for granted. */
+/** The variables that the fragment uses without declaring them. */
 const GIVEN = `
 const userInput = process.env.INPUT ?? '';
 const nodeId1 = NodeId.parse('same@host:1');
@@ -33,16 +33,21 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     plain('not-started', IMPORT_CLUSTER, fragmentWith('english', 'Cluster.start() first').text);
     plain('both-errors', '', fragmentWith('tutorial', 'Bad config:').text);
 
-    // Imports are hoisted, wherever they stand.
-    const told = (file: string, before: string, text: string, after = '') => {
+    // Imports are hoisted, so they may follow the code in `before`.
+    const withReports = (file: string, before: string, text: string, after = '') => {
       const { imports, body } = partsOf(text);
       project.write(`${file}.mts`, [before, imports, REPORT, reporting(body), after].join('\n'));
     };
     const running = `${IMPORT_CLUSTER}${NODE_RUNNING}`;
     const stop = 'await Cluster.stop();';
-    told('node-id', running, fragmentWith('english', '// Create programmatically').text, stop);
-    told('validity', IMPORT_NODE_ID, fragmentWith('tutorial', '// Valid NodeIds').text);
-    told('working', GIVEN, fragmentWith('tutorial', 'NodeId.tryParse(userInput)').text);
+    withReports(
+      'node-id',
+      running,
+      fragmentWith('english', '// Create programmatically').text,
+      stop,
+    );
+    withReports('validity', IMPORT_NODE_ID, fragmentWith('tutorial', '// Valid NodeIds').text);
+    withReports('working', GIVEN, fragmentWith('tutorial', 'NodeId.tryParse(userInput)').text);
     diagnostics = project.compile();
   });
   afterAll(async () => {
@@ -50,16 +55,16 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     project?.remove();
   });
 
-  /** Runs one to its own end. */
+  /** Runs a compiled fragment until it exits by itself. */
   async function run(file: string, env: Readonly<Record<string, string>> = {}) {
     const program = new Program({ cwd: project.folder, args: [`out/${file}.mjs`], env });
     const { code } = await program.exit();
     return { lines: program.lines, stderr: program.stderr, code };
   }
 
-  test('type-check', () => expect(diagnostics).toEqual([]));
+  test('compile without a type error', () => expect(diagnostics).toEqual([]));
 
-  test('a name that begins with a digit is a configuration error with its reason', async () => {
+  test('a name that begins with a digit causes InvalidClusterConfigError, with a reason', async () => {
     expect(await run('config')).toEqual({
       lines: [],
       stderr: expect.stringMatching(
@@ -69,7 +74,7 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     });
   });
 
-  test('a query before the start is an error of its own', async () => {
+  test('a query before the start throws ClusterNotStartedError', async () => {
     expect(await run('not-started')).toEqual({
       lines: [],
       stderr: 'Call Cluster.start() first\n',
@@ -77,7 +82,7 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     });
   });
 
-  test('both errors are caught one after the other, and asking for the status is safe', async () => {
+  test('one program catches both errors, and getStatus does not throw before the start', async () => {
     expect(await run('both-errors')).toEqual({
       lines: [],
       stderr: expect.stringMatching(
@@ -87,7 +92,7 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     });
   });
 
-  test('node ids are read from the node, parsed, created, validated and taken apart', async () => {
+  test('getLocalNodeId, parse, create and components return the documented values', async () => {
     const [port] = await freePorts(1);
     const { lines, code } = await run('node-id', { PORT: `${port}` });
     expect(lines.map((line) => JSON.parse(line))).toEqual([
@@ -99,7 +104,7 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     expect(code).toBe(0);
   });
 
-  test('every listed text is as valid or invalid as its comment says', async () => {
+  test('NodeId.isValid returns what the comment beside each call says', async () => {
     const { lines } = await run('validity');
     expect(lines.map((line) => JSON.parse(line))).toEqual([
       ["NodeId.isValid('app1@192.168.1.1:4369')", [true, true]],
@@ -115,12 +120,12 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     ['', [], ['maybeNodeId']],
     ['typed@here:1', ['Valid NodeId: typed@here:1'], ['maybeNodeId', 'typed@here:1']],
   ])(
-    'the tutorial takes ids apart and compares them, with the input "%s"',
+    'with the input "%s", tryParse, the getters and equals return the documented values',
     async (input, valid, maybe) => {
       const { lines } = await run('working', { INPUT: input });
-      const told = lines.filter((line) => line.startsWith('[')).map((line) => JSON.parse(line));
+      const reported = lines.filter((line) => line.startsWith('[')).map((line) => JSON.parse(line));
       expect(lines.filter((line) => !line.startsWith('['))).toEqual([...valid, 'Same node']);
-      expect(told).toEqual([
+      expect(reported).toEqual([
         ['nodeId', 'app1@192.168.1.10:4369'],
         ['parsed', 'worker-1@localhost:4370'],
         maybe.length === 1 ? ['maybeNodeId', null] : maybe,

@@ -3,7 +3,7 @@ import { freePorts, killPrograms, Program } from '../support/program.ts';
 import { createProject, type Project } from '../support/project.ts';
 import { describeWithDocuments, fragmentWith } from './documents.ts';
 
-/** The fragment listens on a fixed port, which may be taken: this moves it, not the fragment. */
+/** The fragment listens on port 8080, which may be in use. This preload redirects it. */
 const MOVE_PORT = `
 const { Server } = require('node:net');
 const listen = Server.prototype.listen;
@@ -38,7 +38,7 @@ describeWithDocuments('the health check endpoint', () => {
     project?.remove();
   });
 
-  test('type-checks', () => expect(diagnostics).toEqual([]));
+  test('compiles without a type error', () => expect(diagnostics).toEqual([]));
 
   test('answers 503 before the start, 200 while the node runs, 503 after the stop', async () => {
     const [httpPort, clusterPort] = await freePorts(2);

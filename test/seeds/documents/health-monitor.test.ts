@@ -21,7 +21,7 @@ describeWithDocuments('the health monitor of the tutorial', () => {
     project?.remove();
   });
 
-  test('type-checks', () => expect(diagnostics).toEqual([]));
+  test('compiles without a type error', () => expect(diagnostics).toEqual([]));
 
   test('reports a healthy cluster, then the loss of a killed node, and ends on SIGINT', async () => {
     const ports = await freePorts(3);
@@ -110,7 +110,7 @@ describeWithDocuments('the health monitor of the tutorial', () => {
   });
 });
 
-/** From its title to its foot; nothing before the first is complete. */
+/** The last complete report, from its title to its footer. Empty until one is complete. */
 function lastReport(lines: readonly string[]): readonly string[] {
   const plain = lines.map(withoutColours);
   const end = plain.findLastIndex((line) => FOOT.test(line));

@@ -1,4 +1,4 @@
-/** Turns a fragment into something that runs: its paragraphs become nested blocks that report. */
+/** Makes a code block of a document runnable, by nesting its paragraphs in scopes. */
 
 export interface FragmentParts {
   readonly imports: string;
@@ -10,14 +10,14 @@ export function partsOf(text: string): FragmentParts {
   return { imports: (text.match(pattern) ?? []).join('\n'), body: text.replace(pattern, '') };
 }
 
-/** A later paragraph may declare a name again, as prose does, and still sees the earlier ones. */
+/** Nests the paragraphs, so that a later one can both use and redeclare an earlier variable. */
 export function nested(body: string): string {
   return nest(paragraphsOf(body));
 }
 
-/** The same, and each paragraph prints the values it declared or promised in a comment. */
+/** Like `nested`, and prints each declared value, and each result that a comment promises. */
 export function reporting(body: string): string {
-  return nest(paragraphsOf(body).map(told));
+  return nest(paragraphsOf(body).map(withReports));
 }
 
 function paragraphsOf(body: string): readonly string[] {
@@ -28,7 +28,7 @@ function nest(blocks: readonly string[]): string {
   return `${blocks.join('\n{\n')}\n${'}'.repeat(blocks.length - 1)}\n`;
 }
 
-function told(paragraph: string): string {
+function withReports(paragraph: string): string {
   const promises = paragraph.replace(
     /^(NodeId\..*\)); *\/\/ (true|false)\b.*$/gm,
     (_, call, promised) => `report(${JSON.stringify(call)}, [${call}, ${promised}]);`,

@@ -1,6 +1,9 @@
-/** What differs from machine to machine, taken out of the programs' output. */
+/** Removes what differs between hosts and runs from the output of a program. */
 
-/** Hosts become HOST, unless they are a wildcard, which nobody can dial; ports P1, P2, P3. */
+/**
+ * Replaces the host of a node id with HOST, and its port with P1, P2 and so on. A wildcard address
+ * stays, so that the test fails: no other node could dial it.
+ */
 export function normaliser(ports: readonly number[]): (line: string) => string {
   return (line) =>
     line.replace(/@(?!0\.0\.0\.0|\[::\])[^\s@*]+:(\d+)/, (_, port) => {

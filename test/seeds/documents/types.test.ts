@@ -14,7 +14,7 @@ const VALUES = [
 ];
 const TYPES = ['NodeDownReason', 'NodeInfo', 'NodeStatus'];
 
-/** What the prose around a fragment takes for granted. */
+/** The names that the fragments use without declaring them. */
 const GIVEN = `
 declare global {
   const userInput: string;
@@ -27,7 +27,7 @@ export {};
 `;
 const BEHAVIORS = 'export const workerBehavior = {};\n';
 
-/** Shapes the documents print: ours must give all that they promise, and take all they accept. */
+/** Our `NodeInfo` must have every documented field, and our config must accept every option. */
 const SHAPES: Readonly<Record<string, string>> = {
   NodeInfo: '(ours: import("noex/distribution").NodeInfo): NodeInfo => ours',
   ClusterConfig: '(theirs: ClusterConfig): import("noex/distribution").ClusterConfig => theirs',
@@ -42,7 +42,7 @@ describeWithDocuments('every fragment of TypeScript in the documents', () => {
   });
   afterAll(() => project?.remove());
 
-  test('compiles against this package, but for those that are wrong in themselves', () => {
+  test('compiles against this package, except those that are incomplete in the document', () => {
     const fragments = NAMES.flatMap(fragmentsOf);
     expect(fragments).toHaveLength(57);
     for (const fragment of fragments) project.write(fileOf(fragment), moduleOf(fragment));
@@ -61,7 +61,7 @@ function fileOf({ document, line }: Fragment): string {
   return `${document}-${line}.mts`;
 }
 
-/** Its own imports, those it leaves out, and the rest in a function. */
+/** Makes a module of a fragment: adds the imports that it omits, and wraps it in a function. */
 function moduleOf({ text }: Fragment): string {
   const { imports, body } = partsOf(text);
   const isLeftOut = (name: string) =>

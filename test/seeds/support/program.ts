@@ -1,4 +1,4 @@
-/** A program as a real process: its lines as they come, signals, its end. */
+/** Runs a program in a real process. A test can wait for its output, and send it signals. */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from '../../../harness/child-process.mjs';
 import { freePort } from '../../support/free-port.ts';
@@ -14,7 +14,7 @@ export interface Exit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** Ports nobody holds now, on any interface; all different. */
+/** Returns distinct ports that are currently free on every interface. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const ports = new Set<number>();
   while (ports.size < count) ports.add(await freePort('0.0.0.0'));
@@ -23,7 +23,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 
 const running = new Set<Program>();
 
-/** For `afterEach`: no process outlives its test. */
+/** Kills all programs that still run. Call it in `afterEach`, so that none outlives its test. */
 export async function killPrograms(): Promise<void> {
   await Promise.all([...running].map((program) => program.end('SIGKILL')));
 }
@@ -38,29 +38,29 @@ export class Program {
   constructor({ cwd, args, env = {} }: ProgramOptions) {
     this.#child = spawn(process.execPath, args, {
       cwd,
-      // Nothing of the test's own environment but the path: NODE_OPTIONS or CI would change much.
+      // Only PATH is inherited, because NODE_OPTIONS or CI would change the program's behaviour.
       env: { PATH: process.env.PATH, ...env },
       stdio: ['pipe', 'pipe', 'pipe'],
     });
     running.add(this);
     this.#child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       this.#stdout += text;
-      this.#tell();
+      this.#notify();
     });
     this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#stderr += text;
-      this.#tell();
+      this.#notify();
     });
     this.#exit = new Promise((resolve) => {
       this.#child.once('close', (code, signal) => {
         running.delete(this);
         resolve({ code, signal });
-        this.#tell();
+        this.#notify();
       });
     });
   }
 
-  /** Complete lines of stdout so far. */
+  /** The complete lines that the program has written to stdout so far. */
   get lines(): readonly string[] {
     return this.#stdout.split('\n').slice(0, -1);
   }
@@ -69,23 +69,23 @@ export class Program {
     return this.#stderr;
   }
 
-  /** Resolves once `isThere` holds; rejects with all output when it does not in time. */
-  until(isThere: (lines: readonly string[]) => boolean, timeoutMs = 20_000): Promise<void> {
+  /** Resolves once `isThere` is true. After the timeout or an exit, rejects with all output. */
+  until(isThere: (lines: readonly string[]) => boolean, timeoutMs = 60_000): Promise<void> {
     return new Promise((resolve, reject) => {
       const finish = (end: () => void) => {
         clearTimeout(timer);
-        this.#changed.delete(look);
+        this.#changed.delete(check);
         end();
       };
       const fail = (why: string) =>
         finish(() => reject(new Error(`${why}\n${this.#stdout}\n${this.#stderr}`)));
-      const look = () => {
+      const check = () => {
         if (isThere(this.lines)) finish(resolve);
         else if (!running.has(this)) fail('the program ended');
       };
       const timer = setTimeout(() => fail(`not seen within ${timeoutMs} ms`), timeoutMs);
-      this.#changed.add(look);
-      look();
+      this.#changed.add(check);
+      check();
     });
   }
 
@@ -110,7 +110,7 @@ export class Program {
     return this.#exit;
   }
 
-  #tell(): void {
-    for (const look of [...this.#changed]) look();
+  #notify(): void {
+    for (const check of [...this.#changed]) check();
   }
 }

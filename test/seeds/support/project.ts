@@ -1,4 +1,4 @@
-/** Somebody's project with the seeds' own import names, both answered by this package. */
+/** A temporary project in which `chartmesh` and both import names of noex resolve to the build. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 const ALIASES = ['noex', '@hamicek/noex'];
-const LINKS = ['xstate', 'rxjs', '@types/node'];
+const LINKS = ['xstate', 'rxjs', 'vitest', '@types/node'];
 
 const COMPILER_OPTIONS = {
   target: 'es2022',
@@ -23,12 +23,12 @@ const COMPILER_OPTIONS = {
 export interface Project {
   readonly folder: string;
   write(file: string, text: string): void;
-  /** Strips the types into `out/`, errors or not; one line a diagnostic. */
+  /** Compiles into `out/`, even if there are errors. Returns one line for each error. */
   compile(): readonly string[];
   remove(): void;
 }
 
-/** Without "type" in its package.json: `.ts` runs as CommonJS, as `npx tsx` would run it there. */
+/** Its package.json has no "type", so a `.ts` file runs as CommonJS, as it would with `npx tsx`. */
 export function createProject(): Project {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-seeds-'));
   const write = (file: string, text: string) => {

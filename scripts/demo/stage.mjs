@@ -7,6 +7,8 @@ const PATIENCE_MS = 8_000;
 const LEAVE_MS = 3_000;
 
 export class Stage {
+  /** Whether a node has warned that its version of SQLite is not safe for a shared file. */
+  hasOldSqlite = false;
   #players = new Map();
   #waiting = new Set();
   #onMove;
@@ -31,8 +33,12 @@ export class Stage {
   async start(name, port, seeds) {
     const args = ['--name', name, '--port', String(port), ...seeds.flatMap((s) => ['--seed', s])];
     const child = fork(PROGRAM, [...args, ...this.#args], {
-      // Some releases of Node.js warn that their SQLite is new.
-      execArgv: ['--disable-warning=ExperimentalWarning'],
+      execArgv: [
+        // Some releases of Node.js warn that their SQLite is new.
+        '--disable-warning=ExperimentalWarning',
+        // Each node would print this warning. The demo explains it once, from `hasOldSqlite`.
+        '--disable-warning=CHARTMESH_OLD_SQLITE',
+      ],
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });
     const player = {
@@ -109,6 +115,9 @@ export class Stage {
         break;
       case 'failed':
         player.failure = message.message;
+        break;
+      case 'old sqlite':
+        this.hasOldSqlite = true;
         break;
       case 'life':
         player.peers.set(nameOf(message.id), { upAtMs: null, uid: message.uid });

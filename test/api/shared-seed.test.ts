@@ -61,6 +61,7 @@ it('nodes connect to the node that the host name of their seed resolves to later
   sim.setAddresses('service', ['10.0.0.3']);
   sim.start(['n3', 'n4']);
   await sim.until(() => isWhole(sim), { withinMs: 41_000 });
+  expect(sim.nodes.map(({ cluster }) => cluster.getConnectedNodeCount())).toEqual([3, 3, 3, 3]);
   await sim.dispose();
 });
 

@@ -103,6 +103,9 @@ describe('tcp', () => {
       link.end();
     }
     await setImmediate();
+    const result = await dial('127.0.0.1', port);
+    closers.push(() => result.ok && result.link.destroy());
+    expect(result).toMatchObject({ ok: true });
   });
 
   it('closes when the other side ends, after delivering all its data', async () => {

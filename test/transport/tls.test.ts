@@ -266,7 +266,7 @@ describeCertificates('a link over TLS', () => {
       if (index % 3 === 0) link.end();
       return opened(link);
     });
-    await until(() => seen.every(({ closed }) => closed.length === 1));
+    await expect.poll(() => seen.filter(({ closed }) => closed.length !== 1)).toEqual([]);
   });
 
   it('is dropped at once before TLS has begun', async () => {

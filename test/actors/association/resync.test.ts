@@ -222,7 +222,7 @@ describe('after the replacement of a link that lost messages', () => {
     });
     await renew(here, there);
     ref.send(10);
-    await until(() => states.at(-1) === 11);
+    await expect.poll(() => states.at(-1)).toBe(11);
     subscription.unsubscribe();
   });
 

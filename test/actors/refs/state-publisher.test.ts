@@ -383,8 +383,10 @@ describe('the snapshots of an actor on another node', () => {
     await here.node.cluster.stop();
     await there.node.journal.waitForDown(here.id, 2_000, mark);
     ref.send({ type: 'add' });
+    // The limit is one observer, so this one is accepted only if the first has been removed.
     const mine = await spawnOn(there, there, counter);
-    await new Listener(mine.snapshots$).until(open(0));
+    const listener = new Listener(mine.snapshots$);
+    await expect.poll(() => listener.heard).toEqual([open(0)]);
   });
 
   test('are sent one at a time: a slow link carries few of them, including the latest', {

@@ -105,6 +105,7 @@ describe.each<[string, StepOptions<string>]>([
     await jobs.site.crash('n1', 7_000);
     for (const key of keysOf('b', 3)) void jobs.site.get('jobs', key).post({ type: 'go' });
     await jobs.untilCalled(6, 90_000);
+    expect(new Set(jobs.keys())).toEqual(new Set(['a-0', 'a-1', 'a-2', 'b-0', 'b-1', 'b-2']));
   });
 });
 

@@ -176,10 +176,12 @@ test('the compiler knows the sorts and their indexes', () => {
     await orders.list({ from: 1 });
     // @ts-expect-error a string does not sort
     defineKind({ name: 'a', machine, sort: { a: { by: ({ context }) => context.customer } } });
-    // @ts-expect-error no such index
-    defineKind({ name: 'a', machine, sort: { a: { by: () => 1, within: 'customer' } } });
     const [first] = await orders.list({ sort: 'total', where: { customer: 'ann' } });
     return first?.cursor;
   };
   expectTypeOf(uses).returns.resolves.toEqualTypeOf<string | undefined>();
+  expect(() =>
+    // @ts-expect-error no such index
+    defineKind({ name: 'a', machine, sort: { a: { by: () => 1, within: 'customer' } } }),
+  ).toThrow('within "customer", which is not in');
 });

@@ -1,10 +1,11 @@
 /** `cancel` with `abort`. */
 import * as v from 'valibot';
-import { assertType, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { createActor } from 'xstate';
 import { defineKind, type EntitiesOf } from '../../../src/durable/index.ts';
 import { type StepOptions, sequence } from '../../../src/machine.ts';
 import { type Scenario, testEntities } from '../../../src/testing/index.ts';
+import { expose } from '../../../src/web/expose.ts';
 import type { Schemas } from '../../../src/web/rules.ts';
 import { outcomeOn } from '../../testing/explore/engines.ts';
 import { KindSite } from '../entities/kind-site.ts';
@@ -127,11 +128,19 @@ test.for([false, true])(
   },
 );
 
-test('a web client can have `cancel` with no data, with `abort`, or with fields of its own', () => {
-  type Rule = Schemas<EntitiesOf<ReturnType<typeof uploads>['kind']>>['cancel'];
-  assertType<Rule>(null);
-  assertType<Rule>(v.object({ abort: v.boolean() }));
-  assertType<Rule>(v.object({ reason: v.string() }));
+test('a web client can have `cancel` with no data, with `abort`, or with fields of its own', async () => {
+  const { kind } = uploads();
+  const site = await KindSite.start([kind]);
+  type Rule = Schemas<EntitiesOf<typeof kind>>['cancel'];
+  const rules = [
+    null,
+    v.object({ abort: v.boolean() }),
+    v.object({ reason: v.string() }),
+  ] satisfies Rule[];
+  for (const cancel of rules) {
+    const allowed = { read: () => true, send: () => true, view: () => ({}) };
+    expect(() => expose(site.of(kind), { ...allowed, events: { cancel } })).not.toThrow();
+  }
 });
 
 test('the node warns once of an `abort` that is not a boolean', async () => {

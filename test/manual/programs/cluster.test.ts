@@ -105,7 +105,7 @@ test('a frozen node is suspected, reported as down, and reconnects when it resum
   b.child.kill('SIGSTOP');
   await a.until(/^suspect: b@\S+\ndown: b@\S+ \(heartbeat_timeout\)$/m);
   b.child.kill('SIGCONT');
-  await a.until(/\(heartbeat_timeout\)\nup: b@/);
+  await expect.poll(() => a.stdout).toMatch(/\(heartbeat_timeout\)\nup: b@/);
 });
 
 describe('secrets and TLS', () => {

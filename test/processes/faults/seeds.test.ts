@@ -57,6 +57,7 @@ describe('a seed whose host name has two addresses', () => {
     );
     // `one` and `two` have no seeds: they learn of each other from the joiner.
     await waitForMesh([one, two, joiner], 2_000);
+    expect(joiner.cluster.getNodeIds().toSorted()).toEqual([one.id, two.id]);
   });
 });
 

@@ -68,4 +68,5 @@ test('a node with the wrong secret connects once its secret is corrected', async
   await stranger.journal.waitForEvent('peer.refused', 1_000);
   await stranger.setSecrets([RIGHT]);
   await waitForMesh([host, stranger], 1_000);
+  expect(await host.health()).toMatchObject({ reachable: [stranger.id], unreachable: [] });
 });

@@ -38,6 +38,9 @@ describeNetworks('a node that was killed', () => {
     const downAt = Math.max(...(await Promise.all(downs)).map(({ at }) => at));
     speedGoal('restart on a new port: new node up', UP_MS, upAt - again.started.calledAt);
     speedGoal('restart on a new port: old node down', 100, downAt - killedAt);
+    for (const { journal } of others) {
+      expect(journal.downs().map(({ nodeId }) => nodeId)).toEqual([old.id]);
+    }
   });
 
   test('comes back under its name on another machine while the old one is unreachable', async () => {

@@ -297,7 +297,7 @@ test('`await using` ends the entities', async () => {
   await expect(entities.skip(1)).rejects.toThrow('dispose() has ended these entities');
 });
 
-test('fakes are typed', () => {
+test('a fake gets the input of its step, and the compiler checks its types', async () => {
   expectTypeOf(() =>
     testEntities({
       kinds: [orders],
@@ -305,6 +305,13 @@ test('fakes are typed', () => {
       steps: { charge: ({ input }) => input + 1 },
     }),
   ).returns.resolves.toHaveProperty('skip');
+  const { of } = await started({
+    kinds: [orders],
+    steps: { charge: ({ input }) => input.toFixed(2) },
+  });
+  const order = await of(orders).create('o');
+  await order.post({ type: 'pay' });
+  expect(await of(orders).list()).toMatchObject([{ output: '900.00' }]);
 });
 
 test('an awaited create takes 60 ms, and concurrent ones share that time', SLOW, async () => {

@@ -223,7 +223,7 @@ test.each([
   });
 });
 
-test('fakes, states and the world are typed', () => {
+test('fakes, states and the world are typed, and have those types in a run', async () => {
   expectTypeOf(() =>
     explore({
       kinds: [carts],
@@ -241,4 +241,23 @@ test('fakes, states and the world are typed', () => {
       always: { known: ({ state }) => state(carts, 'c')?.matches('paid') === true },
     }),
   ).returns.resolves.toHaveProperty('unreached');
+  const search = explore(
+    {
+      kinds: [carts],
+      world: () => ({ item: '' }),
+      steps: {
+        quote: ({ input }, { world }) => {
+          world.item = input.item;
+          return 5;
+        },
+      },
+      start: ({ of }) => of(carts).create('c'),
+      atEnd: {
+        quoted: ({ world }) => world.item === 'tea',
+        priced: ({ state }) => state(carts, 'c')?.matches('priced') === true,
+      },
+    },
+    NONE,
+  );
+  await expect(search).resolves.toMatchObject({ runs: 1 });
 });

@@ -531,8 +531,11 @@ describe('the network of a simulation', () => {
     const sim = await converged();
     sim.slowReceiver('n2', 1);
     await sim.waitForConvergence({ among: ['n1', 'n3'] });
+    const peersOfFirst = () => sim.node('n1').cluster.getConnectedNodeCount();
+    expect(peersOfFirst()).toBe(1);
     sim.slowReceiver('n2', null);
     await sim.waitForConvergence();
+    expect(peersOfFirst()).toBe(2);
   });
 
   it('gives a running node another address, and a new id at its next start', async () => {

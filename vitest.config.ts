@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { COMPILED, compiledSources } from './test/support/compiled-sources.ts';
+import { progressReporter } from './test/support/progress-reporter.ts';
 import { skipReporter } from './test/support/skip-reporter.ts';
 
 /**
@@ -47,6 +48,12 @@ const env = { NODE_EXTRA_CA_CERTS: '', SSL_CERT_FILE: '/dev/null' };
 /** The gate names a file for each run, and prints its summary from these reports. */
 const report = process.env.CHARTMESH_REPORT;
 
+/** `minimal` prints the summary, and the errors and the console output of the tests that fail. */
+const reporters =
+  process.env.npm_lifecycle_event === 'test'
+    ? ['minimal', progressReporter(), skipReporter]
+    : ['default'];
+
 export default defineConfig({
   test: {
     environment: 'node',
@@ -72,12 +79,10 @@ export default defineConfig({
     // Only a test that fails waits so long, however slow the machine is.
     testTimeout: 120_000,
     hookTimeout: 120_000,
-    expect: { poll: { timeout: 60_000 } },
-    reporters: [
-      'default',
-      ...(report ? ['json'] : []),
-      ...(process.env.npm_lifecycle_event === 'test' ? [skipReporter] : []),
-    ],
+    // A test fails unless it calls `expect`. A helper that throws, `expectTypeOf` and the hooks
+    // after the test do not count. A concurrent test has to take `expect` from its context.
+    expect: { poll: { timeout: 60_000 }, requireAssertions: true },
+    reporters: [...reporters, ...(report ? ['json'] : [])],
     outputFile: report ? { json: report } : {},
     coverage: {
       provider: 'v8',

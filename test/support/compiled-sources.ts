@@ -35,7 +35,9 @@ export const compiledSources: Plugin = {
   resolveId(specifier, importer) {
     if (!isCompiled || importer === undefined || !specifier.endsWith('.ts')) return null;
     const path = resolve(dirname(importer), specifier);
-    return path.startsWith(SOURCES) ? `${OUTPUT}${path.slice(SOURCES.length, -2)}js` : null;
+    // The output of a moved or deleted source remains, and must not satisfy an outdated import.
+    if (!path.startsWith(SOURCES) || !existsSync(path)) return null;
+    return `${OUTPUT}${path.slice(SOURCES.length, -2)}js`;
   },
 };
 

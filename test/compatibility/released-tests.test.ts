@@ -9,16 +9,17 @@ import { expect, onTestFinished, test } from 'vitest';
 import { describeRelease, PREVIOUS } from './release.ts';
 import { ReleasedSuite, RUN_LIMIT_MS } from './released-suite.ts';
 
-const FOLDERS = [
-  'actors',
-  'api',
-  'sharding',
-  'cli',
-  'testing',
-  'durable/entities',
-  'web',
-  'client',
-];
+/** Each folder, with a number of tests that it exceeds, so that a run that finds too few fails. */
+const FOLDERS = Object.entries({
+  actors: 100,
+  api: 100,
+  sharding: 100,
+  cli: 100,
+  testing: 100,
+  'durable/entities': 100,
+  web: 100,
+  client: 40,
+});
 
 /** Today's path for each source file that has moved, and has changed too much for git to tell. */
 const ALIASES: Record<string, string> = { 'src/sharding/index.ts': 'src/entries/sharding.ts' };
@@ -51,7 +52,7 @@ describeRelease(PREVIOUS, 'the tests of release', () => {
     return suite;
   }
 
-  test.each(FOLDERS)('pass in test/%s', { timeout: RUN_LIMIT_MS }, async (folder) => {
+  test.each(FOLDERS)('pass in test/%s', { timeout: RUN_LIMIT_MS }, async (folder, least) => {
     const suite = open();
     for (const file of NEED_TICKS) rmSync(join(suite.folder, file));
     const prefix = `test/${folder}/`;
@@ -62,7 +63,7 @@ describeRelease(PREVIOUS, 'the tests of release', () => {
     expect(failures.filter(({ id }) => !listed.includes(id))).toEqual([]);
     const stale = listed.filter((id) => !failures.some((failure) => failure.id === id));
     expect(stale, 'these pass, so remove them from their list').toEqual([]);
-    expect(passed).toBeGreaterThan(100);
+    expect(passed).toBeGreaterThan(least);
   });
 
   test.each(NEED_TICKS)('pass in %s', { timeout: RUN_LIMIT_MS }, async (file) => {

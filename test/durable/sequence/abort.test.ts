@@ -2,9 +2,9 @@
 import * as v from 'valibot';
 import { expect, onTestFinished, test } from 'vitest';
 import { createActor } from 'xstate';
-import { defineKind, type EntitiesOf } from '../../../src/durable/index.ts';
+import { defineKind, type EntitiesOf, entities } from '../../../src/durable/index.ts';
 import { type StepOptions, sequence } from '../../../src/machine.ts';
-import { type Scenario, testEntities } from '../../../src/testing/index.ts';
+import { createSimulation, type Scenario, testEntities } from '../../../src/testing/index.ts';
 import { expose } from '../../../src/web/expose.ts';
 import type { Schemas } from '../../../src/web/rules.ts';
 import { outcomeOn } from '../../testing/explore/engines.ts';
@@ -130,7 +130,12 @@ test.for([false, true])(
 
 test('a web client can have `cancel` with no data, with `abort`, or with fields of its own', async () => {
   const { kind } = uploads();
-  const site = await KindSite.start([kind]);
+  const sim = createSimulation({ nodes: 1 });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.advance(1_000);
+  const served = entities(sim.node('n1').cluster, kind);
+  await sim.settle(served.started);
   type Rule = Schemas<EntitiesOf<typeof kind>>['cancel'];
   const rules = [
     null,
@@ -139,7 +144,7 @@ test('a web client can have `cancel` with no data, with `abort`, or with fields 
   ] satisfies Rule[];
   for (const cancel of rules) {
     const allowed = { read: () => true, send: () => true, view: () => ({}) };
-    expect(() => expose(site.of(kind), { ...allowed, events: { cancel } })).not.toThrow();
+    expect(() => expose(served, { ...allowed, events: { cancel } })).not.toThrow();
   }
 });
 

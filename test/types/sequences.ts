@@ -83,3 +83,8 @@ const { step, invoke, each, start, sleep, endUnless, done } = empty;
   never,
   never
 >;
+
+// A sequence that depends on a condition is a union of builders, which can still be continued.
+declare const shouldWait: boolean;
+const first = empty.step('rows', () => 3);
+(shouldWait ? first.sleep('grace', 5) : first).step('mail', ({ input }) => input.rows).done();

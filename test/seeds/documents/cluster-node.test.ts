@@ -22,9 +22,9 @@ describeWithDocuments('the three-node program of the tutorial', () => {
   test('compiles without a type error', () => expect(diagnostics).toEqual([]));
 
   // The cases run concurrently, because each waits ten seconds for the program's first report.
-  test.concurrent.each(['cluster-node.js', 'cluster-node-esm.mjs'])(
+  test.concurrent.for(['cluster-node.js', 'cluster-node-esm.mjs'])(
     'as %s, prints the documented lines when three processes meet and one leaves',
-    async (file) => {
+    async (file, { expect }) => {
       const ports = await freePorts(3);
       const start = (name: string, index: number, ...seeds: readonly string[]) =>
         new Program({

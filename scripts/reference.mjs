@@ -1,4 +1,5 @@
-// `npm run docs:reference`: writes docs/reference/ from the comments of the source, with TypeDoc.
+// `npm run docs:reference`: writes docs/reference/ from the comments of the source, with TypeDoc,
+// and from the files in reference/rules/.
 // With `--check` it writes nothing, and fails for a page that is out of date.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +9,7 @@ import { flag, readOptions } from '../harness/options.mjs';
 import { Packages } from '../harness/packages.mjs';
 import { Model } from './reference/model.mjs';
 import { pagesOf, withAnchors } from './reference/pages.mjs';
+import { readRules, withRules } from './reference/rules.mjs';
 
 /** TypeDoc needs the compiler's API, which TypeScript 7 lacks. So it has a folder of its own. */
 const TOOLS = ['typedoc@0.28.20', 'typedoc-plugin-markdown@4.14.1', 'typescript@6.0.3'];
@@ -56,10 +58,8 @@ async function generate() {
     const project = await app.convert();
     model.arrange();
     await app.generateOutputs(project);
-    return withAnchors(
-      pagesOf(model, (name) => textOf(join(out, `${name}.md`))),
-      targets,
-    );
+    const texts = pagesOf(model, (name) => textOf(join(out, `${name}.md`)));
+    return withRules(withAnchors(texts, targets), readRules());
   } finally {
     rmSync(out, { recursive: true });
   }

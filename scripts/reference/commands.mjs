@@ -1,4 +1,4 @@
-// The page of the commands, from the text of `--help` with the topics of each command.
+// The two pages of the commands, from the text of `--help` and from its topics.
 import { blocks, code, slugOf, table } from './markdown.mjs';
 
 const COMMAND = /^ {2}(chartmesh .+?) {2,}(.+)$/gm;
@@ -28,7 +28,7 @@ export function commandTables(source) {
     if (rows.length === 0) throw new Error(`The command ${name} has no line in HELP`);
     const links = topics
       .filter(({ commands }) => commands?.includes(name))
-      .map(({ title }) => `[${title}](#${slugOf(title)})`);
+      .map(({ title }) => `[${title}](command-rules.md#${slugOf(title)})`);
     return blocks(
       `## ${name}`,
       rows.map(([usage, effect]) => `- ${usage}: ${effect}`).join('\n'),
@@ -49,8 +49,12 @@ export function commandTables(source) {
     '## Flags',
     table(['Flag', 'Effect'], flags),
     ...sections,
-    ...topics.map(({ title, text }) => blocks(`## ${title}`, ...paragraphsOf(text))),
   );
+}
+
+export function commandRules(source) {
+  const topics = source.valueOf(source.declaration('src/cli/help-topics.ts', 'HELP_TOPICS'));
+  return blocks(...topics.map(({ title, text }) => blocks(`## ${title}`, ...paragraphsOf(text))));
 }
 
 /** The text is for a terminal. A paragraph with columns or indentation keeps its layout. */

@@ -3,9 +3,9 @@ import { errorSection, isError } from './errors.mjs';
 import { slugOf } from './markdown.mjs';
 import { Source } from './source.mjs';
 import { tableOf } from './tables.mjs';
-import { TOPICS, topicOf } from './topics.mjs';
+import { errorPageOf, TOPICS, topicOf } from './topics.mjs';
 
-/** These pages describe their errors themselves. All other errors are on the page of errors. */
+/** These pages describe their errors themselves. All other errors are on the pages of errors. */
 const KEEP_ERRORS = ['client', 'low-level'];
 
 export class Model {
@@ -54,10 +54,11 @@ export class Model {
     const entryPoints = [...project.children];
     for (const each of exported) {
       const { reflection, declaration, entries } = each;
-      const topic = topicOf(reflection.name, fileOf(declaration).slice('src/'.length), entries);
+      const file = fileOf(declaration).slice('src/'.length);
+      const topic = topicOf(reflection.name, file, entries);
       if (!KEEP_ERRORS.includes(topic.name) && isError(reflection, declaration, ts)) {
         this.pages
-          .get('errors')
+          .get(errorPageOf(file))
           .errors.push(errorSection(ts, this.source, each, this.#declarations));
         continue;
       }

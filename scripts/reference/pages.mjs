@@ -1,15 +1,16 @@
 // Makes the pages of the reference from TypeDoc's Markdown and the generated tables.
-import { commandTables } from './commands.mjs';
+import { commandRules, commandTables } from './commands.mjs';
 import { blocks, code, headingsOf, slugOf, table } from './markdown.mjs';
 import { metricTables } from './tables.mjs';
 
-const NOTICE = '<!-- Written by `npm run docs:reference`, from the comments of the source. -->';
+const NOTICE =
+  '<!-- Written by `npm run docs:reference`, from src/ and scripts/reference/rules/. -->';
 
 /** The signature above says as much, unless a comment adds to it. */
 const REPEATS =
   /^#+ (?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of|Extended by)\n/;
 
-const TABLES = { metrics: metricTables, commands: commandTables };
+const TABLES = { metrics: metricTables, commands: commandTables, 'command-rules': commandRules };
 
 /** The text of each page by its file name. `written` gives TypeDoc's text for a page. */
 export function pagesOf({ pages, source }, written) {
@@ -20,7 +21,7 @@ export function pagesOf({ pages, source }, written) {
           .slice(1)
       : [];
     const [first, ...rest] = sections.map((section) =>
-      withErrorLinks(exportSection(section, page.tables), page, pages.get('errors')),
+      withErrorLinks(exportSection(section, page.tables), page, [...pages.values()]),
     );
     const text = blocks(
       `# ${page.title}`,
@@ -40,7 +41,8 @@ export function pagesOf({ pages, source }, written) {
   const index = blocks(
     '# Reference',
     NOTICE,
-    'The exact rules of every export, by task. Your editor shows the same comments.',
+    'These pages give the exact rules of every export, grouped by task. Your editor shows the same\n' +
+      'descriptions. Where the rules are long, it shows a summary and names the page that has the rest.',
     table(['Page', 'Content'], rows),
   );
   return new Map([...texts, ['README.md', `${index}\n`]]);
@@ -54,9 +56,9 @@ function importsOf(exports) {
   const others = exports.filter(({ entries }) => !entries.includes(main));
   const exceptions = [...new Set(others.map(({ entries }) => entries[0]))].map((entry) => {
     const names = others.filter(({ entries }) => entries[0] === entry);
-    return `; ${names.map(({ reflection }) => code(reflection.name)).join(', ')} from ${code(entry)}`;
+    return ` Import ${names.map(({ reflection }) => code(reflection.name)).join(', ')} from ${code(entry)} instead.`;
   });
-  return `Import from ${code(main)}${exceptions.join('')}.`;
+  return `Import from ${code(main)}.${exceptions.join('')}`;
 }
 
 function exportSection(written, tables) {
@@ -82,13 +84,16 @@ function exportSection(written, tables) {
 }
 
 /** Links the errors that a `@throws` names. The browser client has an `AskError` of its own. */
-function withErrorLinks(section, page, { errors }) {
-  const isKnown = (name) =>
-    page.name !== 'client' && errors.some((each) => each.startsWith(`## ${name}\n`));
+function withErrorLinks(section, page, allPages) {
+  if (page.name === 'client') return section;
+  const linked = (name) => {
+    const home = allPages.find(({ errors }) =>
+      errors.some((each) => each.startsWith(`## ${name}\n`)),
+    );
+    return home ? `[${name}](${home.name}.md#${slugOf(name)})` : name;
+  };
   return section.replace(/(?<=^#+ Throws\n\n).+/gm, (line) =>
-    line.replace(/(?<![`[#])\b\w+Error\b/g, (name) =>
-      isKnown(name) ? `[${name}](errors.md#${slugOf(name)})` : name,
-    ),
+    line.replace(/(?<![`[#])\b\w+Error\b/g, linked),
   );
 }
 

@@ -45,7 +45,7 @@ function limitTables(rows) {
   return blocks(
     table(head, rows.filter(isInGuide)),
     '### Advanced',
-    'No task of the guide needs these limits.',
+    'The guide does not mention the following limits, because few programs need to change them.',
     table(
       head,
       rows.filter((row) => !isInGuide(row)),
@@ -106,7 +106,7 @@ export function metricTables(source) {
     return blocks(`## ${title}`, source.commentOf(declaration), table(head, rows));
   };
   return blocks(
-    'The attribute `entity` is the kind. Keys and contents never become attributes.',
+    'In the following tables, the attribute `entity` is the name of the kind.',
     section('Histograms', 'HISTOGRAMS'),
     section('Counters', 'COUNTERS'),
     section('Gauges', 'GAUGES'),

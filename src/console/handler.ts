@@ -42,54 +42,14 @@ export type ConsoleHandler<TExtra = unknown> = (
  * Serves the console: a web application that shows the entities, actors and nodes of a cluster, and
  * lets operators act on entities. Pass it every request below `basePath`.
  *
- * The handler keeps nothing about a browser, so any node or guest can serve any request. On a
- * guest, all actions but `send` need nodes with `guestsMayManage`. A visible tab polls once a
- * second, and wakes no entity. A kind is counted again after 5 ms for each of its entities, at most
- * after 15 s, and three times as often while its view is open.
+ * The handler keeps no state about a browser, so any node or guest can serve any request. On a
+ * guest, all actions except `send` need nodes with `guestsMayManage`.
  *
  * To draw the application's charts, the package `elkjs` must be installed. It runs in a worker
  * thread, so it does not block the node.
  *
- * A table has 25 rows a page, and a search shows 10 matches for each indexed field. An action on
- * all that match takes up to 100,000 entities, and runs while its dialog is open. The path of an
- * entity has the edges that its history recorded.
- *
- * **Views.**
- *
- * - The overview lists the kinds with halted entities first, then those with other problems.
- *   Without kinds or actors, it shows the cluster.
- * - A state is orange if its entities are stuck or wait for halted children, and red if they are
- *   halted themselves.
- * - Counts of a large kind, or of many kinds, may be up to 45 seconds old. While no node serves a
- *   kind, the console counts its waiting work in the store of its own process.
- * - An action on all that match applies only to the entities that it has counted and that still
- *   match, and reports failures by cause. A deletion first says how many are unfinished.
- * - While a store is slow, a view has its last answer with its age, or says that there is none.
- * - A kind with steps has counts by status, each up to 10,000. If no node serves it, its running
- *   jobs are called interrupted. Its plot counts the latest 100,000 stored entities of each final
- *   state, so it lacks those that were deleted or replaced.
- * - A kind's heading links to its entities of an older version. No index covers versions, so that
- *   list may scan the whole kind.
- * - A kind with a schedule lists its latest runs first, unless you filter for unfinished or old
- *   runs.
- * - An entity is blocked if it waits for a halted one, directly or through others. It is held if
- *   its node does not run its work yet, or if the handler of a feed fails for it.
- * - The cluster view marks a kind on a node that has an older version, or whose chart lacks events
- *   that another node has.
- * - If a halt has kept the output of a step, Retry asks whether to use it. Cancel run asks whether
- *   to wait for the current step of a sequence.
- *
- * **Charts.**
- *
- * - A transition on the root of a machine starts at a frame around all states. A transition that
- *   stays in its state has no arrow. Inline guards are called `guard`, `guard 2` and so on.
- * - While a chart has the focus, `+`, `-` and `0` zoom and fit it, and the arrow keys scroll it.
- * - Each process lays a chart out once. If that fails or takes over 90 seconds, the view says so,
- *   the error goes to `logger`, and the layout is not repeated for ten minutes.
- * - The colors of a kind's states come from its first 200 halted entities, and from the parents of
- *   ten of them. The table and an entity's view check each entity that they show.
- * - An edge that a deploy has removed or changed is not drawn. The timeline marks such gaps with
- *   "path not fully known".
+ * See `docs/reference/console.md` for what the views and charts show, and for the load that the
+ * console causes.
  *
  * @example
  * ```ts

@@ -31,45 +31,16 @@ const byCluster = new WeakMap<
 >();
 
 /**
- * Serves this node's share of a kind of rooms, and returns the handle of all its rooms. A room is a
- * machine with a key, which lives in the memory of one node. The handle is a subset of that of
- * `entities`. Call this once for each name, before or after `start`; it lasts through restarts.
+ * Serves this node's share of a kind of rooms, and returns a handle for all rooms of that kind. A
+ * room is a machine with a key, which lives in the memory of one node. The handle has a subset of
+ * the methods that `entities` returns. Call this function once for each name, before or after
+ * `start`. It stays in effect when the node is stopped and started again.
  *
- * When a node joins or stops, rooms move as with `handOver` of `actorHandler`, and calls wait in
- * their order. A room is lost if its node crashes, if its state cannot move or does not fit the
- * next node's machine, or if one of its delays or invocations ends in an unhandled error. Except
- * after a crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can
- * create the same key. Afterwards the room whose state has changed more often stays, or on a tie
- * that of the key's owner. The other is reported as lost. Changes by `trackPresence` do not count.
+ * Rooms move when a node joins or stops, but a room is lost if its node crashes. By default, a room
+ * is deleted after an hour without activity.
  *
- * A broken link is a partition if it is not restored within 2 s. Until then, no room is lost, also
- * during a move, and calls wait even if they time out. The stop of a node must outlast that wait:
- * it gets 5 s for its rooms, or `leaveTimeoutMs` if that is set.
- *
- * The inspector, `chartmesh ls`, `show` and the console name a room by kind and key, as
- * `lots/vase`.
- *
- * Subscribers get neither `emit` nor the states of children, so keep what they need in the context.
- * As in plain XState, an `always` that never settles blocks the process, unless the machine sets
- * `options: { maxIterations: 1000 }`.
- *
- * A room differs from an entity in these ways:
- *
- * - A crash, an incompatible machine, or an unhandled error of a delay or invocation ends it. Its
- *   subscribers get `not_found`. With `ifThrows: 'keep'`, it survives an `after` that throws.
- * - It gains a new field of the context by itself, where an entity needs a migration.
- * - If an action throws, the node warns, and the new state stands.
- * - It is deleted after `forgetAfterMs` without a call, subscriber, delay or promise, by default an
- *   hour. No room is evicted: at `limits.maxActors`, `create` fails.
- * - A subscription may start after an ask of the same tick, and so skip the state before it.
- * - An ask that awaits a later reply fails in a move.
- * - A copy of a whole event keeps its ask open until the room replies, and its `replyTo` shows the
- *   node's address in snapshots. Store only the fields that you need.
- * - After a move, `onSnapshot` runs once more, as after any restore in XState, and parallel regions
- *   may take an event in another order.
- * - It drops a finished child of `spawnChild` without an id. Other finished children move whole, so
- *   their output must be data.
- * - It cannot use what needs a store, such as `meta.defer`, `startEntity` and `once`.
+ * See `docs/reference/rooms.md` for when a room moves or is lost, and how it differs from an
+ * entity.
  *
  * @example
  * ```ts

@@ -8,7 +8,7 @@ import type { Caller } from './caller.ts';
 import { checkNames, type Exposure, exposureOf } from './expose.ts';
 
 /**
- * The limits of one process.
+ * The limits of the web handler in one process. The defaults are in parentheses.
  *
  * - `bodyBytes` (65,536): the size of a request body.
  * - `bodyDepth` (32): the nesting of objects and arrays.
@@ -24,21 +24,7 @@ import { checkNames, type Exposure, exposureOf } from './expose.ts';
  * - `pingMs` (15,000): the keep-alive interval of a stream.
  * - `askMs` (10,000): the wait for an answer or a first state.
  *
- * The two memory limits count each watched entity once, with its whole context. An entity that does
- * not fit is `unavailable`. Reaching a limit on streams or states is logged once a minute, as
- * `WEB_STREAM_LIMIT`.
- *
- * They also count the last `progress` that each stream has sent, but only up to half of either
- * limit. Beyond that, pages get reports at the pace of `reportMs`, which is logged in the same way.
- *
- * To send only changes, the handler keeps the last view of each stream, within a further half of
- * either limit. It keeps the views of answers for `streamMs`, within a further quarter. Parts that
- * viewers share count once for `stateBytes`, and in full for each caller. A view that does not fit
- * travels whole, with the process warning `CHARTMESH_WEB_WHOLE_VIEWS` once a minute.
- *
- * An entity without a first state after `askMs`, or after half the lifetime of its stream, is
- * `unavailable`. So is a request whose `caller` or schema takes longer than `askMs`, which is
- * logged as `WEB_LATE`.
+ * See `docs/reference/web.md` for how memory is counted, and what happens when a limit is reached.
  */
 export type Limits = { readonly [TName in keyof typeof WEB_LIMITS]: number };
 

@@ -60,27 +60,10 @@ const STREAM_HEADERS = {
 };
 
 /**
- * Serves exposed kinds to `chartmesh/client`. Any node or guest can serve any request, without
- * sticky sessions.
+ * Creates an HTTP handler that serves exposed kinds to `chartmesh/client`. Any node or guest can
+ * serve any request, without sticky sessions.
  *
- * The client makes three POST requests below the handler's path:
- *
- * - `/watch` takes `{ entities: [{ kind, key }], poll, client?, patches?, changes?, partial? }`,
- *   and returns lines of JSON. With `partial: true`, entities beyond `entitiesPerStream` are
- *   ignored instead of refused, and `hello` has that `limit`.
- * - `/ask` takes `{ kind, key, event, once, as? }`, and returns `{ caller, answer?, state }`.
- * - `/create` takes `{ kind, key, data?, once?, as? }`, and returns `{ caller, state }`.
- *
- * The lines `hello`, `state`, `progress`, `ping` and `bye` begin with `data:`, as in server-sent
- * events. Each stream begins with the stored states, and with `poll` it ends after them. A
- * `progress` line replaces that field of the last state. With `patches: true`, reports arrive
- * before they are stored, and `patch` lines change that field. A request ends the caller's previous
- * stream with the same `client`. `as` is the caller that the client expects. A failure is `{ error:
- * { reason, delivered, issues?, id? } }`. `src/client/protocol.ts` has the types.
- *
- * With `changes: true`, `change` lines patch the last view of the stream. `/ask` and `/create` also
- * take `has`, a list of the `tag` of earlier answers. A handler that has kept one of these views
- * names it in `since`, and returns a `patch` in place of the view.
+ * See `docs/reference/web.md` for the HTTP protocol between the client and this handler.
  *
  * @example
  * ```ts

@@ -57,7 +57,7 @@ test.each([
   ['low-level', '\n## Stranger\n'],
   ['low-level', '\n## ~~EntityOptions~~\n'],
   ['stores', '\n## postgresStore()\n'],
-  ['errors', '\n## EntityError\n\n`ENTITY_FAILED`'],
+  ['entity-errors', '\n## EntityError\n\n`ENTITY_FAILED`'],
   ['errors', '\n| `failed` | The actor threw: see `cause`. |  |\n'],
   ['events', '\n| `node.up` | info | A node is connected. |\n'],
   ['events', '\n| `link.reset` | warn | '],
@@ -80,7 +80,12 @@ test('the reference hides internals, and has the text of each hint', () => {
   expect(allPages().match(/^#### (?:\\_send|lend)\(|hasInstance/gm)).toBeNull();
   expect(page('stores')).not.toContain('#### open(');
   expect(allPages()).not.toContain('The public surface');
-  expect(page('errors').match(/^\| `\w+` \| [A-Z_]* \|/gm)).toBeNull();
+  expect(
+    ['errors', 'entity-errors', 'keyed-request-errors']
+      .map(page)
+      .join('\n')
+      .match(/^\| `\w+` \| [A-Z_]* \|/gm),
+  ).toBeNull();
 });
 
 test('the comments of the options of `start` state the real defaults', async () => {

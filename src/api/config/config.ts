@@ -153,38 +153,18 @@ export interface ClusterConfig {
    */
   readonly tls?: boolean | TlsOptions | undefined;
   /**
-   * What carries the links to other nodes. 'auto' uses TCP where it works, and otherwise the
+   * How the links to other nodes are carried. 'auto' uses TCP where it works, and otherwise the
    * PostgreSQL `store`. 'store' skips TCP, and binds loopback by default. Both need a
    * `clusterSecret` or certificates, and always use TLS through the store. A node with 'tcp'
-   * accepts no such link. Default: 'tcp' for a node, and 'auto' for a guest that can use it.
+   * accepts no link through the store. Default: 'tcp' for a node, and 'auto' for a guest that can
+   * use it.
    *
-   * Set it on all nodes. 'auto' tries TCP for 500 ms, and moves a link to TCP once that works.
-   * Guests and the command line fall back to the nodes that have opted in; 'store' saves a guest
-   * the 500 ms, and 'tcp' forbids the fallback. A firewall does not keep out a process that has the
-   * database URL and the secret. These links need Node.js, and do not work with SQLite.
+   * Set this option on all nodes. Links through the store need Node.js, and do not work with
+   * SQLite. With them, a firewall does not keep out a process that has the database URL and the
+   * secret.
    *
-   * The first node with the option creates the unlogged table `chartmesh_packet`, with the owner
-   * and the privileges of `chartmesh_entity`. If its role may not create tables, `start` rejects:
-   * run `psql -f node_modules/chartmesh/sql/postgres-links.sql` once as the owner. Rows are deleted
-   * when they are read, and otherwise within two minutes.
-   *
-   * The node needs no additional database connection. An ask takes about four more statements,
-   * which concurrent asks share. On a direct connection, `NOTIFY` wakes the receiver. Behind a
-   * transaction pooler such as PgBouncer, an idle process polls 20 times a second, so the first
-   * message after a pause waits up to 50 ms in each direction. A process also polls while `NOTIFY`
-   * is blocked.
-   *
-   * The store does not report a killed process. Its entities move after `leaseMs`, and `nodeDown`
-   * comes after the heartbeat timeout. If it was the only node, a guest finds its replacement only
-   * after that timeout; until then the guest can post, but its other calls wait. Links survive a
-   * short database outage, and reconnect if packets were lost. An outage longer than the heartbeat
-   * timeout acts like a network partition until the database is back. Nodes warn with
-   * `CHARTMESH_STORE_LINKS` after ten seconds of outage.
-   *
-   * A process warns with `CHARTMESH_STORE_FALLBACK` at its first fallback, and names the TCP
-   * failure. `chartmesh members` and the metric `chartmesh.link.store` count these links, and
-   * `chartmesh doctor` lists them. In a simulation, `config: { links: 'auto', clusterSecret }` uses
-   * `sim.store` without TLS, and the faults of that store lose and repeat packets.
+   * See `docs/reference/nodes-and-store.md` for the table that these links need, their cost, and
+   * their behavior in failures.
    */
   readonly links?: 'tcp' | 'auto' | 'store' | undefined;
   /**
@@ -225,32 +205,14 @@ export interface ClusterConfig {
   /**
    * How long this node keeps its entities while it does not renew its lease in the store, as when
    * its event loop is blocked. From 2,000 to 600,000. Default 4,000. A longer lease also delays the
-   * takeover after a machine has failed. Nodes may have different values.
+   * takeover after a host has failed. Nodes may have different values.
    *
-   * The node renews its lease every second. If its machine or network fails, other nodes take over
-   * after `leaseMs` and up to 2 s more; the same wait follows when all nodes are killed and return
-   * at other addresses. If only its process ends and its host still answers over TCP, they take
-   * over promptly. A node that cannot reach the store aborts its steps 7/8 of `leaseMs` after its
-   * last renewal. A paused node continues its work if no other node has taken over.
+   * The node renews its lease every second. With the default, running steps survive a store outage
+   * or a lock of 2 s. To choose a higher value, take the longest outage or block that you expect,
+   * and add a quarter of it and 2 s.
    *
-   * With the default, running steps survive a store outage or a lock of 2 s. To raise it, allow for
-   * the longest outage or block, plus a quarter, plus 2 s. Calls to the entities of a failed
-   * machine then fail unless their `timeoutMs` (default 10,000) is longer than the lease.
-   *
-   * A step that blocks the event loop, as with `execSync`, also blocks the renewals. The next node
-   * repeats the step and blocks in turn. If you set this option too low, the entity halts.
-   *
-   * Without this option, a node that has lost its lease in this way lengthens the leases of all
-   * nodes without it: to twice the block, from 30 s to ten minutes. That lasts until an hour after
-   * its last such block, or until it stops. It warns with `CHARTMESH_LONG_LEASE`, and `doctor`
-   * names the steps. A process that is paused while it computes counts as blocked. Until the first
-   * block ends, another node repeats the step every four or five seconds, so a block of half a
-   * minute can still halt its entity in a cluster of over six nodes.
-   *
-   * After a block of half the lease or more, the node emits `entity.troubled` with the code
-   * `EVENT_LOOP_BLOCKED`, the step and the duration. If the block came after the step's first
-   * `await`, the event lists the steps that were running. Without a running step, a block of a
-   * whole lease gives the warning `CHARTMESH_BLOCKED`.
+   * See `docs/reference/nodes-and-store.md` for the time that a takeover needs, and for steps that
+   * block the event loop.
    */
   readonly leaseMs?: number | undefined;
   /**
@@ -393,49 +355,18 @@ export interface ClusterConfig {
 /** The options of `start` with a store, in which case all other options have defaults. */
 export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
   /**
-   * Stores the cluster's entities and the addresses of its nodes, but no secret. With a store,
+   * Stores the cluster's entities and the addresses of its nodes, but no secrets. With a store,
    * `port` defaults to the first free port from 4369. `host` defaults to '127.0.0.1' unless the
    * store is PostgreSQL and the node has a `clusterSecret` or certificates. Without a secret or
    * certificates, `host` must be a loopback address.
    *
+   * The store is `postgresStore`, `sqliteStore` or `memoryStore` from `chartmesh/durable`.
+   *
    * `start` rejects with the reason `store` if it cannot read the store. Once the node is running,
    * its TCP links do not depend on the store.
    *
-   * The store is `postgresStore`, `sqliteStore` or `memoryStore` from `chartmesh/durable`.
-   *
-   * Each node renews its entry in the table `chartmesh_node` every second, and dials the nodes that
-   * it finds there. Nodes that start at the same moment form one cluster. An entry only leads to a
-   * dial: the handshake decides who joins, and accepts only the process that wrote the entry.
-   * During a store outage only new nodes have to wait, and after ten seconds a node warns with
-   * `CHARTMESH_NOT_LISTED`. `stop` removes the entry. A killed node leaves it behind, and `start`
-   * waits until such an entry is two seconds old.
-   *
-   * The node tries 256 ports, unless `port`, `lastPort` or `advertisePort` is set.
-   * On a private IPv6 network (`fc00::/7`), "every interface" includes IPv6, and the node also
-   * lists its IPv6 address. The store keeps the address that a node had at its start. If two
-   * running nodes both get a new IP address, one is isolated until it restarts; where that can
-   * happen, also set `seeds` with host names. Set `seeds` as well if some nodes run without this
-   * option.
-   *
-   * If two live nodes cannot connect, one isolates itself. It warns with `CHARTMESH_APART`, is not
-   * ready (`alone`), and gives up its entities. Its calls for a kind that no connected node serves
-   * fail at once, with the text of the warning in `cause`. It keeps dialling, and serves again when
-   * it has the link or the other node has ended. The node that continues is, in this order:
-   *
-   * - the one that serves a kind of entities, if the other serves none;
-   * - the one of the older cluster, which keeps its age while its nodes are replaced one by one;
-   * - the one with more links, which is on the larger side of a partition;
-   * - the one that started first.
-   *
-   * A new node that is refused is already isolated when `start` resolves. If its dials get no
-   * answer, or a link is lost later, the decision takes `heartbeatIntervalMs` plus three seconds.
-   * Until then a new node is not ready (`starting`). If all nodes stop while a misconfigured one
-   * runs, that node becomes the cluster, and the returning nodes are isolated: stop it, or correct
-   * its options.
-   *
-   * Nodes that pass a store only to `entities` do not find each other through it. They warn with
-   * `CHARTMESH_NO_LINK` after five seconds without a link to a live node of that store. Such a node
-   * is not ready while it has neither a shard of a kind nor a link to a node that serves the kind.
+   * See `docs/reference/nodes-and-store.md` for how nodes discover each other through the store,
+   * and what happens if they cannot connect.
    */
   readonly store: ClusterStore;
   /**

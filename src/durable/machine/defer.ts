@@ -85,27 +85,9 @@ function problemOf(types: unknown, machine: AnyStateMachine, isChild: boolean): 
  * refuse an event, for example because too many events are waiting, this wrapper silently drops it.
  * Pass the original machine to `defineKind`, and not this wrapper.
  *
- * The wrapper also defers events from the machine's children and delays. An entity needs no
- * wrapper, and follows these rules:
+ * The wrapper also defers events from the machine's children and delays.
  *
- * - **Order.** After each transition, the oldest event that is no longer deferred runs, in the same
- *   write and before any new event. An `invoke` does not start if such an event leaves its state at
- *   once. The history records the event when it runs.
- * - **Priority.** A deferral takes precedence over the transitions of enclosing states, so a state
- *   can defer a global `cancel`. An enabled transition of the state itself, of a child state or of
- *   another parallel region takes the event at once.
- * - **Delays.** A deferred event does not hold back the delays of its state, so let the state after
- *   a deadline handle it too.
- * - **Callers.** An `ask` or `askEntity` waits for the real reply. If an ask times out, its error
- *   has `delivered: 'yes'`, and the event stays. `once` applies from the arrival. A request of
- *   `chartmesh/web` cannot wait, so it is refused, and `can` is false for it.
- * - **Refusals.** A released event that has no transition, throws or meets a final state becomes a
- *   dead letter, and its ask fails.
- * - **Limits.** At most 100 events, 1 MiB in total, can wait. Further ones are refused as
- *   `too_many_deferred`, unless the kind sets `maxDeferred`. Only the root machine can defer, by
- *   exact type, and only events from outside.
- * - **Deploys.** The new machine decides about the waiting events when the entity next wakes.
- *   `check` warns if it has no transition for one. The command `show` and the console list them.
+ * See `docs/reference/machines.md` for the rules by which an entity defers events.
  *
  * @example
  * ```ts

@@ -89,59 +89,16 @@ const OPTIONS = [
 const NAME = /^[\w.:/-]{1,100}$/;
 
 /**
- * Defines a limit for the whole cluster. All steps that have a limit of this name share it, on all
- * nodes that use the same store. In plain XState, the limit applies only within the process.
+ * Defines a limit on the concurrency or the rate of steps, for the whole cluster. All steps that
+ * have a limit of this name share it, on all nodes that use the same store. In plain XState, the
+ * limit applies only within the process.
  *
- * While nodes disagree about its settings, as during a deploy, the strictest ones apply, except for
- * `perNode`. On each node, the steps of one group and priority run oldest first, even after a
- * restart, and a retry goes behind them. Attempts that get their permits at the same moment may
- * start in any order. Among the steps of different nodes, age does not count.
+ * An attempt of a step needs a permit from the limit, and waits in a queue until it gets one. While
+ * nodes disagree about the settings of a limit, as during a deploy, the strictest ones apply,
+ * except for `perNode`.
  *
- * A step that a post, a message or a stored creation starts is as old as that event, unless its
- * entity has since started a limited step and stayed loaded. The events of one statement have no
- * order, and a node that is still reading its inbox starts the steps that it has found so far.
- *
- * A permit is released when the step's function settles, even if the attempt was aborted earlier.
- * The step's option `releaseAfterMs` bounds that wait. The node reports `STEP_FAILED_UNSETTLED` if
- * an attempt holds its permit for a minute beyond its timeout while others wait.
- * `chartmesh doctor` lists such permits even if no step waits.
- *
- * All nodes write one row for each limit. A node that is further from the store gets a smaller
- * share of scarce permits, and the others pause briefly for its writes.
- *
- * While its steps wait, a node keeps its share of the permits: `concurrency` divided by the number
- * of nodes that hold or want any, rounded down, or all under `perNode` alone. It reuses them for
- * 250 ms after each read of the row, and writes the row once a second. So busy nodes get equal
- * numbers of permits. While a node waits below its share, the others request no more than theirs.
- * If no permit is free, they also keep at most one more than it has, and none if it has none.
- *
- * A node gives up its share if more than four times `concurrency` steps wait on it, it starts at
- * least three for each that arrives, and another node with at most `concurrency` running and
- * waiting steps needs more than its share. So a steady service keeps up beside a backlog, but not
- * after a burst of its own that is larger than `concurrency`.
- *
- * If steps wait on a node whose attempts have all run for 1.5 s, shares are suspended until it gets
- * another permit. That takes only 250 ms if a step was added after those attempts began, since one
- * may be waiting for it. So long attempts do not block the steps behind them, and their node may
- * exceed its share.
- *
- * Shares require a limit without `rate` and `pauseOnRetryAfter`, whose steps have no `group` or
- * `priority` on any node. A limit with only `perNode` may have both. Other limits write the row for
- * each attempt, and so does a node on which no step waits.
- *
- * An entity with queued steps sleeps, and only its position in the queue stays in memory. It stays
- * awake if it has more than eight of them, or if its kind sets `maxAwake`. After a takeover, the
- * new owner reads each such entity once, oldest first. Until then, its steps are not in the queue
- * and its delays are late. An entity that queues behind 2,000 steps does not wait for `idleMs` to
- * sleep, and those at the head of a fast queue are loaded before they get their permits.
- *
- * In plain XState, a limit uses the actor's clock, and steps share it only if they use the same
- * object. A step that chooses its limit with a function keeps the first object of each name, for
- * the 10,000 names that it has used last.
- *
- * All permits that are held under `perGroup` are in the limit's row, with the names of their
- * groups. So the cost of a permit grows with the number of groups that run at once. A `concurrency`
- * bounds it.
+ * See `docs/reference/limits.md` for the order of waiting steps, and how permits are released and
+ * shared among nodes.
  *
  * @example
  * ```ts

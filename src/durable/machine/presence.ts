@@ -38,31 +38,17 @@ interface Tracked {
 }
 
 /**
- * The action for the event `presence`, at the root of a room's or an entity's machine. It keeps the
- * ids of the callers who pass the rule `present` of `expose` in `context.online`, in their order of
- * arrival. After updating that list, it raises `viewer.left` and `viewer.joined`, with the caller's
- * id as `by`. A caller with several tabs counts once.
+ * Returns the action for the event `presence`, at the root of a room's or an entity's machine. It
+ * keeps the ids of the callers who pass the rule `present` of `expose` in `context.online`, in
+ * their order of arrival. After updating that list, it raises `viewer.left` and `viewer.joined`,
+ * with the caller's id as `by`. A caller with several tabs counts once.
  *
  * The context must begin with `online: []`. The action keeps its leases in `context.presence`,
- * which a `view` should not show. The machine must modify neither field, even in a rematch.
+ * which a `view` should not show. The machine must never modify these two fields, not even when it
+ * resets its context for a new game.
  *
- * A delay raises `viewer.left`. So if its guard or `assign` throws, that halts an entity, and ends
- * a room without `ifThrows: 'keep'`. If `viewer.joined` throws, that caller stays out of `online`
- * and is retried every ten seconds, while others join. The handler reports `WEB_PRESENCE_FAILED`.
- *
- * | A caller leaves when                          | after                    |
- * | --------------------------------------------- | ------------------------ |
- * | its last tab closes, or a rule ends its right | 5 s, to cover a reload   |
- * | its hidden page stops polling                 | 25 s                     |
- * | its handler stops, and it does not reconnect  | 20 s                     |
- * | its handler dies, and it does not reconnect   | at most 45 s             |
- * | its network fails silently                    | at most `streamMs` + 5 s |
- *
- * Each poll counts for these 25 s, even if the page is shown and closed meanwhile. A ban reaches a
- * hidden page with its next poll.
- *
- * A handler's lease lasts 30 s. When the machine finds it expired, its callers get 15 s more from
- * that moment. So open pages have time to return after a database outage or a stalled node.
+ * See `docs/reference/machines.md` for the time until a caller counts as having left, and for
+ * errors in these events.
  *
  * @example
  * ```ts

@@ -36,42 +36,17 @@ const SERVER_OPTIONS = ['servers', 'user', 'pass', 'token'] as const;
 const OPTIONS = [...SERVER_OPTIONS, 'prefix', 'inboxPrefix', 'connection'];
 
 /**
- * A transport for nodes and clients on many machines, over a NATS server or a NATS cluster.
- * Resolves once connected. Reconnects without limit after a lost connection.
+ * Creates a transport for nodes and clients on many hosts, over a NATS server or a NATS cluster.
+ * The promise resolves once the transport is connected. After a lost connection, the transport
+ * keeps trying to reconnect.
  *
  * It needs the package `@nats-io/transport-node`, and no chartmesh cluster. The call rejects with
  * `TransportDownError` if no server answers, or if the account may not subscribe to the inbox.
  *
- * `clusterSecret` and `tls` of a node do not protect these messages. The server reads them, and
- * every client that may publish can send requests and replies. Use a `connection` with TLS, and
- * give the accounts permissions for these subjects:
+ * The `clusterSecret` and `tls` of a node do not protect these messages, so use a `connection` with
+ * TLS, and restrict the permissions of the NATS accounts.
  *
- * - `<prefix>.shard.<shard>`: requests, for the queue group `owners`.
- * - `<prefix>.cancel.<shard>`: cancellations.
- * - `<inboxPrefix>.<32 hex digits>.<...>`: replies, and the parts of large messages.
- *
- * The messages are not compatible with clstr-go; on a shared server, use different prefixes. A
- * message above the server's `max_payload` (1 MiB by default) is sent in parts, once a node has
- * agreed to receive it. It fails with `NoShardSubscriberError` if none does within 10 s. Each end
- * buffers up to 68 MB of parts.
- *
- * Failures have these effects:
- *
- * - When the connection is lost, new requests fail at once with `TransportDownError`, and pending
- *   ones do so with `delivered: 'maybe'`. The transport reconnects with a backoff of 50 ms to 5 s,
- *   and renews its subscriptions. `node.started` waits for a connection. Replies are queued and
- *   sent later; requests are not.
- * - A hanging server is noticed after 10 to 15 s. Until then requests time out. When 64 MiB wait
- *   for a slow server, requests fail with `ShardOverloadedError`, and replies are dropped.
- * - When a node dies, the requests that it was handling time out. Later ones fail with
- *   `NoShardSubscriberError`, unless another node has the shard. A tool that subscribes to all
- *   subjects counts as a receiver, so that they time out instead.
- * - A node needs two subscriptions for each shard, and one more. If that exceeds
- *   `max_subscriptions`, or the permission for a shard is withdrawn, the node stops, and `run()`
- *   rejects with `SubscribeError`.
- * - Without the permission to publish, requests fail with `TransportDownError`, and replies are
- *   lost with a warning. Without the permission for the inbox, requests fail in the same way until
- *   it returns.
+ * See `docs/reference/transports.md` for the subjects, large messages, and the effects of failures.
  *
  * @example
  * ```ts

@@ -15,50 +15,10 @@ import { quickSearch } from './quick/quick-search.ts';
  * Runs the kinds of a scenario once for each combination of crashes, failed calls, and late or
  * repeated events, and checks the scenario's invariants. Resolves only after a complete search.
  *
- * A run is a sequence of moves, such as a request, a response, or an action of `will` or `may`.
- * Each of these counts as one fault:
+ * A search that passes is not a proof. It covers only the given number of faults and the events of
+ * the scenario, and runs fakes in place of your steps.
  *
- * - The process crashes before or after a write. It restarts at once, or after the next deadline,
- *   and callers that got no response try again.
- * - A call fails, or takes effect and loses its response: in one attempt, or in all of them.
- * - A request, a response or an action of `will` is late. It then arrives after any later move, or
- *   half a second before any later deadline or timeout, even if its attempt was aborted.
- * - An action of `will` is repeated at any later moment.
- * - A message between entities is late, so that those of other senders overtake it.
- *
- * After a restart, a message may race with the step or the overdue delay that its receiver resumes.
- * The receiver then also runs before all other entities, and after them. That is no further fault.
- *
- * When nothing else can happen, an operator retries each halted entity. If it is still halted after
- * four retries, the run violates the built-in invariant `no entity stays halted`.
- *
- * The search runs the entities without a node, and computes each of their transitions only once. A
- * simulated node confirms each failure. It also takes over the whole search, which is then much
- * slower, if the shortcut could change the verdict: see `ExploreResult.fallback`.
- *
- * Steps wait for the permits of their limits. In a scenario without `forMs`, a wait of an hour
- * fails the search.
- *
- * A search that passes is no proof. It leaves out:
- *
- * - Runs with more faults, and events, keys and inputs that the scenario does not have.
- * - The code of your steps, and any way in which a provider differs from its fake.
- * - Several nodes, partitions, store failures, deploys, feed handlers, transactions and ordinary
- *   actors.
- * - Other orders of entities that have work at the same moment.
- * - States that last only while the node is busy, since `always` is checked when it is idle.
- * - A crash in the middle of a fake. To interrupt one, let it throw if `maybe` returns true.
- * - Outages of more than 30 retries, and the jitter of backoffs.
- * - A late success of a request that reaches its fake only after the timeout. A delayed response
- *   does count as on a node, unless the fake has read `signal`.
- * - An operator who retries while a deadline is still ahead.
- * - A guard or a delay that reads the real date. Use `now()`.
- * - A guard or an `assign` that reads a variable outside the machine. Only a sample of the runs
- *   computes it again. With `prune: false`, all runs do.
- * - The exact moment of a permit, which may be off by a second and by 0.2 % of a rate's window.
- *   After a crash, a limit's permits are taken to stay reserved for its whole `graceMs`, and its
- *   groups may take their turns in another order than on a real node.
- * - Differences of less than a second between two runs, which pruning treats as equal.
+ * See `docs/reference/explore.md` for what counts as a fault, and what the search leaves out.
  *
  * @example
  * ```ts

@@ -9,6 +9,9 @@ import { sourceOf } from './load-source.ts';
 /** These need their framework's packages, so test/package compiles them in real projects. */
 const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md', 'docs/recipes/agent.md'];
 
+/** The hand-written parts of the reference. */
+const RULES = 'scripts/reference/rules';
+
 /** Modules of an example that its page imports without showing them. */
 const IMPORTED: Record<string, string> = {
   'docs/cluster/rooms.md': 'examples/rooms/parts.tsx',
@@ -37,7 +40,11 @@ test('each example compiles, and an error names its line', { timeout: 300_000 },
   const sources = readdirSync(new URL('../../../src', import.meta.url), { recursive: true })
     .map((name) => `src/${name}`)
     .filter((path) => path.endsWith('.ts'));
+  const rules = readdirSync(new URL(`../../../${RULES}`, import.meta.url)).map(
+    (name) => `${RULES}/${name}`,
+  );
   const errors = await typeErrors([
+    ...rules.map((path) => examplesOfPage(path, sourceOf(path))),
     ...pages.map((page) => examplesOfPage(page, textOf(page))),
     ...sources.flatMap((path) => examplesOfSource(path, sourceOf(path))),
     examplesOfPage('wrong.md', WRONG_PAGE.join('\n')),

@@ -1,7 +1,7 @@
 /** Large records are compressed with LZ4, unless the user has chosen a method. */
 import type pg from 'pg';
 import { expect, test } from 'vitest';
-import { blockInComments } from '../../../manual/programs/comments.ts';
+import { blockOf } from '../../../../harness/manual/blocks.ts';
 import { describePgBouncer, describePostgres } from '../../../support/postgres-server.ts';
 import { newRecord } from '../contract.ts';
 import { LIFE, read, usePostgres } from './lab.ts';
@@ -41,9 +41,7 @@ describePostgres('the compression of records', () => {
 
   test('stays pglz after the command of the manual', async () => {
     await lab.sql({}, 'create role shop login');
-    await lab.server.shell(
-      blockInComments('src/durable/store/postgres/postgres-store.ts', 'default_toast_compression'),
-    );
+    await lab.server.shell(blockOf('docs/reference/postgresql.md', 'default_toast_compression'));
     expect(await methodOn(await databaseOf('shop'))).toBe('pglz');
   });
 

@@ -1,14 +1,14 @@
 /** Follows the documented way to give a copied database a new id. */
-import { readFileSync } from 'node:fs';
+
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
+import { blockOf } from '../../../../harness/manual/blocks.ts';
 import { defineKind, entities, postgresStore } from '../../../../src/durable/index.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
 import { serveTabs } from '../../entities/tabs.ts';
 import { usePostgres } from './lab.ts';
 
-const source = readFileSync(new URL('../../../../src/durable/options.ts', import.meta.url), 'utf8');
-const NEW_ID = /```sql([^`]+chartmesh_store[^`]+)```/.exec(source)?.[1]?.replaceAll('*', '') ?? '';
+const NEW_ID = blockOf('docs/reference/stores.md', 'update chartmesh_store');
 
 const post = (n: number) => `insert into chartmesh_inbox (cluster, kind, key, event)
   values ('default', 'tabs', 'a', '{"type":"add","n":${n}}')`;

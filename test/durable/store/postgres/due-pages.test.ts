@@ -1,8 +1,8 @@
 /** What a page of due entities costs when many more are due. */
 import { expect, test } from 'vitest';
+import { blockOf } from '../../../../harness/manual/blocks.ts';
 import type { DueEntity } from '../../../../src/durable/store/entity-store.ts';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
-import { blockInComments } from '../../../manual/programs/comments.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
 import { usePostgres } from './lab.ts';
 
@@ -67,8 +67,7 @@ describePostgres('pages of due entities', () => {
 
   test('do not sort a shard with the index that `postgresStore` recommends', async () => {
     const { database, pages, readRows } = await filled('5', 2);
-    const store = 'src/durable/store/postgres/postgres-store.ts';
-    await lab.sql(database, blockInComments(store, 'create index concurrently'));
+    await lab.sql(database, blockOf('docs/reference/postgresql.md', 'create index concurrently'));
     expect(await pages(3)).toHaveLength(3 * PAGE);
     expect(await readRows()).toSatisfy((rows) => rows >= 3 * PAGE && rows < 6 * PAGE);
   });

@@ -7,7 +7,7 @@ import { timeoutForSizeMs } from '../../../../src/durable/store/storable.ts';
 import { DURABLE } from '../../../../src/limits/durable.ts';
 import { runFiles } from '../../../manual/pages/run-program.ts';
 import { blockInComments, commentsOf } from '../../../manual/programs/comments.ts';
-import { replaced } from '../../../manual/programs/load-source.ts';
+import { replaced, sourceOf } from '../../../manual/programs/load-source.ts';
 import { freePort } from '../../../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
 import { newRecord } from '../contract.ts';
@@ -16,10 +16,11 @@ import { LIFE, read, SHARD, usePostgres } from './lab.ts';
 const root = new URL('../../../../', import.meta.url);
 
 const STORE = 'src/durable/store/postgres/postgres-store.ts';
+const REFERENCE = 'docs/reference/postgresql.md';
 
 test('the doc comments state the limits of the store', () => {
   const files = [STORE, 'src/durable/store/postgres/client.ts'];
-  const page = files.map(commentsOf).join().replace(/\s+/g, ' ');
+  const page = [...files.map(commentsOf), sourceOf(REFERENCE)].join().replace(/\s+/g, ' ');
   const { connectTimeoutMs, maxBodyBytes, slowStatementMs, upgradePauseMs } = DURABLE;
   expect(page).toContain(`the store allows ${connectTimeoutMs / 1_000} s`);
   expect(page).toContain(`up to ${maxBodyBytes / 2 ** 20} MiB each`);
@@ -117,7 +118,7 @@ describePostgres('docs/production/databases.md', () => {
   });
 
   test.each([
-    ['on the id of a message', 1, () => blockInComments(STORE, 'select setval')],
+    ['on the id of a message', 1, () => blockOf(REFERENCE, 'select setval')],
     ['between the ids of messages', 2, (hint: string) => hint.split('tables: ')[1] ?? ''],
   ])('a sequence that is %s is refused until it is set', async (_, next, remedyOf) => {
     const database = await lab.database();

@@ -132,7 +132,10 @@ const MUTANTS = [
   },
   {
     name: 'check passes an old shape in the input of a step',
-    test: { file: 'test/durable/versions/old-shapes.test.ts', title: 'that leaves an old shape' },
+    test: {
+      file: 'test/durable/versions/old-shapes.test.ts',
+      title: 'leaves the old shape in the input',
+    },
     edits: [
       edit(
         'src/durable/executor/migration/reconcile-work.ts',

@@ -118,7 +118,7 @@ const OWNERSHIP = [
     // A redirect corrects the route, so this bug only delays a request.
     test: {
       file: 'test/durable/routing/routes.test.ts',
-      title: 'the route to a shard follows a later owner, and ignores an earlier one',
+      title: 'the route to a shard follows the owner with the highest epoch',
     },
     edits: [
       edit(
@@ -318,7 +318,7 @@ const WRITES = [
     // The callers of the simulation are patient, so the retry of their event fences the write, too.
     test: {
       file: 'test/durable/entities/slow-writes.test.ts',
-      title: 'a write that arrives after the node has given it up changes nothing',
+      title: 'a write that reaches the store after the node has timed it out changes nothing',
     },
     edits: [
       edit(

@@ -55,7 +55,7 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'history: a rejected write still appends its transitions',
-    test: { file: STORE_TESTS, title: 'has the transitions of stored writes only, in pages' },
+    test: { file: STORE_TESTS, title: 'contains only the transitions of stored writes' },
     edits: [
       untied(
         'for (const row of request.history ?? []) this.#history.add(kind, key, columns.born, row)',
@@ -95,7 +95,7 @@ export const KIND_MUTANTS = [
     name: 'feeds: a shard owner writes only to the feeds that its own code version declares',
     test: {
       file: 'test/durable/entities/history.test.ts',
-      title: 'begin with later transitions, and continue under a program that lacks the feed',
+      title: 'begin when the feed is deployed',
     },
     edits: [
       edit(
@@ -162,7 +162,7 @@ export const KIND_MUTANTS = [
     name: 'inbox: a rejected write still sends its outgoing messages',
     test: {
       file: STORE_TESTS,
-      title: 'a write that is not stored changes no message, beside one that is',
+      title: 'a rejected write changes no message',
     },
     edits: [
       untied(`for (const row of sent.filter(({ kind }) => !kind.includes('/')))
@@ -173,7 +173,7 @@ export const KIND_MUTANTS = [
     name: 'inbox: the receiver processes a possibly stale copy carried by the notification',
     test: {
       file: INBOX_TESTS,
-      title: 'a notification that arrives after its message has run repeats nothing',
+      title: 'a message does not run again when its notification arrives',
     },
     // A global map simulates the notification's payload: a copy of the oldest inbox row. No row is
     // queued twice, so the only fault is a copy that arrives after its row has been processed.
@@ -243,7 +243,7 @@ export const KIND_MUTANTS = [
     name: 'inbox: messages that were read with a stale entity state are still processed',
     test: {
       file: INBOX_TESTS,
-      title: 'messages that the last owner has run after the read of the next one run once',
+      title: 'messages run once even if the previous owner commits them',
     },
     edits: [
       edit(QUEUE, 'this.#entries];\n    this.dropRows(true);', 'this.#entries];'),
@@ -260,7 +260,7 @@ export const KIND_MUTANTS = [
     name: 'inbox: a rejected write still deletes the messages that it processed',
     test: {
       file: 'test/durable/store/postgres/postgres-store.test.ts',
-      title: 'a write that is not stored changes no message, beside one that is',
+      title: 'a rejected write changes no message',
     },
     edits: [
       edit('src/durable/store/postgres/writes.ts', `where \${IS_STORED} and (\n`, 'where (\n'),
@@ -270,7 +270,7 @@ export const KIND_MUTANTS = [
     name: 'inbox: a rejected write still dead-letters a message for a missing entity',
     test: {
       file: 'test/durable/store/memory/memory-store.test.ts',
-      title: 'a message for no entity is no dead letter when the entity has begun meanwhile',
+      title: 'a message that was refused for a missing entity',
     },
     edits: [
       untied(`for (const refusal of request.body === null ? refused : []) {
@@ -283,7 +283,7 @@ export const KIND_MUTANTS = [
     name: 'inbox: parked messages are never polled again',
     test: {
       file: INBOX_TESTS,
-      title: 'parked messages run without a further call when the node dies right after a retry',
+      title: 'messages that waited for a halted entity run without a further call',
     },
     edits: [
       edit('src/durable/scheduler/inbox-poll.ts', 'isSweep || !kind.isParked', '!kind.isParked'),

@@ -37,7 +37,7 @@ const MUTANTS = [
   },
   {
     name: 'a shard moves while a late call may count',
-    test: moves('a call that may succeed after its timeout'),
+    test: moves('a call that may still succeed after its timeout'),
     edits: [
       edit(
         'src/durable/executor/execution.ts',
@@ -48,7 +48,7 @@ const MUTANTS = [
   },
   {
     name: 'a node gets more shards than it has room for',
-    test: moves('moves first, and alone'),
+    test: moves('the queued step with the highest priority moves'),
     edits: [edit(STEALING, 'left -= offer.count;', '')],
   },
   {
@@ -58,7 +58,7 @@ const MUTANTS = [
   },
   {
     name: 'moves ignore priorities',
-    test: moves('the step with the highest priority moves first'),
+    test: moves('the queued step with the highest priority moves'),
     edits: [edit(STEALING, 'b.priority - a.priority || ', '')],
   },
   {
@@ -68,12 +68,12 @@ const MUTANTS = [
   },
   {
     name: 'a node takes entities that it cannot load',
-    test: moves('a node that cannot load more entities'),
+    test: moves('a node that has reached'),
     edits: [edit('src/durable/service/store-parts.ts', 'this.table.isCongested(kind)', 'false')],
   },
   {
     name: 'a turn ignores the order of the queue',
-    test: bounds('turns keep priorities and groups'),
+    test: bounds('still respect priorities and groups'),
     edits: [
       edit(
         PERMITS,
@@ -102,7 +102,7 @@ const MUTANTS = [
   },
   {
     name: 'shares: a read starts no turn',
-    test: shares('writes only its heartbeats'),
+    test: shares('writes the ledger only for its heartbeats'),
     edits: [edit(PERMITS, 'this.#startTurn(sight, 0);', ';')],
   },
   {
@@ -114,12 +114,12 @@ const MUTANTS = [
   },
   {
     name: 'shares: steps that their group holds back are offered',
-    test: shares('are no backlog'),
+    test: shares('holds back do not count'),
     edits: [edit(PERMITS, 'roomOf(group) > 0', 'true')],
   },
   {
     name: 'shares: a node keeps its share beside one without permits',
-    test: shares('yields to a newcomer'),
+    test: shares('gives its permit to a new node'),
     edits: [edit(TURNS, 'if (short.length === 0) return granted', 'if (true) return granted')],
   },
   {
@@ -129,7 +129,7 @@ const MUTANTS = [
   },
   {
     name: 'shares: a read starts a turn after a failed swap',
-    test: shares('a failed swap may yet return'),
+    test: shares('a failed ledger write may still turn out'),
     edits: [edit(PERMITS, " || this.#entry.phase === 'unknown'", '')],
   },
   {

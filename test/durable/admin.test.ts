@@ -28,7 +28,7 @@ test('`restart` aborts an invocation that hangs and runs it again', async () => 
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
 });
 
-test('`retry` reports its effect only to a caller that passes options', async () => {
+test('`retry` resolves to whether it had an effect only if the caller passes options, and otherwise to undefined', async () => {
   let failures = 2;
   const { site, jobs } = await jobsThat(async () => {
     if (failures-- > 0) throw new Error('503');

@@ -28,7 +28,7 @@ test('three nodes together respect the rate limit, and reach 90 % of it', {
   expect(jobs.mostWithin(1_000)).toBe(20);
 });
 
-test('a busy node does not starve one that is further from the store', {
+test('under a shared limit, a busy node does not starve a node with a higher latency to the store', {
   tags: 'slow',
 }, async () => {
   const jobs = await startProvider(limited({ concurrency: 1_000 }), { nodes: 2, callMs: 20 });
@@ -51,7 +51,7 @@ test('groups are served round-robin', async () => {
   expect(jobs.keys()).toEqual(['a-0', 'a-1', 'b-0', 'c-0', 'a-2', 'b-1', 'a-3']);
 });
 
-test('a group at `perGroup` blocks no other, however many there are', {
+test('a group that has reached `perGroup` blocks no other group, even with 150 groups', {
   tags: 'slow',
 }, async () => {
   const jobs = await startProvider(limited({ perGroup: 1 }), { nodes: 2, callMs: 5_000 });
@@ -69,7 +69,9 @@ test('a group at `perGroup` blocks no other, however many there are', {
   ).toEqual(tenants.sort());
 });
 
-test('the strictest of differing definitions applies', { tags: 'slow' }, async () => {
+test('if nodes define one limit with different values, the strictest applies', {
+  tags: 'slow',
+}, async () => {
   const optionsOf = (node: string) => limited({ concurrency: node === 'n1' ? 2 : 5 })();
   const jobs = await startProvider(optionsOf, { nodes: 2, callMs: 1_000 });
   await jobs.send('go', keysOf('a', 40));
@@ -79,7 +81,7 @@ test('the strictest of differing definitions applies', { tags: 'slow' }, async (
   expect(jobs.mostAtOnce()).toBe(2);
 });
 
-test('a cancelled step uses none of the rate, and a restart forgets none', async () => {
+test('a step that is cancelled while queued uses none of a rate, and a restart does not reset the rate', async () => {
   const jobs = await startProvider(limited({ rate: { count: 2, perMs: 20_000 } }));
   await jobs.enqueue(keysOf('a', 6));
   await jobs.send('cancel', ['a-2', 'a-3']);
@@ -90,7 +92,7 @@ test('a cancelled step uses none of the rate, and a restart forgets none', async
   expect(jobs.keys().sort()).toEqual(['a-0', 'a-1', 'a-4', 'a-5']);
 });
 
-test('an idle limit sends no statement', async () => {
+test('an idle limit sends no statement to the store', async () => {
   const jobs = await startProvider(limited({ concurrency: 2, rate: RATE }));
   await jobs.send('go', keysOf('a', 3));
   await jobs.sim.advance(1_000);
@@ -111,7 +113,7 @@ test('an outage of the store frees no permit of a call that is still open', {
   expect(jobs.calls.length).toBe(2);
 });
 
-test('a node that hangs between its permit and the call does not call late', {
+test('a node that freezes until its permit has expired gets a new permit before it makes the call', {
   tags: 'slow',
 }, async () => {
   const options = limited({ rate: { count: 1, perMs: 3_000 }, graceMs: 3_000 });
@@ -124,7 +126,8 @@ test('a node that hangs between its permit and the call does not call late', {
   const before = operations.length;
   jobs.sim.thaw('n1');
   await jobs.untilCalled(1);
-  // The first write stored the attempt, whose permit had expired. It then got a new permit.
+  // The first write stored the attempt, whose permit expired during the freeze. The step then had
+  // to get a new permit.
   expect(operations.slice(before).filter((name) => name === 'write').length).toBe(3);
 });
 
@@ -137,7 +140,7 @@ test('a node that stops returns its permits at once', { tags: 'slow' }, async ()
   expect([jobs.calls.length, jobs.mostAtOnce()]).toEqual([40, 2]);
 });
 
-describe('under faults', { tags: 'slow' }, () => {
+describe('a limit with both `concurrency` and `rate`', { tags: 'slow' }, () => {
   type Jobs = Awaited<ReturnType<typeof startProvider>>;
   const faults: Record<string, (jobs: Jobs) => unknown> = {
     'a kill': ({ sim }) => sim.kill('n2', { power: false }),
@@ -152,22 +155,25 @@ describe('under faults', { tags: 'slow' }, () => {
       sim.store.degrade({ lostRequests: 0.02, lateRequests: 0.02, lostReplies: 0.02 }),
   };
 
-  test.each(Object.keys(faults))('both limits hold and no permit leaks after %s', async (name) => {
-    const jobs = await startProvider(limited({ concurrency: 4, rate: RATE }), { nodes: 3 });
-    await jobs.send(
-      'go',
-      ['a', 'b', 'c'].flatMap((tenant) => keysOf(tenant, 40)),
-    );
-    await jobs.sim.advance(1_150);
-    faults[name]?.(jobs);
-    await jobs.sim.advance(10_000);
-    jobs.sim.restore();
-    await jobs.untilCalled(120);
-    await jobs.sim.advance(10_000);
-    expect(jobs.mostAtOnce()).toBe(4);
-    expect(jobs.mostWithin(1_000)).toBeLessThanOrEqual(20);
-    await jobs.send('go', keysOf('late', 8));
-    await jobs.sim.advance(1_000);
-    expect(jobs.mostAtOnce('late')).toBe(4);
-  });
+  test.each(Object.keys(faults))(
+    'is never exceeded, and leaks no permit, after %s',
+    async (name) => {
+      const jobs = await startProvider(limited({ concurrency: 4, rate: RATE }), { nodes: 3 });
+      await jobs.send(
+        'go',
+        ['a', 'b', 'c'].flatMap((tenant) => keysOf(tenant, 40)),
+      );
+      await jobs.sim.advance(1_150);
+      faults[name]?.(jobs);
+      await jobs.sim.advance(10_000);
+      jobs.sim.restore();
+      await jobs.untilCalled(120);
+      await jobs.sim.advance(10_000);
+      expect(jobs.mostAtOnce()).toBe(4);
+      expect(jobs.mostWithin(1_000)).toBeLessThanOrEqual(20);
+      await jobs.send('go', keysOf('late', 8));
+      await jobs.sim.advance(1_000);
+      expect(jobs.mostAtOnce('late')).toBe(4);
+    },
+  );
 });

@@ -56,7 +56,7 @@ test.each([
     'keepAwake must be a list of keys, got "only"',
   ],
   [{ name: 'x', machine, store, keepAwake: [1] }, 'got 1: write String(1)'],
-])('the options %j are refused', (options, message) => {
+])('`entities` refuses the options %j', (options, message) => {
   expect(() => make(options)).toThrow(message);
 });
 
@@ -163,7 +163,7 @@ test('an event fails at once, with the reason, when the store cannot be opened',
   expect(node.journal.events('store.failed')).toMatchObject([{ store: 'sqlite' }]);
 });
 
-test('unconnected nodes that share a store get an error about the missing seeds', {
+test('nodes that share a store but are not connected fail asks with an error that suggests common seeds', {
   tags: 'slow',
 }, async () => {
   const shared = { name: 'orders', machine, store: memoryStore() };

@@ -62,7 +62,7 @@ test('a repair that `confirm` declines returns its plan, and changes nothing', a
   expect(await site.context('bills', 'b')).toMatchObject({ currency: 'Euro' });
 });
 
-test('the stored cause of a halt has no password of a URL', async () => {
+test('the stored error of a halt hides the password in a URL', async () => {
   const { site } = await haltedBill();
   expect(await site.outcome(site.get('bills', 'b').snapshot())).toMatchObject({
     halted: 'unknown currency at http://a:[hidden]@bank',
@@ -86,7 +86,7 @@ test('the placeholder of a hidden value is refused as a new value', async () => 
   expect(await site.context('bills', 'b')).toEqual({ currency: 'Euro', cents: 0n });
 });
 
-test('an input that may be stale must be named', async () => {
+test('`repair` is refused if it cannot recompute the input of an invocation, until `inputs` provides it', async () => {
   const { site, repair, charged } = await haltedBill(true);
   const refusal = await repair('b', { currency: 'EUR' });
   expect(refusal).toBeInstanceOf(RepairError);
@@ -115,7 +115,7 @@ test.each([
   [{}, { newKeys: 'charge' }, 'newKeys must be a list of names'],
   [{}, { confirm: false }, 'confirm must be a function'],
   [{}, { input: {} }, 'inputs'],
-])('the changes %j with the options %j are refused', async (changes, options, message) => {
+])('`repair` refuses the changes %j with the options %j', async (changes, options, message) => {
   const { repair } = await haltedBill();
   expect(await repair('b', changes as Record<string, unknown>, options as object)).toMatchObject({
     code: 'INVALID_ENTITY_OPTION',

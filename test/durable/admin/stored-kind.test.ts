@@ -58,7 +58,7 @@ test('counts, lists and views include sleeping entities', { tags: 'slow' }, asyn
   await tell('c', 'pay', 'charge');
   const total = async () =>
     (await reader.counts()).machines.find(({ machine: id }) => id === 'entity:orders');
-  // Only the one with running code stays awake.
+  // Only the entity with a running invocation stays awake.
   await expect.poll(async () => (await total())?.running).toBe(1);
   await expect.poll(total).toMatchObject({
     ...{ total: 3, halted: 0 },
@@ -93,12 +93,15 @@ test('counts, lists and views include sleeping entities', { tags: 'slow' }, asyn
   expect(awake).toMatchObject({
     ...{ machine: 'entity:orders', invocations: [{ name: 'charge' }], due: null },
   });
-  // On a busy machine it has slept before its last event, and then reports only that one.
+  // On a busy host, the entity may have slept before its last event. It then reports only that
+  // event.
   expect(awake?.steps.at(-1)).toMatchObject({ event: 'charge', state: 'paying.charging' });
   expect(await reader.show({ machine: 'entity:orders', key: 'none' })).toBeUndefined();
 });
 
-test('a list follows an entity into a state that was empty', { tags: 'slow' }, async () => {
+test('a list shows an entity that has moved to a state in which no entity was before', {
+  tags: 'slow',
+}, async () => {
   const { reader, tell } = await shop();
   const listed = async () => {
     const { rows } = await reader.list({ machine: 'entity:orders' });
@@ -110,7 +113,7 @@ test('a list follows an entity into a state that was empty', { tags: 'slow' }, a
   expect(await listed()).toEqual([['a', 'paying.asked']]);
 });
 
-test('a list does not need a count, which is slow in a large store', async () => {
+test("listing entities works without the store's count query, which is slow in a large store", async () => {
   const fate = (statement: string) =>
     statement === 'count' ? ({ lost: 'refused' } as const) : null;
   const { cluster } = await LocalNode.start({ nodeName: 'one' });
@@ -120,7 +123,7 @@ test('a list does not need a count, which is slow in a large store', async () =>
   expect(rows.map(({ key, state }) => [key, state])).toEqual([['a', 'paying.asked']]);
 });
 
-test('a sleeping entity of an earlier version is in the state that it had', {
+test('a sleeping entity of an earlier version is counted and listed under its stored state', {
   tags: 'slow',
 }, async () => {
   const store = memoryStore();
@@ -156,7 +159,7 @@ test('an entity counts, and is stuck, under the new name of its renamed state', 
   });
 });
 
-test('an entity in very many states at once is listed, too', { tags: 'slow' }, async () => {
+test('an entity with 60 parallel regions is counted and listed', { tags: 'slow' }, async () => {
   const names = Array.from({ length: 60 }, (_, index) => `region ${index} ${'x'.repeat(40)}`);
   const region = { initial: 'on', states: { on: {} } };
   const many = createMachine({
@@ -224,7 +227,7 @@ test('an entity without states is listed when it has halted', async () => {
   expect(machines.find(({ machine: id }) => id === 'entity:sums')).toMatchObject({ halted: 1 });
 });
 
-test('an open page does not query the stuck entities on every count', async () => {
+test('repeated calls of `totals` reuse the count of stuck entities instead of querying the store each time', async () => {
   const clock = new TestClock();
   const inventory = new Inventory(clock);
   const states = { open: { meta: { stuckAfterMs: 1 } } };

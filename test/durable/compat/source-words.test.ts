@@ -12,14 +12,17 @@ test.each([
     'CommonJS of tsx',
     '({context:context2})=>{import_mail.mailer.send(`due ${(0,import_bank.charge)(context2.id)}`)}',
   ],
-])('%s has the same words as other builds', (_, source) => {
-  expect(sourceWords(source)).toEqual({
-    literals: ['due', 'id', 'send'],
-    variables: ['charge', 'context', 'mailer'],
-  });
-});
+])(
+  '`sourceWords` finds the same literals and variables in each build of a function: %s',
+  (_, source) => {
+    expect(sourceWords(source)).toEqual({
+      literals: ['due', 'id', 'send'],
+      variables: ['charge', 'context', 'mailer'],
+    });
+  },
+);
 
-test('minified code has only literals', () => {
+test('`sourceWords` reports the literals of minified code, but no variables', () => {
   expect(sourceWords('({context:e})=>{Rt.send("due "+n(e.id),JSON,!0,void 0)}')).toEqual({
     literals: ['due', 'id', 'send'],
     variables: null,
@@ -33,6 +36,6 @@ test.each([
   ['slashes in a string', "() => get('https://shop').body", ['body', 'https', 'shop']],
   ['a spread and a quoted key', "() => log({ ...all, 'key': 'value' })", ['value']],
   ['the names that tsx adds', '()=>{const inner=__name(()=>log("x"),"inner");inner()}', ['x']],
-])('the literals of code with %s', (_, source, literals) => {
+])('`sourceWords` finds the literals of code that contains %s', (_, source, literals) => {
   expect(sourceWords(source).literals).toEqual(literals);
 });

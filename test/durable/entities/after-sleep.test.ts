@@ -1,4 +1,7 @@
-/** A machine sees the same after a sleep as a plain actor, which never sleeps. */
+/**
+ * After an entity has slept and been restored, its machine sees the same values as in a plain
+ * XState actor, which never leaves memory.
+ */
 import { expect, test } from 'vitest';
 import {
   type AnyActorRef,
@@ -66,13 +69,13 @@ test('references to one ended child are identical, and two children with one id 
   await expectSeen([100, 101], [...round, ...round, prices, assign({ other: 1 }), look]);
 });
 
-test('a delayed event has the same ended child as the context', async () => {
+test('after a sleep, a reference to a stopped child in a delayed event is identical to the one in the context', async () => {
   const later = raise((args) => ({ type: 'see', ref: first(args) }), { delay: 1_500 });
   const see = { actions: seeing((args) => args.event.ref === first(args)) };
   await expectSeen(true, [spawning({ id: 'k' }), [stopChild(first), later]], { see });
 });
 
-test('a replyTo that is kept twice is one object', async () => {
+test('a `replyTo` that is stored in two fields of the context is still one object after a crash', async () => {
   const keep = assign(({ event }) => ({ one: event.replyTo, other: event.replyTo }));
   const look = seeing(({ context }) => context.one !== undefined && context.one === context.other);
   const entity = await entityOf(machineOf([keep, look]));
@@ -83,18 +86,21 @@ test('a replyTo that is kept twice is one object', async () => {
   expect((await entity.state()).context?.seen).toBe(true);
 });
 
-test.each([17, 17n, '17'])('the id %o of a child keeps its type', async (id) => {
-  const spawn = spawning({ id });
-  const idOfRef = seeing((args) => first(args).id);
-  await expectSeen(id, [spawn, idOfRef]);
-  await expectSeen(id, [spawn, stopChild(first), idOfRef]);
-  await expectSeen(id, [spawn, sendTo(first, { type: 'hello' })], {
-    see: { actions: seeing(({ event }) => event.id) },
-  });
-  await expectSeen(id, [spawn, sendTo(first, { type: 'end' })], {
-    'xstate.done.actor.*': { actions: seeing(({ event }) => event.actorId) },
-  });
-});
+test.each([17, 17n, '17'])(
+  'the id %o of a child keeps its JavaScript type after the entity has slept',
+  async (id) => {
+    const spawn = spawning({ id });
+    const idOfRef = seeing((args) => first(args).id);
+    await expectSeen(id, [spawn, idOfRef]);
+    await expectSeen(id, [spawn, stopChild(first), idOfRef]);
+    await expectSeen(id, [spawn, sendTo(first, { type: 'hello' })], {
+      see: { actions: seeing(({ event }) => event.id) },
+    });
+    await expectSeen(id, [spawn, sendTo(first, { type: 'end' })], {
+      'xstate.done.actor.*': { actions: seeing(({ event }) => event.actorId) },
+    });
+  },
+);
 
 test('the snapshot of a stopped child has `can`, `getMeta` and `children`', async () => {
   const look = seeing((args) => {
@@ -137,7 +143,7 @@ test.each([
   ],
   ['the output if that gives none', () => {}, 'out'],
 ])(
-  'a request that is kept open waits for the last action, and gets %s',
+  'an ask whose `replyTo` is stored waits for the actions of the final transition, and then resolves to %s',
   async (_, actions, answer) => {
     const keep = assign({ asker: ({ event }) => event.replyTo });
     const config: object = {

@@ -45,7 +45,7 @@ test('an entity accepts `xstate.route` by ask and by post, only to a state with 
   expect(await value()).toBe('address');
 });
 
-test('similar types stay refused, and no page may route', async () => {
+test('an event type that only begins with `xstate.route` is refused, and `expose` refuses to offer `xstate.route` to browsers', async () => {
   const { sim, forms, form } = await start();
   const asked = form.ask({ type: 'xstate.route.x' as 'next' });
   await expect(sim.settle(asked)).rejects.toMatchObject({ reason: 'not_an_event' });
@@ -79,7 +79,7 @@ test('a snapshot with `matches` can be compared, cloned and sent', async () => {
   expect(await sim.settle(echo.ask({ state }))).toEqual({ state: plain });
 });
 
-test('the snapshots of an actor have `matches`, and the state of a server stays as it is', async () => {
+test('the snapshots of a machine actor have `matches`, but the state of an actor with `handleCall` does not', async () => {
   const { sim, cluster } = await start();
   const ref = await sim.settle(cluster.actors.spawn('form'));
   const states = await sim.settle(Promise.all([ref.snapshot(), firstValueFrom(ref.snapshots$)]));

@@ -85,7 +85,7 @@ async function startClerk(clerk: (lives: number) => AnyActorLogic, nodes = 1) {
   return { site, tell, result, state };
 }
 
-test('a request keeps its order among the messages, also in the initial state', {
+test('`askEntity` requests and `sendTo` messages arrive in the order of sending, also from the initial state', {
   tags: 'slow',
 }, async () => {
   const noting = (n: string) => sendTo(at('desks', 'd'), { type: 'note', n });
@@ -105,7 +105,7 @@ test('a request keeps its order among the messages, also in the initial state', 
 });
 
 test.each([0, 1, 2, 4, 8, 16])(
-  'it runs once when all nodes die after %i ms',
+  'an `askEntity` request runs once when all nodes die %i ms after it was made',
   { tags: 'slow' },
   async (ms) => {
     const { site, result } = await startClerk(() => clerkOf(ask('desks', 'count')), 2);
@@ -155,7 +155,7 @@ test.each([
   });
 });
 
-test('onError gets an error for a forgotten receiver, and for a finished one', async () => {
+test('onError gets an error if the receiver is forgotten before it replies, or has already finished', async () => {
   const { site, tell, result } = await startClerk(() => clerkOf(ask('desks', 'later')));
   await tell('clerks/c', 'go');
   await site.sim.settle(site.of('desks').forget('d'));
@@ -175,7 +175,7 @@ test.each([
   expect(await result()).toMatchObject({ message: expect.stringContaining(text) });
 });
 
-test('without onError a refusal halts the caller, and is kept for a machine that has one', async () => {
+test('without onError, a failed request halts the caller; after a deploy adds onError, `retry` passes the same error to it', async () => {
   const { site, tell, result, state } = await startClerk((lives) =>
     clerkOf(ask('desks', 'bad'), lives > 1),
   );
@@ -243,7 +243,7 @@ test('addresses can be kept in contexts and events, and an unstorable key is ref
   await expect(tell('clerks/c', 'go')).rejects.toMatchObject({ reason: 'not_storable' });
 });
 
-test('onError gets each refusal by a kind of defineKind', async () => {
+test('onError gets `not_found`, `invalid` and `finished` from a receiver whose kind was made by `defineKind`', async () => {
   const { site, tell, result } = await startClerk(() => clerkOf(ask('offices', 'count')));
   const schema = v.looseObject({ type: v.string(), n: v.optional(v.number()) });
   const kind = defineKind({ name: 'offices', machine: desk, schema });

@@ -11,12 +11,15 @@ const slow = { tags: 'slow' };
 const atMostOnce = true;
 const forever = () => new Promise<never>(() => {});
 const fails = (fields: object) => () => Promise.reject(Object.assign(new Error('504'), fields));
-/** The option of an operator who has seen this snapshot, and confirms its calls. */
+/**
+ * The `retry` option with which an operator confirms that the calls shown in this snapshot may be
+ * repeated.
+ */
 const confirming = (state?: { steps?: unknown }) => ({ [CONFIRMED]: state?.steps });
 const INTERRUPTED = /Attempt 1 .* was interrupted before its result was stored/;
 const NOT_REPEATED = /has an unknown outcome, and is not repeated/;
 
-describe('onError gets the error of the only attempt', () => {
+describe('a step with `atMostOnce` makes one attempt, and passes its error to onError', () => {
   test.each([
     ['an error', fails({}), /504/],
     ['a retryable error', fails({ retryable: true, retryAfterMs: 10 }), /504/],
@@ -58,7 +61,7 @@ test("an error with delivered: 'no' is retried within `retries`, also after a cr
   expect([attempts.length, (await stateOf('a'))?.value]).toEqual([3, 'failed']);
 });
 
-test('a crash during the retry of an undelivered call leaves it unknown', async () => {
+test('an `atMostOnce` step fails without a third attempt if the node crashes while it retries an undelivered call', async () => {
   const { sim, attempts, create, crash, stateOf } = await startJobs(
     ({ attempt }) => (attempt === 1 ? fails({ delivered: 'no' })() : forever()),
     { atMostOnce },
@@ -69,7 +72,7 @@ test('a crash during the retry of an undelivered call leaves it unknown', async 
   expect([attempts.length, (await stateOf('a'))?.value]).toEqual([2, 'failed']);
 });
 
-test('a call whose write was in flight at a deploy is made by the next owner', async () => {
+test('an `atMostOnce` call is made by the next owner if the node stopped while it was still storing the start of the step', async () => {
   const { sim, attempts, jobs, redeploy, stateOf } = await startJobs(() => {}, { atMostOnce });
   sim.store.degrade({ latencyMs: { min: 100, max: 100 } });
   const created = jobs().create('a', 'a');
@@ -81,21 +84,25 @@ test('a call whose write was in flight at a deploy is made by the next owner', a
   expect([attempts.length, (await stateOf('a'))?.value]).toEqual([1, 'done']);
 });
 
-test('a crash costs the running call of a limit, and none of the queued ones', slow, async () => {
-  const { sim, attempts, create, crash, stateOf } = await startJobs(({ takes }) => takes(2_000), {
-    atMostOnce,
-    limit: limit('provider', { concurrency: 1 }),
-  });
-  for (const key of ['a', 'b', 'c']) await create(key);
-  await sim.advance(500);
-  await crash('n1', 90_000);
-  const values = [];
-  for (const key of ['a', 'b', 'c']) values.push((await stateOf(key))?.value);
-  expect(attempts.map(({ input }) => input)).toEqual(['a', 'b', 'c']);
-  expect(values).toEqual(['failed', 'done', 'done']);
-});
+test(
+  'with `atMostOnce` and a limit, a crash fails only the running call, and the queued calls run afterwards',
+  slow,
+  async () => {
+    const { sim, attempts, create, crash, stateOf } = await startJobs(({ takes }) => takes(2_000), {
+      atMostOnce,
+      limit: limit('provider', { concurrency: 1 }),
+    });
+    for (const key of ['a', 'b', 'c']) await create(key);
+    await sim.advance(500);
+    await crash('n1', 90_000);
+    const values = [];
+    for (const key of ['a', 'b', 'c']) values.push((await stateOf(key))?.value);
+    expect(attempts.map(({ input }) => input)).toEqual(['a', 'b', 'c']);
+    expect(values).toEqual(['failed', 'done', 'done']);
+  },
+);
 
-describe('in a halted entity', () => {
+describe('in an entity that an `atMostOnce` step has halted', () => {
   async function halted(fields: object = {}) {
     const site = await startJobs(({ attempt }) => attempt === 1 && fails(fields)(), {
       atMostOnce,
@@ -129,13 +136,16 @@ describe('in a halted entity', () => {
     ['with restart', { restart: true }],
     ['with resetAttempts', { resetAttempts: true }],
     ['with an event', { event: { type: 'ping' } }],
-  ])('a retry %s does not, and a later confirmed one does', async (_, options) => {
-    const { retry, confirm, outcome } = await halted();
-    await retry(options);
-    expect(await outcome()).toEqual([1, expect.stringMatching(NOT_REPEATED)]);
-    await confirm();
-    expect(await outcome()).toEqual([2, 'done']);
-  });
+  ])(
+    'a retry %s does not repeat the call, and a later confirmed retry does',
+    async (_, options) => {
+      const { retry, confirm, outcome } = await halted();
+      await retry(options);
+      expect(await outcome()).toEqual([1, expect.stringMatching(NOT_REPEATED)]);
+      await confirm();
+      expect(await outcome()).toEqual([2, 'done']);
+    },
+  );
 
   test("a retry keeps the provider's error in the cause", async () => {
     const { retry, outcome } = await halted();
@@ -150,7 +160,7 @@ describe('in a halted entity', () => {
     expect(await outcome()).toEqual([1, expect.stringMatching(NOT_REPEATED)]);
   });
 
-  test('a retry makes a call that was not delivered', async () => {
+  test("an unconfirmed retry repeats a call whose error has `delivered: 'no'`", async () => {
     const { retry, outcome } = await halted({ delivered: 'no' });
     await retry();
     expect(await outcome()).toEqual([2, 'done']);
@@ -212,7 +222,7 @@ describe('in a halted entity', () => {
   });
 });
 
-describe('with parallel steps', slow, () => {
+describe('with parallel `atMostOnce` steps', slow, () => {
   async function posting(handlesErrors: boolean) {
     const calls: string[] = [];
     const post = step<unknown, string>(
@@ -253,7 +263,7 @@ describe('with parallel steps', slow, () => {
     expect((await state()).value).toEqual({ hanging: 'unknown', failing: 'posted' });
   });
 
-  test('an interrupted step without onError first halts the entity itself', async () => {
+  test('an interrupted step without onError halts the entity again at the first confirmed retry, and both steps run at the second', async () => {
     const { calls, retry, state } = await posting(false);
     await retry();
     expect(calls).toEqual(['hanging', 'failing']);
@@ -262,7 +272,7 @@ describe('with parallel steps', slow, () => {
     expect((await state()).value).toEqual({ hanging: 'posted', failing: 'posted' });
   });
 
-  test('a retry repeats no step whose halt a plain retry has replaced by another', async () => {
+  test('after an unconfirmed retry has changed which step halts the entity, no call is repeated until each step has been confirmed', async () => {
     const { calls, retry, state } = await posting(false);
     await retry({});
     expect((await state()).halted).toMatch(/#1 was interrupted/);
@@ -274,7 +284,7 @@ describe('with parallel steps', slow, () => {
   });
 });
 
-describe('a deploy that adds the option does not repeat', slow, () => {
+describe('after a deploy adds `atMostOnce`', slow, () => {
   const kindWith = (post: AnyActorLogic) => {
     const keep = assign({ reason: ({ event }) => event.error.reason });
     const invoke = { id: 'post', src: 'post', onError: { target: 'unknown', actions: keep } };
@@ -289,7 +299,7 @@ describe('a deploy that adds the option does not repeat', slow, () => {
   test.each([
     ['a stored promise', fromPromise(forever)],
     ['a step in its backoff', step(fails({}), { minDelayMs: 20_000 })],
-  ])('%s', async (_, before) => {
+  ])('the call of %s is not repeated, and onError gets `not_repeated`', async (_, before) => {
     let calls = 0;
     const [old, next] = [kindWith(before), kindWith(step(async () => ++calls, { atMostOnce }))];
     const site = await KindSite.start([old]);

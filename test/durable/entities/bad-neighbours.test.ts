@@ -1,4 +1,7 @@
-/** An event that cannot be stored fails alone, also while its neighbours wait for the store. */
+/**
+ * An event whose result cannot be stored fails without affecting the other events of the entity,
+ * even while those wait for the store.
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
@@ -8,7 +11,10 @@ import { MemorySession } from '../../../src/durable/store/memory/memory-session.
 import { StoreError, type StoreErrorReason } from '../../../src/errors/stores.ts';
 import { Service } from './service.ts';
 
-/** As a database does, with a constraint or without a permission. */
+/**
+ * Makes the memory store refuse writes, as a database does when a constraint is violated or a
+ * permission is missing.
+ */
 function refuseWrites(reasonFor: (request: WriteRequest) => StoreErrorReason | null): void {
   const { write } = MemorySession.prototype;
   const spy = vi.spyOn(MemorySession.prototype, 'write');
@@ -105,24 +111,27 @@ test.each([
 test.each([
   ['before it', 100],
   ['in the same turn', 0],
-])('events run after a bad one while a request that came %s is pending', async (_, ms) => {
-  const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
-  const { simulation } = service;
-  const counter = service.of<typeof machine>('counters').get('a');
-  const question = counter.ask({ type: 'keep' }, { timeoutMs: 60_000 });
-  await simulation.advance(ms);
-  const bad = counter.ask({ type: 'spoil' }).catch((error) => error);
-  expect(await simulation.settle(bad)).toMatchObject({ reason: 'not_storable', delivered: 'no' });
-  expect(await simulation.settle(counter.ask({ type: 'add' }))).toBe(1);
-  await simulation.settle(counter.ask({ type: 'answer' }));
-  expect(await simulation.settle(question)).toEqual({ type: 'answered' });
-});
+])(
+  'later events still run after an unstorable event, while an ask that came %s waits for its reply',
+  async (_, ms) => {
+    const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
+    const { simulation } = service;
+    const counter = service.of<typeof machine>('counters').get('a');
+    const question = counter.ask({ type: 'keep' }, { timeoutMs: 60_000 });
+    await simulation.advance(ms);
+    const bad = counter.ask({ type: 'spoil' }).catch((error) => error);
+    expect(await simulation.settle(bad)).toMatchObject({ reason: 'not_storable', delivered: 'no' });
+    expect(await simulation.settle(counter.ask({ type: 'add' }))).toBe(1);
+    await simulation.settle(counter.ask({ type: 'answer' }));
+    expect(await simulation.settle(question)).toEqual({ type: 'answered' });
+  },
+);
 
 test.each([
   ['after a bad event', true],
   ['at the first failure', false],
 ])(
-  "a pending request is not blamed when the entity's own work cannot be stored, %s",
+  'a pending ask fails with `halted`, not `not_storable`, when a timer leads to an unstorable state (%s)',
   { tags: 'slow' },
   async (_, isSpoiled) => {
     const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
@@ -142,7 +151,7 @@ test.each([
 test.each(
   ['delay', 'promise'].flatMap((work) => ['value', 'name', 'row'].map((part) => [work, part])),
 )(
-  'messages are not blamed when a %s makes a %s unstorable in a write that they share',
+  'when a %s makes a %s unstorable, the messages in the same write are not refused, and run after `retry`',
   async (initial, part) => {
     let isRepaired = false;
     const spoil = [
@@ -204,7 +213,7 @@ test.each(
   },
 );
 
-test('a bad event fails, and the next one runs, beside code that is never idle', async () => {
+test('an unstorable event fails and the next event runs, even while an invoked callback sends events continuously', async () => {
   let tick = () => {};
   const restless = setup({
     types: {} as { context: { readonly ticks: number } },
@@ -264,7 +273,8 @@ test('no message overtakes one that is requeued because the store fails briefly'
     },
   });
   const { simulation } = service;
-  // The write of all messages fails, and then that of the first alone.
+  // The write of all messages together fails, and then so does the write of the first message
+  // alone.
   let failures = 2;
   refuseWrites(({ kind }) => (kind === 'desks' && failures-- > 0 ? 'permission' : null));
   service.of('writers').get('w').send({ type: 'write' });

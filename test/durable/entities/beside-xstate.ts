@@ -1,4 +1,4 @@
-/** A machine as an entity in a simulation, and as a plain actor of XState beside it. */
+/** Runs a machine both as an entity in a simulation and as a plain XState actor, for comparison. */
 import { onTestFinished } from 'vitest';
 import { type AnyActorLogic, type AnyEventObject, createActor } from 'xstate';
 import { entities } from '../../../src/durable/index.ts';
@@ -37,9 +37,12 @@ export async function entityOf(machine: AnyActorLogic) {
     ...world,
     kind,
     ask: (event: AnyEventObject) => simulation.settle(ref.ask(event)),
-    /** Afterwards the entity has only what its record holds. */
+    /** Waits until the entity has left memory, so that only its stored record remains. */
     sleep: () => simulation.advance(20 * IDLE_MS),
-    /** Right after an ask, the store does not know yet that its actions have run. */
+    /**
+     * Kills and restarts the node. Right after an ask, the store has not yet recorded that the
+     * ask's actions have run.
+     */
     crash: async () => {
       simulation.kill('n1');
       simulation.start('n1');

@@ -6,7 +6,7 @@ import { openBank } from '../../console/views/bank.ts';
 
 const kind = defineKind({ name: 'tickets', machine: createMachine({}) });
 
-test('a process with the store counts without waiting for a blocked worker', async () => {
+test('a process that has the store counts entities even while the node that serves them is frozen', async () => {
   const { sim, cluster } = await openBank(2);
   await sim.settle(entities(sim.node('n2').cluster, kind).create('t'));
   const tickets = entities<typeof kind>(cluster, { name: 'tickets' }, { store: sim.store });

@@ -16,7 +16,7 @@ async function startWorkers(count: number, leases: readonly (number | undefined)
   const warnings: string[] = [];
   const adoptions: string[] = [];
   const job = { forMs: 0, isBusy: true, runs: [] as string[], end: '', count: 0 };
-  /** A block is a freeze that counts as busy time. */
+  /** Freezes a node. With `isBusy`, the freeze counts as busy time, like a blocked event loop. */
   const stall = (name: string, forMs: number, isBusy = true) => {
     if (isBusy) busyMs.set(name, (busyMs.get(name) ?? 0) + forMs);
     sim.freeze(name);
@@ -88,7 +88,7 @@ test.for([
   [10, 20, 5, 40],
   [2, 400, 2, 600],
 ] as const)(
-  'on %i nodes, a block of %i s finishes in %i runs, and the next runs once under %i s',
+  'on %i nodes, a step that blocks the event loop for %i s needs %i runs; the next job then runs once, with leases of %i s',
   async ([count, seconds, runs, lease]) => {
     const { run, storedSeconds } = await startWorkers(count);
     expect(await run(seconds * 1_000)).toEqual(['done', runs]);
@@ -97,13 +97,13 @@ test.for([
   },
 );
 
-test('on ten nodes, the first block of a minute halts, and the next runs once', async () => {
+test('on ten nodes, the first job that blocks the event loop for a minute halts, and the next such job runs once', async () => {
   const { run } = await startWorkers(10);
   expect(await run(MINUTE_MS)).toEqual(['halted', 7]);
   expect(await run(MINUTE_MS)).toEqual(['done', 1]);
 });
 
-test('the warning names the step, the lease and the remedies', async () => {
+test('the warning about a lengthened lease names the blocking step, the new duration and the remedies', async () => {
   const { run, warnings, adoptions, takeoverSeconds } = await startWorkers(3);
   await run(6_000);
   expect(adoptions).toContainEqual(expect.stringContaining('leases last 30 s'));
@@ -113,7 +113,7 @@ test('the warning names the step, the lease and the remedies', async () => {
   expect(await takeoverSeconds('n2')).toBeOneOf([30, 31, 32]);
 });
 
-test('the longer lease ends an hour after the last block that needed it', async () => {
+test('leases return to their default length an hour after the last blocked event loop that needed a longer one', async () => {
   const { sim, run, storedSeconds, takeoverSeconds } = await startWorkers(2);
   await run(20_000);
   await sim.advance(55 * MINUTE_MS);
@@ -133,20 +133,20 @@ test('an explicit leaseMs never changes, even if it equals the default', async (
   expect([await storedSeconds(), warnings]).toEqual([[4, 4, 4], []]);
 });
 
-test('a node with leaseMs is replaced promptly beside longer leases', async () => {
+test('a node with an explicit `leaseMs` is taken over promptly, even while the leases of other nodes are lengthened', async () => {
   const workers = await startWorkers(3, [undefined, undefined, 4_000]);
   await workers.run(6_000);
   expect(await workers.storedSeconds()).toEqual([30, 30, 4]);
   expect(await workers.takeoverSeconds('n3')).toBeLessThanOrEqual(6);
 });
 
-test('a paused process lengthens no lease', async () => {
+test('a process that is paused, rather than busy, does not lengthen the leases', async () => {
   const { run, storedSeconds } = await startWorkers(2);
   await run(6_000, false);
   expect(await storedSeconds()).toEqual([4, 4]);
 });
 
-test('a block without a step lengthens no lease', async () => {
+test('an event loop that is blocked while no step runs does not lengthen the leases', async () => {
   const { sim, stall, storedSeconds } = await startWorkers(2);
   stall('n1', 8_000);
   await sim.advance(20_000);
@@ -157,7 +157,7 @@ test.for([
   [1, 20_000],
   [2, 2_600],
 ] as const)(
-  'a block that the lease has survived is not blamed for a later loss: %i nodes, %i ms',
+  'a blocking step that did not cost the lease does not lengthen it when a later pause does (%i nodes, %i ms)',
   async ([count, forMs]) => {
     const { sim, run, stall, storedSeconds } = await startWorkers(count);
     expect(await run(forMs)).toEqual(['done', 1]);

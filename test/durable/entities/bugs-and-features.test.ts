@@ -1,4 +1,7 @@
-/** Kept outputs and `reopen`, where they meet checkpoints, refusals, spawns and lost events. */
+/**
+ * How the stored outputs of steps and `reopen` interact with checkpoints, refused commands, spawned
+ * steps and events that were not stored.
+ */
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, assign, enqueueActions, spawnChild } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
@@ -35,7 +38,7 @@ async function haltedDuringCall(use: (args: StepArgs<unknown>) => void = () => {
 
 const checkpoint = ({ progress, report }: StepArgs<unknown>) => report(Number(progress ?? 0) + 1);
 
-test('a halt aborts an attempt that uses checkpoints, at the latest at its first one', async () => {
+test('a halt aborts a running attempt that uses checkpoints, either immediately or when it first uses one', async () => {
   expect((await haltedDuringCall(checkpoint)).first.signal.aborted).toBe(true);
   const { first } = await haltedDuringCall();
   first.report('a token of a stream');
@@ -44,7 +47,7 @@ test('a halt aborts an attempt that uses checkpoints, at the latest at its first
   expect(first.signal.aborted).toBe(true);
 });
 
-test('a refused command leaves a late attempt running', async () => {
+test('a refused `resolve` or `retry` does not abort an attempt that is still running in a halted entity', async () => {
   const { site, command, state, attempts, answer } = await haltedDuringCall();
   expect(await command('resolve', 'typo', { output: 1 })).toMatchObject({ reason: 'unexpected' });
   expect(await command('retry', { event: { type: 'typo' } })).toMatchObject({
@@ -56,13 +59,13 @@ test('a refused command leaves a late attempt running', async () => {
   expect([attempts.length, (await state()).context.id]).toEqual([1, 'late']);
 });
 
-test('a stop that cuts off a late attempt reports that', async () => {
+test('a node that stops while an attempt is still running in a halted entity reports the interruption', async () => {
   const { site } = await haltedDuringCall();
   await site.sim.settle(site.sim.node('n1').cluster.stop());
   expect(site.troubles).toEqual([expect.stringContaining('interrupted by the shutdown')]);
 });
 
-test('an output is kept as it was before the transition changed it', async () => {
+test('`retry` passes the original output of a step to onDone, even if the failed transition changed it in place', async () => {
   let failures = 1;
   const actions = [
     assign(({ event }) => ({ first: event.output.shift() })),
@@ -76,7 +79,7 @@ test('an output is kept as it was before the transition changed it', async () =>
   expect((await state()).context.first).toBe(1);
 });
 
-test('a retry replaces an output that makes the state unstorable', async () => {
+test('`retry` runs a step again if its output made the state unstorable', async () => {
   const { command, state } = await created(
     step(async ({ attempt }) => attempt),
     {
@@ -91,7 +94,7 @@ test('a retry replaces an output that makes the state unstorable', async () => {
   expect((await state()).context.id).toBe(2);
 });
 
-test('an error that a test has prepared stands for the whole atMostOnce attempt', async () => {
+test("an `atMostOnce` step is retried if it throws a self-made `EntityError` with `delivered: 'no'`", async () => {
   const error = new EntityError('stock/a', 'timeout', 'no');
   const call = step(async ({ attempt }) => (attempt === 1 ? Promise.reject(error) : attempt), {
     atMostOnce: true,
@@ -110,7 +113,7 @@ async function reopenedIn(states: object, accept: readonly string[] = []) {
   return command('reopen', { from: 'over', to: 'target', accept });
 }
 
-test('spawned steps and enqueued creations are risks of a reopening', async () => {
+test('`reopen` lists as risks the steps that the target state spawns and the entities that it creates', async () => {
   const entry = enqueueActions(({ enqueue }) => {
     enqueue.spawnChild('call');
     enqueue(startEntity('mails', () => ({ key: 'm' })));
@@ -128,9 +131,14 @@ test.for<[string, (args: { event: { type: string } }) => unknown]>([
   ['spreads', ({ event }) => ({ ...event })],
   ['probes', ({ event }) => 'cents' in event],
   ['narrows', ({ event }) => event.type === 'pay'],
-])('a target whose input %s the lost event is refused', async ([, input]) => {
-  expect(await reopenedIn({ target: { invoke: { src: 'call', input } } }, ['call'])).toMatchObject({
-    reason: 'bad_target',
-    message: expect.stringContaining('that event is not stored'),
-  });
-});
+])(
+  '`reopen` refuses a target state whose invoke input %s the triggering event, which is not stored',
+  async ([, input]) => {
+    expect(
+      await reopenedIn({ target: { invoke: { src: 'call', input } } }, ['call']),
+    ).toMatchObject({
+      reason: 'bad_target',
+      message: expect.stringContaining('that event is not stored'),
+    });
+  },
+);

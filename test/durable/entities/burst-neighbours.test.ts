@@ -25,7 +25,7 @@ function kindWith(run: Parameters<typeof step>[0]) {
   return defineKind({ name: 'orders', machine });
 }
 
-test('entities with deferred posts take turns with a later one', async () => {
+test('entities with a backlog of deferred posts do not starve another entity that shares their concurrency limit', async () => {
   const order: unknown[] = [];
   const kind = kindWith(({ input }) => {
     order.push(input);
@@ -40,7 +40,7 @@ test('entities with deferred posts take turns with a later one', async () => {
   expect(order.slice(0, 5)).toContain('d');
 });
 
-test('a node runs jobs while its stop waits for a burst', async () => {
+test('a stopping node keeps running steps while it waits for a burst of its own creations to be sent', async () => {
   let runs = 0;
   const site = await deployOf(() => kindWith(async () => (runs += 1)));
   const { cluster } = site.sim.node('old1');

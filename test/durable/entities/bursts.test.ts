@@ -1,4 +1,4 @@
-/** Writes, memory and links stay bounded however much comes at once. */
+/** Writes, memory and link buffers stay bounded however many events arrive together. */
 import { Subject, takeUntil } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
@@ -119,7 +119,7 @@ test('600 overdue delays, each with an action, all fire in order', {
   expect(mailed).toEqual(upTo(600));
 });
 
-test('16 MiB are stored; a reader gets their size, and a larger state is refused with its path', {
+test('a state of 16 MiB is stored but fails `snapshot` with its size, and one of 21 MiB is refused with the path of the large field', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(counters);
@@ -192,17 +192,21 @@ async function startReminders(count: number, options = {}) {
   return work;
 }
 
-test('entities that are due at once wake a thousand at a time', { tags: 'slow' }, async () => {
+test('3,000 entities that are due at the same time wake at most 1,000 at a time', {
+  tags: 'slow',
+}, async () => {
   expect(await startReminders(3_000)).toEqual({ running: 0, most: 1_000, done: 3_000 });
 });
 
-test('with maxAwake, no more entities run at once, and all get their turn', {
+test('no more than `maxAwake` entities run at the same time, and all of them run eventually', {
   tags: 'slow',
 }, async () => {
   expect(await startReminders(200, { maxAwake: 7 })).toEqual({ running: 0, most: 7, done: 200 });
 });
 
-test('sends beyond the limit of a node are dead letters at once', { tags: 'slow' }, async () => {
+test("sends beyond a node's limit of 100,000 pending ones immediately become dead letters", {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(() => []);
   const ref = site.get('counters', 'c');
   for (let left = 100_002; left > 0; left -= 1) ref.send({ type: 'add' });
@@ -262,7 +266,7 @@ test.each([
   ['cannot be stored', 200, () => ({ code: () => {} })],
   ['throw', 5, fail],
 ])(
-  'events that %s cost a burst few writes, and none of its good events',
+  'in a burst of 2,000 events, those that %s cause few extra writes, and all other events run',
   { tags: 'slow' },
   async (_, every, spoil) => {
     const add = assign<

@@ -11,7 +11,10 @@ const [first = '', long = '', ...quick] = keysUpTo(5_000).filter((key) => shardO
 
 type Options = Parameters<typeof startJobs>[1];
 
-/** Ends with a shard that drains behind an attempt of 2 minutes, which began during the draining. */
+/**
+ * Sets up a shard that cannot move until an attempt of 2 minutes ends. That attempt began when the
+ * shard was already draining.
+ */
 async function drainBehindLongAttempt(options: Options) {
   const durations: Record<string, number> = { [first]: 8_000, [long]: 2 * MINUTE };
   const jobs = await startJobs(({ takes, input }) => takes(durations[input] ?? 1_000), {
@@ -34,21 +37,24 @@ test.for<[string, Options]>([
   ['steps with atMostOnce', { atMostOnce: true }],
   ['steps with concurrency', { concurrency: 5 }],
   ['steps with a limit', { limit: limit('provider', { concurrency: 5 }) }],
-])('quick %s are held for a few seconds, and the shard moves later', async ([, options]) => {
-  const { sim, attempts, attemptOf, create, jobs } = await drainBehindLongAttempt(options);
-  const [held = '', later = ''] = quick;
-  await create(held);
-  await sim.advance(4_000);
-  expect(attemptOf(held)).toBeUndefined();
-  await sim.advance(4_000);
-  expect(attemptOf(held)?.node).toBe('n1');
+])(
+  'while a long attempt delays the move of a shard, short %s wait only a few seconds, and the shard moves afterwards',
+  async ([, options]) => {
+    const { sim, attempts, attemptOf, create, jobs } = await drainBehindLongAttempt(options);
+    const [held = '', later = ''] = quick;
+    await create(held);
+    await sim.advance(4_000);
+    expect(attemptOf(held)).toBeUndefined();
+    await sim.advance(4_000);
+    expect(attemptOf(held)?.node).toBe('n1');
 
-  await sim.advance(2 * MINUTE);
-  await create(later);
-  await sim.advance(3_000);
-  expect([attemptOf(later)?.node, repeated(attempts)]).toEqual(['n2', []]);
-  expect(await sim.settle(jobs().count({ in: 'done' }))).toBe(4);
-});
+    await sim.advance(2 * MINUTE);
+    await create(later);
+    await sim.advance(3_000);
+    expect([attemptOf(later)?.node, repeated(attempts)]).toEqual(['n2', []]);
+    expect(await sim.settle(jobs().count({ in: 'done' }))).toBe(4);
+  },
+);
 
 test('steps that were asleep in a queue when the node joined keep running', async () => {
   const { sim, attempts, create } = await startJobs(
@@ -62,7 +68,7 @@ test('steps that were asleep in a queue when the node joined keep running', asyn
   expect([attempts.length, repeated(attempts)]).toEqual([9, []]);
 });
 
-test('a higher version gets the shard, although new attempts keep coming', async () => {
+test('a node with a higher version gets a draining shard, although new steps keep arriving in it', async () => {
   const { sim, attempts, attemptOf, create } = await drainBehindLongAttempt({ newer: 'n2' });
   const held = quick.slice(0, 4);
   for (const key of held) {

@@ -11,15 +11,18 @@ async function served(send: (args: StepArgs<Input>) => unknown) {
   return { kind, site: await KindSite.start([kind]) };
 }
 
-test.for([2, 20_000])('a step that succeeds on %i items is reported once', async (length) => {
-  const { site, kind } = await served(({ input }) => void input.users.pop());
-  for (const key of ['a', 'b']) await site.create(kind, key, { users: Array(length).fill(0) });
-  expect(site.troubles).toEqual([
-    expect.stringMatching(/'send' changes input\.users in place.*copy.*`report`/),
-  ]);
-});
+test.for([2, 20_000])(
+  'a successful step that changes its input of %i items in place is reported once',
+  async (length) => {
+    const { site, kind } = await served(({ input }) => void input.users.pop());
+    for (const key of ['a', 'b']) await site.create(kind, key, { users: Array(length).fill(0) });
+    expect(site.troubles).toEqual([
+      expect.stringMatching(/'send' changes input\.users in place.*copy.*`report`/),
+    ]);
+  },
+);
 
-test('a failed attempt is checked after many others, and its retry gets the change', async () => {
+test('a failed attempt that changed its input in place is reported even after many clean runs, and its retry sees the change', async () => {
   const { site, kind } = await served(({ input: { users } }) => {
     if (!users[1] || users[1].isSent) return;
     users[1].isSent = true;
@@ -32,7 +35,7 @@ test('a failed attempt is checked after many others, and its retry gets the chan
   expect((await site.snapshot(kind, 'j')).value).toBe('done');
 });
 
-test('the input of a step in a chart is checked, also beside a reference', async () => {
+test('a step of a machine that changes its input in place is reported, even if the input contains an actor reference', async () => {
   const charge = step<void, { amount: number }>(async ({ input }) => {
     input.amount *= 100;
   });

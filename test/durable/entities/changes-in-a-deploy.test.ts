@@ -85,41 +85,44 @@ const ROWS: Record<string, Row> = {
   },
 };
 
-test('the table has no other rows', () => {
+test('these tests cover every row of the table in changing-a-machine.md', () => {
   const page = readFileSync('docs/entities/changing-a-machine.md', 'utf8');
   const [, , ...lines] = /^\| Change .*?(?=\n\n)/ms.exec(page)?.[0].split('\n') ?? [];
   expect(lines.map((line) => line.split('|')[1]?.trim())).toEqual(Object.keys(ROWS));
 });
 
-test.for(Object.entries(ROWS))('%s', async ([, row]) => {
-  const calls: string[] = [];
-  // The first attempt fails, so that each step is in its backoff during the deploy.
-  const stepOf = (name: string) =>
-    step(async ({ attempt }) => (attempt > 1 ? calls.push(name) : JSON.parse('')), {
-      minDelayMs: 6_000,
+test.for(Object.entries(ROWS))(
+  'a rolling deploy loses no event or step with this change: %s',
+  async ([, row]) => {
+    const calls: string[] = [];
+    // The first attempt fails, so that each step is in its backoff during the deploy.
+    const stepOf = (name: string) =>
+      step(async ({ attempt }) => (attempt > 1 ? calls.push(name) : JSON.parse('')), {
+        minDelayMs: 6_000,
+      });
+    const site = await deployOf((isNew) => {
+      const states = { ...(isNew ? row.next : row.old), right: {} };
+      const actors = {
+        charge: stepOf('charge'),
+        chargeCard: stepOf('chargeCard'),
+        ship: stepOf('ship'),
+      };
+      const on = { touch: { actions: assign({ isTouched: true }) as never } };
+      const machine = machineWith(actors, { initial: Object.keys(states)[0], on, states }).provide({
+        delays: { short: 10_000, patience: 1e9, shortened: isNew ? 10_000 : 1e9 },
+      });
+      const migration: object =
+        isNew && row.migration ? { version: 2, migrate: { 1: row.migration } } : {};
+      return defineKind({ name: 'orders', machine, ...migration });
     });
-  const site = await deployOf((isNew) => {
-    const states = { ...(isNew ? row.next : row.old), right: {} };
-    const actors = {
-      charge: stepOf('charge'),
-      chargeCard: stepOf('chargeCard'),
-      ship: stepOf('ship'),
-    };
-    const on = { touch: { actions: assign({ isTouched: true }) as never } };
-    const machine = machineWith(actors, { initial: Object.keys(states)[0], on, states }).provide({
-      delays: { short: 10_000, patience: 1e9, shortened: isNew ? 10_000 : 1e9 },
-    });
-    const migration: object =
-      isNew && row.migration ? { version: 2, migrate: { 1: row.migration } } : {};
-    return defineKind({ name: 'orders', machine, ...migration });
-  });
-  await site.start('new1');
-  await site.post('new1', row.event ?? 'touch');
-  await site.sim.advance(1_000);
-  await site.finish();
-  await site.sim.advance(15_000);
-  expect(await site.states('new2')).toMatchObject(each({ value: 'right' }));
-  expect(calls.sort()).toEqual((row.calls ?? []).flatMap(each));
-  expect(await site.letters('new2')).toEqual([]);
-  expect(site.warnings.filter((warning) => !warning.endsWith('NEW_EVENT'))).toEqual([]);
-});
+    await site.start('new1');
+    await site.post('new1', row.event ?? 'touch');
+    await site.sim.advance(1_000);
+    await site.finish();
+    await site.sim.advance(15_000);
+    expect(await site.states('new2')).toMatchObject(each({ value: 'right' }));
+    expect(calls.sort()).toEqual((row.calls ?? []).flatMap(each));
+    expect(await site.letters('new2')).toEqual([]);
+    expect(site.warnings.filter((warning) => !warning.endsWith('NEW_EVENT'))).toEqual([]);
+  },
+);

@@ -1,4 +1,7 @@
-/** Which attempts a checkpoint excuses, in an entity and in plain XState. */
+/**
+ * Which failed attempts do not count against the retries because they advanced their checkpoint, in
+ * an entity and in plain XState.
+ */
 import { describe, expect, test } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
 import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
@@ -7,7 +10,7 @@ import { type Attempt, startJobs } from './jobs.ts';
 
 type Run = (args: StepArgs<string>) => void;
 
-/** Each runs a step whose attempts all fail, and returns the times of the attempts. */
+/** Each function runs a step whose attempts all fail, and returns the times of the attempts. */
 const engines = {
   'an entity': async (run: Run, options: StepOptions<string>) => {
     const { sim, attempts, create, stateOf } = await startJobs((args) => {
@@ -45,25 +48,25 @@ const upTo =
   ({ progress, report }) =>
     report(Math.min(last, Number(progress ?? 0) + 1));
 
-describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
+describe.for(Object.entries(engines))('a step with checkpoints in %s', ([, attemptsOf]) => {
   const quick = { minDelayMs: 1, maxDelayMs: 1 };
 
-  test('the default retries count from the last attempt that has advanced', async () => {
+  test('the default retries are counted from the last attempt that advanced the checkpoint', async () => {
     expect(await attemptsOf(upTo(20), quick)).toHaveLength(30);
   });
 
-  test('an attempt that has advanced resets the backoff', async () => {
+  test('an attempt that advances the checkpoint resets the backoff', async () => {
     const times = await attemptsOf(upTo(8), { minDelayMs: 10, maxDelayMs: 320 });
     const gaps = times.slice(1).map((at, index) => at - (times[index] ?? 0));
     expect(Math.max(...gaps.slice(0, 8))).toBeLessThan(40);
     expect(gaps.at(-1)).toBeGreaterThan(200);
   });
 
-  test('each error counts if retries is given, even with the default value', async () => {
+  test('every failed attempt counts if `retries` is set, even to its default value', async () => {
     expect(await attemptsOf(upTo(20), { ...quick, retries: 10 })).toHaveLength(11);
   });
 
-  test('the reports of a step that ignores its progress excuse nothing', async () => {
+  test('every failed attempt counts if the step calls `report` but never reads `progress`', async () => {
     const run: Run = ({ attempt, report }) => report(`answer ${attempt}`);
     expect(await attemptsOf(run, quick)).toHaveLength(11);
   });
@@ -73,32 +76,32 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     (args) =>
       run({ ...args });
 
-  test('a stream that starts over excuses nothing behind a wrapper', async () => {
+  test('every failed attempt counts if the step restarts a stream each time, even if a wrapper spreads its arguments', async () => {
     const run: Run = ({ attempt, report }) => {
       for (const words of [1, 10, 20]) report({ text: `word${attempt} `.repeat(words) });
     };
     expect(await attemptsOf(wrapped(run), quick)).toHaveLength(11);
   });
 
-  test('a step that resumes is excused behind a wrapper', async () => {
+  test("attempts that advance the checkpoint do not use up retries, even if a wrapper spreads the step's arguments", async () => {
     expect(await attemptsOf(wrapped(upTo(20)), quick)).toHaveLength(30);
   });
 
-  test('a short stream with fixed fields excuses nothing behind a wrapper', async () => {
+  test('every failed attempt counts if the step restarts a short stream with constant fields, even if a wrapper spreads its arguments', async () => {
     const run: Run = ({ attempt, report }) => {
       for (const text of ['', `${attempt}`]) report({ id: 'a'.repeat(36), text });
     };
     expect(await attemptsOf(wrapped(run), quick)).toHaveLength(11);
   });
 
-  test('a stream of plain text excuses nothing behind a wrapper', async () => {
+  test('every failed attempt counts if the step restarts a stream of plain strings, even if a wrapper spreads its arguments', async () => {
     const run: Run = ({ attempt, report }) => {
       for (const words of [1, 20]) report(`word${attempt} `.repeat(words));
     };
     expect(await attemptsOf(wrapped(run), quick)).toHaveLength(11);
   });
 
-  test('a checkpoint whose fields are read may shrink behind a wrapper', async () => {
+  test('a checkpoint that shrinks counts as progress if the step reads its fields, even if a wrapper spreads the arguments', async () => {
     const run: Run = (args) => {
       const { progress, report } = Object.assign(args, { ...args });
       const page = Math.min(20, (Object(progress).page ?? 0) + 1);
@@ -107,7 +110,7 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(run, quick)).toHaveLength(30);
   });
 
-  test('a checkpoint may shrink if the wrapper reads it before it copies the arguments', async () => {
+  test('a checkpoint that shrinks counts as progress if a wrapper reads it before spreading the arguments', async () => {
     const run: Run = (args) => {
       const todo = Object(args.progress).todo ?? Array(20).fill('id');
       const { report } = { ...args };
@@ -116,7 +119,7 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(run, quick)).toHaveLength(30);
   });
 
-  test('without a wrapper, a checkpoint may shrink by any amount', async () => {
+  test('a checkpoint that shrinks by any amount counts as progress if no wrapper spreads the arguments', async () => {
     const run: Run = ({ progress, report }) => {
       const page = Math.min(20, Number.parseInt(String(progress ?? 0), 10) + 1);
       report(`${page}`);
@@ -125,7 +128,7 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(run, quick)).toHaveLength(30);
   });
 
-  test('a checkpoint that is changed in place is an advance', async () => {
+  test('a checkpoint that is changed in place counts as progress', async () => {
     const run: Run = ({ progress = new Set(), report }) => {
       const seen = progress as Set<number>;
       report(seen.add(Math.min(seen.size, 4)));
@@ -133,7 +136,7 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(run, quick)).toHaveLength(15);
   });
 
-  test('checkpoints excuse nothing with atMostOnce', async () => {
+  test('with `atMostOnce`, every failed attempt counts, even if it advances the checkpoint', async () => {
     const run: Run = (args) => {
       upTo(20)(args);
       throw Object.assign(new Error('429'), { delivered: 'no' });
@@ -141,7 +144,9 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(run, { ...quick, atMostOnce: true })).toHaveLength(11);
   });
 
-  test('checkpoints excuse only the first 1,000 attempts', { tags: 'slow' }, async () => {
+  test('after 1,000 attempts, every failed attempt counts, even if it advances the checkpoint', {
+    tags: 'slow',
+  }, async () => {
     expect(await attemptsOf(upTo(5_000), quick)).toHaveLength(1_010);
   });
 });
@@ -161,7 +166,7 @@ test('an attempt that ends at the checkpoint where it began has not advanced', a
   expect(attempts).toHaveLength(11);
 });
 
-test('timeouts cut a long step into attempts, and end it only once it hangs', async () => {
+test('a step whose attempts time out is retried as long as its checkpoint advances, and fails once it hangs', async () => {
   const { sim, attempts, create, stateOf } = await startJobs(
     async ({ progress, report, takes }) => {
       for (let page = Number(progress ?? 0); page < 30; page += 1) {
@@ -177,8 +182,8 @@ test('timeouts cut a long step into attempts, and end it only once it hangs', as
   expect([attempts.length, (await stateOf('a'))?.value]).toEqual([25, 'failed']);
 });
 
-describe('crashes', { tags: 'slow' }, () => {
-  test('count for a step that streams its output, and starts anew each time', async () => {
+describe('interrupted attempts', { tags: 'slow' }, () => {
+  test('crashes use up the retries of a step that streams its output from the beginning each time', async () => {
     const streaming = ({ attempt, report, takes }: Attempt) => {
       report(`answer ${attempt}`);
       return takes(50_000);
@@ -190,7 +195,7 @@ describe('crashes', { tags: 'slow' }, () => {
   });
 
   test.for(['crash', 'redeploy'] as const)(
-    'a %s after a checkpoint resets the count',
+    'a %s after the checkpoint has advanced resets the count of failed attempts',
     async (how) => {
       const jobs = await startJobs(
         ({ attempt, progress, report, takes }) => {

@@ -93,11 +93,11 @@ async function started(machine: AnyActorLogic = orderOf(), stores = {}) {
   };
 }
 
-describe('the output', slow, () => {
+describe('the output of a `runEntity` child', slow, () => {
   test.each([
     ['one store', () => ({})],
     ['two stores', () => ({ parcels: memoryStore() })],
-  ])('reaches onDone once, through a crash, with %s', async (_, stores) => {
+  ])('reaches onDone once despite crashes, with %s', async (_, stores) => {
     const { site, child, ends, cancels } = await started(orderOf(), stores());
     await site.crash();
     await child('deliver');
@@ -159,7 +159,7 @@ describe('the output', slow, () => {
   });
 });
 
-describe('onError', slow, () => {
+describe('onError of `runEntity`', slow, () => {
   test('gets `exists` for a key in use, and the other entity gets no cancel', async () => {
     const { site, orders, cancels } = await started();
     await site.create(orders, 'second');
@@ -192,13 +192,16 @@ describe('onError', slow, () => {
   });
 });
 
-describe('the child gets one cancel', slow, () => {
-  test.each(['leave', 'close'])('after the event %s, through a crash', async (type) => {
-    const { site, order, cancels } = await started();
-    await order(type);
-    await site.crash();
-    expect(await cancels()).toBe(1);
-  });
+describe('a `runEntity` child gets exactly one cancel event', slow, () => {
+  test.each(['leave', 'close'])(
+    "after the parent's event %s, even if the node crashes",
+    async (type) => {
+      const { site, order, cancels } = await started();
+      await order(type);
+      await site.crash();
+      expect(await cancels()).toBe(1);
+    },
+  );
 
   test('when the parent is forgotten', async () => {
     const { site, orders, cancels } = await started();
@@ -252,7 +255,7 @@ describe('the child gets one cancel', slow, () => {
     expect(await cancels()).toBe(1);
   });
 
-  test('when a migration drops the invocation, and none when it renames it', async () => {
+  test('when a migration drops the invocation, but not when a migration only renames it', async () => {
     const { site, orders, order, cancels } = await started();
     const renamed = machineWith(
       { send: ship },
@@ -291,15 +294,18 @@ describe('the child gets one cancel', slow, () => {
     expect(await ends()).toEqual([{ sent: 'tea', cancels: 1 }]);
   });
 
-  test.each([{}, { why: 'late' }])('when it is forwarded with %j before leaving', async (more) => {
-    const { site, order, cancels } = await started();
-    await order('forward', { event: { type: 'cancel', ...more } });
-    await site.crash();
-    await order('leave');
-    expect(await cancels()).toBe(1);
-  });
+  test.each([{}, { why: 'late' }])(
+    'when the parent forwards a cancel with the extra fields %j and then leaves the state',
+    async (more) => {
+      const { site, order, cancels } = await started();
+      await order('forward', { event: { type: 'cancel', ...more } });
+      await site.crash();
+      await order('leave');
+      expect(await cancels()).toBe(1);
+    },
+  );
 
-  test('later, if its state defers it', async () => {
+  test("later, if the child's current state defers the event", async () => {
     const { order, child, cancels } = await started();
     await child('load');
     await order('leave');
@@ -318,7 +324,7 @@ describe('the child gets one cancel', slow, () => {
   });
 });
 
-describe('the child gets no cancel', slow, () => {
+describe('a `runEntity` child gets no cancel event', slow, () => {
   test('with `cancel: null`, and its output is dropped', async () => {
     const { site, order, child, ends, cancels } = await started(
       orderOf(TEA, runEntity('parcels', { cancel: null })),
@@ -344,7 +350,7 @@ describe('the child gets no cancel', slow, () => {
     expect(await ends()).toEqual([{ sent: 'tea', cancels: 0 }]);
   });
 
-  test('if it finishes while the cancel is deferred, and that is no dead letter', async () => {
+  test('if it finishes while the cancel is deferred, and the cancel does not become a dead letter', async () => {
     const { site, order, child, cancels } = await started();
     await child('load');
     await order('leave');
@@ -352,7 +358,7 @@ describe('the child gets no cancel', slow, () => {
     expect([await cancels(), await site.letters()]).toEqual([0, []]);
   });
 
-  test('if it belongs to another parent, although this one left before it learnt so', async () => {
+  test('from a second parent that used the same key, and left its state before learning that the key was taken', async () => {
     const { site, orders, cancels } = await started();
     const second = site.of(orders);
     await site.run(Promise.all([second.create('b'), second.get('b').ask({ type: 'leave' })]));

@@ -1,4 +1,4 @@
-/** The first requests of a new process take long, since its code is compiled meanwhile. */
+/** A new process is slow to answer its first requests, because its code is still being compiled. */
 import { expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';

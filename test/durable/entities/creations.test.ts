@@ -62,30 +62,38 @@ function testRealStore(open: () => Promise<Database>): void {
     return { cluster, handle, committed };
   }
 
-  test('a creation exists for every call as soon as it is committed', slow, async () => {
-    const { cluster, handle, committed } = await served();
-    expect(await (await committed('ask')).ask({ type: 'look' })).toBe('mine');
-    expect(await (await committed('snapshot')).snapshot()).toMatchObject({ value: 'open' });
+  test(
+    'an entity created in a transaction exists for `ask`, `snapshot`, `send`, `create` and `forget` as soon as it is committed',
+    slow,
+    async () => {
+      const { cluster, handle, committed } = await served();
+      expect(await (await committed('ask')).ask({ type: 'look' })).toBe('mine');
+      expect(await (await committed('snapshot')).snapshot()).toMatchObject({ value: 'open' });
 
-    const sent = await committed('send');
-    sent.send({ type: 'close' });
-    expect(await sent.result()).toBe('mine');
+      const sent = await committed('send');
+      sent.send({ type: 'close' });
+      expect(await sent.result()).toBe('mine');
 
-    await committed('create');
-    await expect(handle.create('create', 'other')).rejects.toMatchObject({ reason: 'exists' });
+      await committed('create');
+      await expect(handle.create('create', 'other')).rejects.toMatchObject({ reason: 'exists' });
 
-    const forgotten = await committed('forget');
-    await handle.forget('forget');
-    expect(await forgotten.snapshot()).toBe(undefined);
-    expect(await handle.deadLetters()).toEqual([]);
-    await cluster.stop();
-  });
+      const forgotten = await committed('forget');
+      await handle.forget('forget');
+      expect(await forgotten.snapshot()).toBe(undefined);
+      expect(await handle.deadLetters()).toEqual([]);
+      await cluster.stop();
+    },
+  );
 
-  test('a committed creation goes before an implicit one', slow, async () => {
-    const { cluster, committed } = await served({ input: () => 'implicit' });
-    expect(await (await committed('j')).ask({ type: 'look' })).toBe('mine');
-    await cluster.stop();
-  });
+  test(
+    'a committed creation takes precedence over the implicit creation by a first event',
+    slow,
+    async () => {
+      const { cluster, committed } = await served({ input: () => 'implicit' });
+      expect(await (await committed('j')).ask({ type: 'look' })).toBe('mine');
+      await cluster.stop();
+    },
+  );
 
   test('a replaced entity loses its history, and its feed loses nothing', slow, async () => {
     const { cluster, handle } = await served({ feeds: ['audit'] });
@@ -165,54 +173,62 @@ describe.each([true, false])("ifExists: 'replaceFinished' with wait: %s", slow, 
   });
 });
 
-test('a child that is replaced at once has still given its output', slow, async () => {
-  const run = runEntity('jobs', { cancel: null });
-  const parent = setup({ actors: { run } }).createMachine({
-    context: {},
-    invoke: {
-      src: 'run',
-      input: { key: 'j', input: 'old' },
-      onDone: { actions: assign({ got: ({ event }) => event.output }) },
-    },
-  });
-  const parents = defineKind({ name: 'parents', machine: parent });
-  const site = await KindSite.start([parents, jobs]);
-  await site.create(parents, 'p');
-  const handle = site.of(jobs);
-  await site.run(
-    Promise.all([handle.get('j').ask({ type: 'close' }), handle.create('j', 'new', REPLACE)]),
-  );
-  expect((await site.snapshot(parents, 'p')).context).toEqual({ got: 'old' });
-  const replaced = await site.snapshot(jobs, 'j');
-  expect([replaced.context.input, replaced.parent]).toEqual(['new', undefined]);
-});
-
-test('a retried replacement is recognised after another caller has replaced it', slow, async () => {
-  const starts: unknown[] = [];
-  const counted = createMachine({
-    context: ({ input }) => ({ input }),
-    entry: ({ context }) => void starts.push(context.input),
-    initial: 'open',
-    states: { open: { always: 'closed' }, closed: { type: 'final' } },
-  });
-  const site = await Site.start(
-    ({ name }) => (name === 'n1' ? [{ name: 'jobs', machine: counted }] : []),
-    2,
-  );
-  const { sim } = site;
-  const create = (node: string, input: string) =>
-    entities<typeof jobs>(sim.node(node).cluster, { name: 'jobs' }).create('j', input, {
-      ifExists: 'replaceFinished',
-      timeoutMs: 60_000,
+test(
+  'a parent gets the output of its child, even if the child is replaced immediately after it finishes',
+  slow,
+  async () => {
+    const run = runEntity('jobs', { cancel: null });
+    const parent = setup({ actors: { run } }).createMachine({
+      context: {},
+      invoke: {
+        src: 'run',
+        input: { key: 'j', input: 'old' },
+        onDone: { actions: assign({ got: ({ event }) => event.output }) },
+      },
     });
-  await sim.settle(create('n2', 'old'));
-  // The reply is lost, so the request is sent again once the link is back.
-  sim.cut('n1', 'n2', { oneWay: true });
-  const first = create('n2', 'first');
-  await sim.until(() => starts.includes('first'));
-  await sim.settle(create('n1', 'second'));
-  await sim.advance(30_000);
-  sim.heal();
-  expect(await site.outcome(first)).toMatchObject({ key: 'j' });
-  expect(starts).toEqual(['old', 'first', 'second']);
-});
+    const parents = defineKind({ name: 'parents', machine: parent });
+    const site = await KindSite.start([parents, jobs]);
+    await site.create(parents, 'p');
+    const handle = site.of(jobs);
+    await site.run(
+      Promise.all([handle.get('j').ask({ type: 'close' }), handle.create('j', 'new', REPLACE)]),
+    );
+    expect((await site.snapshot(parents, 'p')).context).toEqual({ got: 'old' });
+    const replaced = await site.snapshot(jobs, 'j');
+    expect([replaced.context.input, replaced.parent]).toEqual(['new', undefined]);
+  },
+);
+
+test(
+  'a resent `replaceFinished` creation does not run again, even if another caller has replaced the entity meanwhile',
+  slow,
+  async () => {
+    const starts: unknown[] = [];
+    const counted = createMachine({
+      context: ({ input }) => ({ input }),
+      entry: ({ context }) => void starts.push(context.input),
+      initial: 'open',
+      states: { open: { always: 'closed' }, closed: { type: 'final' } },
+    });
+    const site = await Site.start(
+      ({ name }) => (name === 'n1' ? [{ name: 'jobs', machine: counted }] : []),
+      2,
+    );
+    const { sim } = site;
+    const create = (node: string, input: string) =>
+      entities<typeof jobs>(sim.node(node).cluster, { name: 'jobs' }).create('j', input, {
+        ifExists: 'replaceFinished',
+        timeoutMs: 60_000,
+      });
+    await sim.settle(create('n2', 'old'));
+    // The reply is lost, so the request is sent again once the link is back.
+    sim.cut('n1', 'n2', { oneWay: true });
+    const first = create('n2', 'first');
+    await sim.until(() => starts.includes('first'));
+    await sim.settle(create('n1', 'second'));
+    await sim.advance(30_000);
+    sim.heal();
+    expect(await site.outcome(first)).toMatchObject({ key: 'j' });
+    expect(starts).toEqual(['old', 'first', 'second']);
+  },
+);

@@ -50,7 +50,7 @@ async function start() {
   return { sim, on, auction, fix, log };
 }
 
-test('also if the entity is awake and its notification is lost', async () => {
+test("a post stored before a deadline runs before it, even if the entity is awake and the post's notification is lost", async () => {
   const { sim, auction, log } = await start();
   await sim.advance(59_800);
   sim.cut('n1', 'n2');
@@ -58,7 +58,7 @@ test('also if the entity is awake and its notification is lost', async () => {
   expect(await log()).toEqual(['bid', 'deadline']);
 });
 
-test('also after a halt, and a post for a later state is deferred', async () => {
+test('after a halt, posts and a missed deadline run in the order of their times, and a deferred post waits for its state', async () => {
   const { sim, on, auction, fix, log } = await start();
   await sim.settle(auction.ask({ type: 'check' }));
   await sim.advance(1_000);
@@ -72,7 +72,9 @@ test('also after a halt, and a post for a later state is deferred', async () => 
   expect(await sim.settle(on('n2').deadLetters())).toEqual([]);
 });
 
-test('also if a call waits behind more posts than one read takes', { tags: 'slow' }, async () => {
+test('600 posts, more than one read of the inbox returns, run before a later deadline and a later ask', {
+  tags: 'slow',
+}, async () => {
   const { sim, auction, log } = await start();
   sim.kill('n1');
   await sim.advance(30_000);

@@ -177,7 +177,7 @@ test('posts and sends keep their order through a crash, and run before a later e
   expect(await state()).toEqual(['awaiting', [0, 1, 2, 3]]);
 });
 
-test("a delay releases events, and a deferral takes precedence over the root's transition", {
+test("a deferred event does not take the root's transition, and runs when a timer leaves the deferring state", {
   tags: 'slow',
 }, async () => {
   const { send, post, state } = await start();
@@ -187,7 +187,7 @@ test("a delay releases events, and a deferral takes precedence over the root's t
   expect(await state(1_000)).toEqual(['cancelled', []]);
 });
 
-test('an event runs in a state that running code enters and leaves in one tick', {
+test('a deferred event runs in a state that an invoked callback enters and leaves within one tick', {
   tags: 'slow',
 }, async () => {
   const { send, post, state } = await start();
@@ -198,7 +198,7 @@ test('an event runs in a state that running code enters and leaves in one tick',
 });
 
 test.each(['post', 'send'] as const)(
-  'the key of a %s counts while its event waits, and afterwards',
+  'the `once` key of a %s prevents duplicates both while its event is deferred and after it has run',
   { tags: 'slow' },
   async (how) => {
     const { sim, order, send, state, crash, letters } = await start();
@@ -277,7 +277,7 @@ test('a released event that throws or has no transition does not affect the othe
 });
 
 test.each(['go', 'wait', 'pay'])(
-  'a released event with an unstorable result is refused, and not `%s`',
+  'a deferred event whose result is unstorable becomes a dead letter, and the event `%s` that ended the deferral still takes effect',
   async (type) => {
     const { send, post, state, letters } = await start();
     for (const each of ['odd', 'note']) await post({ type: each, n: 1 });
@@ -305,7 +305,7 @@ test('a refused event stays refused until it is resent, and keeps its key and ra
   expect([await state(), await letters()]).toEqual([['awaiting', ['ready', '<a>']], []]);
 });
 
-test('a request from the web is refused, and does not reach the transition of the root', async () => {
+test("an event from a browser is refused instead of deferred, and does not take the root's transition", async () => {
   const { sim, state } = await start();
   const served = entities(sim.node('n2').cluster, orderKind(sim.clock, [], {}));
   const asked = liveKindOf(served)?.ask('o', { type: 'cancel' }, { by: 'ann' });
@@ -315,7 +315,9 @@ test('a request from the web is refused, and does not reach the transition of th
   expect(await state()).toEqual(['held', []]);
 });
 
-test('at most 100 events wait', { tags: 'slow' }, async () => {
+test('at most 100 events are deferred, and the next becomes a dead letter', {
+  tags: 'slow',
+}, async () => {
   const { sim, order, send, state, letters } = await start();
   await sim.settle(Promise.all(upTo(101).map((n) => order.post({ type: 'note', n }))));
   expect(await letters()).toEqual([[{ type: 'note', n: 100 }, 'too_many_deferred']]);
@@ -323,7 +325,7 @@ test('at most 100 events wait', { tags: 'slow' }, async () => {
   expect(await state()).toEqual(['awaiting', upTo(100)]);
 });
 
-test('at most 1 MiB of events waits', async () => {
+test('an event is refused if the deferred events would exceed 1 MiB', async () => {
   const { sim, order, post, state } = await start();
   const event = { type: 'note', n: 'x'.repeat(600_000) };
   await post(event);
@@ -340,7 +342,7 @@ test('a machine that no longer defers runs the events when the entity wakes', as
   expect(await state()).toEqual(['cancelled', []]);
 });
 
-test('`forget` deletes the events, fails their asks, and keeps their keys', async () => {
+test('`forget` deletes the deferred events and fails their asks, but their `once` keys are still remembered', async () => {
   const { sim, orders, order, send, post, state } = await start();
   await post({ type: 'note', n: 1 }, 'k');
   const asked = order.ask({ type: 'settled' }).catch((error) => error);

@@ -1,4 +1,4 @@
-/** Delays that are no number, and invokes that share an id. XState accepts both. */
+/** Delays that are not numbers, and invokes that share an id. XState accepts both. */
 import { describe, expect, test } from 'vitest';
 import { createMachine, raise } from 'xstate';
 import { check, defineKind, memoryStore } from '../../../src/durable/index.ts';
@@ -19,7 +19,7 @@ const raised = waiting({
 });
 const invoke = { id: 'n', src: 'notify' };
 
-describe('a transition fails, and names the delay', { tags: 'slow' }, () => {
+describe('a transition fails if a delay is invalid', { tags: 'slow' }, () => {
   test.each([
     [after, () => Number.NaN, "'due' of 'posts' must be a number of milliseconds, got NaN"],
     [after, () => undefined, "'due' of 'posts' must be a number of milliseconds, got undefined"],
@@ -27,7 +27,7 @@ describe('a transition fails, and names the delay', { tags: 'slow' }, () => {
     [after, undefined, "'due' of 'posts' is not in setup({ delays })"],
     [raised, () => Number.NaN, `the delay of "send" in 'posts' must be a number`],
     [raised, () => new Date(0), `the delay of "send" in 'posts' must be a number`],
-  ])('case %#', async (config, due, text) => {
+  ])('and the error names the delay (case %#)', async (config, due, text) => {
     const kind = kindOf(config, due && { due });
     const site = await KindSite.start([kind]);
     await site.create(kind, 'p');
@@ -50,25 +50,31 @@ describe('a migration', { tags: 'slow' }, () => {
     return { site, next: defineKind({ name: 'posts', machine, version: 2, migrate }) };
   }
 
-  test.each([null, '', 'soon'])('does not start the delay %j', async (delay) => {
-    const { site, next } = await starting(delay);
-    expect(await site.run(check(next, { store: site.sim.store }))).toMatchObject({
-      ok: false,
-      findings: [{ remedy: expect.stringContaining("the delay 'due' must be a number") }],
-    });
-  });
+  test.each([null, '', 'soon'])(
+    'that would start a delay of %j is rejected by `check`',
+    async (delay) => {
+      const { site, next } = await starting(delay);
+      expect(await site.run(check(next, { store: site.sim.store }))).toMatchObject({
+        ok: false,
+        findings: [{ remedy: expect.stringContaining("the delay 'due' must be a number") }],
+      });
+    },
+  );
 
-  test.each(['600000', 600_000n])('converts the numeric delay %o', async (delay) => {
-    const { site, next } = await starting(delay);
-    site.kinds = [next];
-    await site.crash();
-    await site.ask(next, 'p', 'wake');
-    await site.sim.skip(500_000);
-    expect((await site.snapshot(next, 'p')).value).toBe('planned');
-    await site.sim.skip(100_000);
-    await site.sim.advance(5_000);
-    expect((await site.snapshot(next, 'p')).value).toBe('sent');
-  });
+  test.each(['600000', 600_000n])(
+    'converts a delay of %o to a number when it starts it',
+    async (delay) => {
+      const { site, next } = await starting(delay);
+      site.kinds = [next];
+      await site.crash();
+      await site.ask(next, 'p', 'wake');
+      await site.sim.skip(500_000);
+      expect((await site.snapshot(next, 'p')).value).toBe('planned');
+      await site.sim.skip(100_000);
+      await site.sim.advance(5_000);
+      expect((await site.snapshot(next, 'p')).value).toBe('sent');
+    },
+  );
 });
 
 test.each([
@@ -91,14 +97,17 @@ test.each([
   ],
   ['one state', { invoke: [invoke, invoke] }, {}, ['duplicate_id n']],
   ['two states in turn', { initial: 'a', states: { a: { invoke }, b: { invoke } } }, {}, []],
-])('`check` and the node agree on %s', async (_, config, delays, expected) => {
-  const kind = kindOf(config, delays);
-  const { ok, findings } = await check(kind, { store: memoryStore() });
-  expect(findings.map(({ reason, name }) => `${reason} ${name}`)).toEqual(expected);
-  expect(ok).toBe(expected.length === 0);
-  const { troubles } = await KindSite.start([kind]);
-  expect(troubles).toEqual(findings.map(({ text }) => expect.stringContaining(text)));
-});
+])(
+  '`check` and a starting node report the same definition mistakes, if any, for %s',
+  async (_, config, delays, expected) => {
+    const kind = kindOf(config, delays);
+    const { ok, findings } = await check(kind, { store: memoryStore() });
+    expect(findings.map(({ reason, name }) => `${reason} ${name}`)).toEqual(expected);
+    expect(ok).toBe(expected.length === 0);
+    const { troubles } = await KindSite.start([kind]);
+    expect(troubles).toEqual(findings.map(({ text }) => expect.stringContaining(text)));
+  },
+);
 
 test.each([
   [30, [expect.stringContaining("'posts' remembers an idempotency key for only 30 ms")]],

@@ -28,14 +28,14 @@ async function shop() {
   return orders;
 }
 
-test('it resolves when the event is stored, and adds no `replyTo`', async () => {
+test('`deliver` resolves when the event is stored, and adds no `replyTo` to it', async () => {
   const orders = await shop();
   await orders.deliver('a', { type: 'pay' }, { by: 'ann' });
   expect(await orders.list()).toMatchObject([{ value: 'paid', context: { fields: ['type'] } }]);
   expect((await orders.get('a').history()).at(-1)).toMatchObject({ to: 'paid', by: 'ann' });
 });
 
-test('it rejects for a dropped event, but not for a retry with the same `once`', async () => {
+test('`deliver` rejects if the event is refused, but not for a retry with the same `once`', async () => {
   const orders = await shop();
   const pay = (once: string) => orders.deliver('a', { type: 'pay' }, { once });
   await pay('p-1');
@@ -45,7 +45,7 @@ test('it rejects for a dropped event, but not for a retry with the same `once`',
   await expect(pay('p-3')).rejects.toMatchObject({ reason: 'finished' });
 });
 
-test('it rejects an invalid key and an unknown option', async () => {
+test('`deliver` rejects an invalid key and an unknown option', async () => {
   const orders = await shop();
   await expect(orders.deliver('', { type: 'pay' })).rejects.toThrow('key');
   await expect(orders.deliver('a', { type: 'pay' }, Object({ tx: {} }))).rejects.toThrow('tx');

@@ -96,7 +96,7 @@ test('an event with `once` waits for an unavailable store, without querying it c
   expect(await simulation.settle(waiting)).toBe(2);
 });
 
-test('a bad event fails alone among good ones', async () => {
+test('an event that throws fails without affecting the events that were sent together with it', async () => {
   const service = await Service.start({ kinds: counters });
   const order = service.of<typeof counter>('counters').get('a');
   const bad = failure(order.ask({ type: 'bad' }));
@@ -105,7 +105,7 @@ test('a bad event fails alone among good ones', async () => {
   expect(await service.simulation.settle(bad)).toMatchObject({ reason: 'threw', delivered: 'no' });
 });
 
-test('an event without a transition fails, and does not count as sent', {
+test("an event without a transition fails with `no_transition` and `delivered: 'no'`", {
   tags: 'slow',
 }, async () => {
   const service = await Service.start({ kinds: () => [{ name: 'senders', machine: lamp }] });
@@ -318,7 +318,7 @@ test('entities wait for their node to start, and resume after it restarts', asyn
   expect(await simulation.settle(waiting)).toBe(2);
 });
 
-test('a kind that is added later is served at once', async () => {
+test('a kind that is added to a running node is served within 300 ms', async () => {
   const { simulation, store } = await Service.start({ nodes: ['n1'], kinds: counters });
   const { clock } = simulation;
   for (const name of ['carts', 'games']) {
@@ -358,7 +358,7 @@ test('an unavailable store is reported once, and entities resume when it is back
   expect(reports).toEqual([failed, 'memory answers', failed, 'memory answers']);
 });
 
-test('two clusters in one store know nothing of each other', async () => {
+test('two clusters with different names keep separate entities in one store', async () => {
   const store = memoryStore();
   for (const clusterName of ['one', 'two']) {
     const simulation = createSimulation({ nodes: 1, config: { clusterName } });

@@ -37,7 +37,7 @@ test('the entities of a killed process are served again within 500 ms', {
   expect(await longestWait(({ simulation }) => simulation.kill('n1'), 1_000)).toBeLessThan(500);
 });
 
-test('the entities of a silent machine are served again within 6 s', { tags: 'slow' }, async () => {
+test('the entities of a frozen node are served again within 6 s', { tags: 'slow' }, async () => {
   const waitMs = await longestWait(({ simulation }) => simulation.freeze('n1'), 7_000);
   expect(waitMs).toBeGreaterThan(3_000);
   expect(waitMs).toBeLessThan(6_000);

@@ -17,7 +17,7 @@ async function start() {
   return { far, guest, tabs: entities(guest, tabKind) };
 }
 
-test('a guest stores no post in a store that it knows the kind does not use', {
+test('a guest refuses a post if it has learned that the kind uses another store, even while no node serves the kind', {
   tags: 'slow',
 }, async () => {
   const { far, tabs } = await start();

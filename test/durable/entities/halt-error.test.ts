@@ -29,7 +29,7 @@ test('after a crash, the snapshot and the cause of a StepError have the whole er
   expect((await site.snapshot(next, 'l')).context.cause).toContain('DE8937 is closed');
 });
 
-test('a stored whole error applies only while the column is unchanged', () => {
+test('the unredacted error in a record is used only while the error column still contains its redacted form', () => {
   const { haltError } = new EnvelopeCodec().read(
     Buffer.from(
       'nQIBwMKhYQHAxAEB1AAA1AAA1AAA1AAAgqhyZWRhY3RlZKtubyBbaGlkZGVuXaV3aG9sZalubyBERTg5Mzc=',

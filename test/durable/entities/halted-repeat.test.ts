@@ -1,4 +1,7 @@
-/** A halted entity tells the repeat of a `once` that its event has run. */
+/**
+ * When an ask is repeated with the same `once` key, a halted entity still reports that the event
+ * has run.
+ */
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { assign } from 'xstate';
@@ -32,7 +35,7 @@ async function haltedBy(type: string) {
 
 const REFUSED = { reason: 'halted', delivered: 'no' };
 
-test('the repeat gets the first reply, also from another process', async () => {
+test('a halted entity answers a repeated `once` key with the original reply, also after a crash', async () => {
   const { site, ask, first } = await haltedBy('pay');
   expect([first, await ask('click-1')]).toEqual(['accepted', 'accepted']);
   await site.crash();
@@ -41,7 +44,7 @@ test('the repeat gets the first reply, also from another process', async () => {
   expect(await ask('click-1', { cents: 1 })).toMatchObject(REFUSED);
 });
 
-test('the repeat of an ask without a reply yet fails as delivered', async () => {
+test("a halted entity fails a repeated `once` key with `delivered: 'yes'` if the original ask got no reply", async () => {
   const { ask, first } = await haltedBy('payAndWait');
   const delivered = { reason: 'halted', delivered: 'yes' };
   expect([first, await ask('click-1')]).toMatchObject([delivered, delivered]);

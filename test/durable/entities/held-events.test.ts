@@ -1,5 +1,8 @@
 // @module-tag slow
-/** An event that only a newer node knows waits for that node. */
+/**
+ * During a rolling deploy, an event that only the new machine accepts waits until a new node owns
+ * the entity.
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, sendTo } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
@@ -14,7 +17,8 @@ const log = (word?: string) => ({
 const logs = (...words: string[]) => each({ context: { log: words } });
 
 /**
- * The machines log the `old` or the `next` types. A step of `busyMs` keeps their shards in place.
+ * The old and new machines log the event types in `old` and `next`. A step that takes `busyMs`
+ * keeps their shards from moving.
  */
 function deploy({
   old = ['ship'],
@@ -67,18 +71,21 @@ async function shardsOf({ sim }: Deploy) {
   return sim.settle(session.shards());
 }
 
-test.for(['post', 'ask', 'message'] as const)('a %s waits, and the kind moves', async (way) => {
-  const site = await deploy({});
-  await site.start('new1');
-  if (way !== 'message') await site[way]('new1', 'hold');
-  else await site.all((to) => site.on('new1').get('o-0').post({ type: 'relay', to }));
-  await site.sim.advance(3_000);
-  expect(await site.states('new1')).toMatchObject(logs('hold'));
-  expect(site.warnings.sort()).toEqual(['old1 NEW_EVENT', 'old2 NEW_EVENT']);
-  expect([await site.letters('new1'), await owners(site)]).toEqual([[], ['new']]);
-});
+test.for(['post', 'ask', 'message'] as const)(
+  'a %s with an event that only the new machine accepts waits until the kind has moved to the new node',
+  async (way) => {
+    const site = await deploy({});
+    await site.start('new1');
+    if (way !== 'message') await site[way]('new1', 'hold');
+    else await site.all((to) => site.on('new1').get('o-0').post({ type: 'relay', to }));
+    await site.sim.advance(3_000);
+    expect(await site.states('new1')).toMatchObject(logs('hold'));
+    expect(site.warnings.sort()).toEqual(['old1 NEW_EVENT', 'old2 NEW_EVENT']);
+    expect([await site.letters('new1'), await owners(site)]).toEqual([[], ['new']]);
+  },
+);
 
-test('one event moves the kind from all old nodes, also after its own node has stopped', async () => {
+test('a single new event moves the kind away from all old nodes, even if the node that received it stops', async () => {
   const site = await deploy({});
   await site.start('new1');
   await site.sim.settle(
@@ -93,7 +100,7 @@ test('one event moves the kind from all old nodes, also after its own node has s
   expect(new Set((await shardsOf(site)).map(({ life }) => life)).size).toBe(1);
 });
 
-test('a type that no node lists is refused at once, and the placement stays', async () => {
+test('an event type that no node lists explicitly is refused immediately, and the kind stays on the old nodes', async () => {
   const site = await deploy({ next: ['ship', 'hold', 'note.*'], busyMs: 8_000 });
   await site.start('new1');
   await site.sim.advance(1_000);
@@ -105,14 +112,14 @@ test('a type that no node lists is refused at once, and the placement stays', as
   expect([await owners(site), site.warnings]).toEqual([expect.arrayContaining(['old']), []]);
 });
 
-test('a wildcard of the old machine takes the event', async () => {
+test('a new event type runs on the old node if the old machine has a wildcard transition', async () => {
   const site = await deploy({ old: ['*'], next: ['*', 'hold'] });
   await site.start('new1');
   await site.ask('new1', 'hold');
   expect([await site.states('new1'), site.warnings]).toMatchObject([logs('hold'), []]);
 });
 
-test('a type that the new machine only defers counts as known', async () => {
+test('an event type that the new machine names only in `meta.defer` also moves the kind to the new node', async () => {
   const site = await deploy({ next: ['ship', 'note.*'], defer: ['note.added'] });
   await site.start('new1');
   await site.post('new1', 'note.added');
@@ -121,7 +128,7 @@ test('a type that the new machine only defers counts as known', async () => {
 });
 
 test.for([1, 2])(
-  'a step ends first, and later posts and delays keep their order (version %i)',
+  'while a new event waits for the new node, a running step finishes first, and later posts and timers keep their order (version %i)',
   async (version) => {
     const site = await deploy({ busyMs: 25_000, version });
     await site.start('new1');
@@ -140,7 +147,7 @@ test.for([
   [0, 'new', 2_000],
   [25_000, 'old', 5_500],
 ] as const)(
-  'a higher version is ready when it has its shards, or after 5 s',
+  '`started` of a higher version resolves when the node has its shards, or after 5 s at the latest',
   async ([busyMs, owner, ms]) => {
     const site = await deploy({ version: 2, busyMs });
     const now = site.sim.clock.now();
@@ -150,7 +157,7 @@ test.for([
   },
 );
 
-test('a post outlasts an attempt that delays the move', async () => {
+test('a post with a new event still runs if a long attempt delays the move to the new node by over five minutes', async () => {
   const site = await deploy({ busyMs: 400_000 });
   await site.start('new1');
   await site.post('new1', 'hold');
@@ -159,7 +166,7 @@ test('a post outlasts an attempt that delays the move', async () => {
   expect(await site.states('new1')).toMatchObject(logs('worked', 'hold', 'deadline'));
 });
 
-test('a post waits for at most five minutes if the move fails', async () => {
+test('a post with a new event becomes a dead letter after five minutes if the move to the new node fails', async () => {
   const site = await deploy({});
   const move = vi.spyOn(HandOver.prototype, 'send').mockImplementation(() => {});
   onTestFinished(() => move.mockRestore());
@@ -171,21 +178,24 @@ test('a post waits for at most five minutes if the move fails', async () => {
   expect(await site.letters('new1')).toEqual(each('no_transition'));
 });
 
-test.for(['crash', 'stop'])('events wait for the only new node after its %s', async (end) => {
-  const site = await deploy({});
-  await site.start('new1');
-  await site.sim.advance(2_000);
-  if (end === 'stop') await site.stop('new1');
-  else site.sim.kill('new1', { power: false });
-  await site.sim.advance(5_000);
-  await site.post('old1', 'hold');
-  await site.sim.advance(40_000);
-  await site.start('new1');
-  await site.sim.advance(5_000);
-  expect(await site.states('new1')).toMatchObject(logs('hold', 'deadline'));
-});
+test.for(['crash', 'stop'])(
+  'after a %s of the only new node, new events wait until it has restarted',
+  async (end) => {
+    const site = await deploy({});
+    await site.start('new1');
+    await site.sim.advance(2_000);
+    if (end === 'stop') await site.stop('new1');
+    else site.sim.kill('new1', { power: false });
+    await site.sim.advance(5_000);
+    await site.post('old1', 'hold');
+    await site.sim.advance(40_000);
+    await site.start('new1');
+    await site.sim.advance(5_000);
+    expect(await site.states('new1')).toMatchObject(logs('hold', 'deadline'));
+  },
+);
 
-test('after a rollback, the old nodes serve all shards, and report the waiting events', async () => {
+test('after a rollback, the old nodes serve all shards, and the waiting new events become dead letters', async () => {
   const site = await deploy({ busyMs: 10_000 });
   await site.start('new1');
   for (const type of ['hold', 'ship']) await site.post('new1', type);
@@ -198,7 +208,7 @@ test('after a rollback, the old nodes serve all shards, and report the waiting e
   expect(await site.sim.settle(Promise.all(many))).toHaveLength(100);
 });
 
-test('a removed event is refused at once when the deploy has ended', async () => {
+test('an event type that a deploy has removed is refused immediately once the old nodes have stopped', async () => {
   const site = await deploy({ old: ['ship', 'hold'], next: ['ship'] });
   await site.start('new1');
   await site.sim.advance(2_000);
@@ -207,7 +217,7 @@ test('a removed event is refused at once when the deploy has ended', async () =>
   expect(await site.ask('new1', 'hold')).toMatchObject(each({ reason: 'no_transition' }));
 });
 
-test('after a rename only the earlier machine yields, even if one of its nodes restarts', async () => {
+test('after an event is renamed, the kind moves to the new machine and never back, even if an old node restarts', async () => {
   const site = await deploy({ old: ['pause'], next: ['hold'] });
   await site.start('new1');
   await site.stop('old2');

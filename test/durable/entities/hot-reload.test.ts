@@ -1,4 +1,7 @@
-/** A development server runs `start` and `entities` again after each save. */
+/**
+ * A development server with hot reloading calls `start` and `entities` again each time a file is
+ * saved.
+ */
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
@@ -74,21 +77,24 @@ test("`ifServed: 'keep'` ignores the new kind and store", async () => {
 test.each([
   ['keep', 'one'],
   ['replace', 'two'],
-] as const)("with `ifServed: '%s'`, the feed handler of save %s runs", async (ifServed, save) => {
-  const cluster = await start();
-  const handled = new Set<string>();
-  const load = async (name: string) => {
-    const orders = entities(cluster, kindOf(name), { ifServed });
-    orders.feed('audit', () => handled.add(name));
-    await orders.started;
-    return orders;
-  };
-  await load('one');
-  await (await load('two')).get('o').ask({ type: 'pay' });
-  await expect.poll(() => [...handled]).toEqual([save]);
-});
+] as const)(
+  "after a reload with `ifServed: '%s'`, only the feed handler of code version %s runs",
+  async (ifServed, save) => {
+    const cluster = await start();
+    const handled = new Set<string>();
+    const load = async (name: string) => {
+      const orders = entities(cluster, kindOf(name), { ifServed });
+      orders.feed('audit', () => handled.add(name));
+      await orders.started;
+      return orders;
+    };
+    await load('one');
+    await (await load('two')).get('o').ask({ type: 'pay' });
+    await expect.poll(() => [...handled]).toEqual([save]);
+  },
+);
 
-test('another value of `ifServed` is refused', () => {
+test("an `ifServed` other than 'keep' or 'replace' is refused", () => {
   expect(() => entities(createTestCluster(), kindOf('one'), Object({ ifServed: true }))).toThrow(
     "ifServed must be 'keep' or 'replace', got true",
   );

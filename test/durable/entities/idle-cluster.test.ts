@@ -1,4 +1,4 @@
-/** What the store has to do for entities that sleep. */
+/** The load that a cluster puts on its store while all entities sleep. */
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
@@ -14,7 +14,10 @@ const order = setup({ delays: { patience: 30 * 86_400_000 } }).createMachine({
   },
 });
 
-/** The statements of two minutes, by name, after that many orders on three nodes went to sleep. */
+/**
+ * Counts the store's statements by name for two minutes, after `sleepers` orders on three nodes
+ * have gone to sleep.
+ */
 async function statementsWith(sleepers: number): Promise<Readonly<Record<string, number>>> {
   const counts: Record<string, number> = {};
   const service = await Service.start({
@@ -35,7 +38,7 @@ async function statementsWith(sleepers: number): Promise<Readonly<Record<string,
   return counts;
 }
 
-test('an idle cluster costs the store little more than a statement per node and second, however many sleep', {
+test('an idle cluster sends about one statement per node and second to the store, however many entities are sleeping', {
   tags: 'slow',
 }, async () => {
   const counts = await statementsWith(200);
@@ -50,7 +53,10 @@ test('an idle cluster costs the store little more than a statement per node and 
   expect(await statementsWith(1)).toEqual(counts);
 });
 
-/** The statements of a minute, on an idle node whose kinds each have a history and a feed. */
+/**
+ * Counts the store's statements for a minute, on an idle node whose kinds each have a history and a
+ * feed.
+ */
 async function statementsOfKinds(kinds: number): Promise<Readonly<Record<string, number>>> {
   let counts: Record<string, number> = {};
   const { simulation, store } = await Service.start({
@@ -72,7 +78,7 @@ async function statementsOfKinds(kinds: number): Promise<Readonly<Record<string,
   return counts;
 }
 
-test('the statements of an idle node do not grow with its kinds and feeds', {
+test('an idle node sends the same statements to the store however many kinds and feeds it has', {
   tags: 'slow',
 }, async () => {
   const counts = await statementsOfKinds(1);

@@ -1,5 +1,8 @@
 // @module-tag slow
-/** The time that an event spends in the inbox counts for the place of its step in a queue. */
+/**
+ * A step's position in the queue of a limit depends on when its event was stored in the inbox, not
+ * on when the event ran.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { Deferred } from '../../../src/durable/support/deferred.ts';
@@ -55,14 +58,14 @@ async function start(initial: 'printing' | 'paused') {
   return { site, kind, release, addInDowntime };
 }
 
-test('jobs that were stored during downtime run oldest first, after the one that found no queue', async () => {
+test('jobs that were stored during downtime run oldest first, except for the one that got the free permit', async () => {
   const { release, addInDowntime } = await start('printing');
   await addInDowntime(12);
   const [first, ...queued] = await release();
   expect(queued).toEqual(upTo(12).filter((n) => n !== first));
 });
 
-test('the metric of the wait leaves out the inbox, also for an entity that was unloaded', async () => {
+test('`chartmesh.step.wait` excludes the time in the inbox, also for an entity that was unloaded while it waited', async () => {
   const collected = new Collected();
   const { site, release, addInDowntime } = await start('printing');
   await addInDowntime(2);
@@ -72,7 +75,7 @@ test('the metric of the wait leaves out the inbox, also for an entity that was u
   expect(point?.value).toMatchObject({ count: 1, sum: expect.closeTo(23, -1) });
 });
 
-test('a deferred post keeps its time', async () => {
+test('a step that a deferred post starts is queued by the time of the post, not by the end of the deferral', async () => {
   const { site, kind, release } = await start('paused');
   for (const key of 'abc') {
     await site.create(kind, key, key);

@@ -72,7 +72,7 @@ test('a message whose notification is lost with its node arrives within two seco
   expect(await site.context('lists', 'a', 'n2')).toEqual({ seen: [1] });
 });
 
-test('a notification that arrives after its message has run repeats nothing', async () => {
+test('a message does not run again when its notification arrives after it has run', async () => {
   const site = await Site.start(
     (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
     2,
@@ -86,7 +86,7 @@ test('a notification that arrives after its message has run repeats nothing', as
 });
 
 test.each(['sender', 'receiver'])(
-  'a lost reply to the write of the %s duplicates nothing',
+  "a message runs once if the store's reply to the write of the %s is lost",
   async (who) => {
     const site = await Site.start(
       (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
@@ -129,14 +129,14 @@ test('messages wait for a halted receiver, and run before asks made after its re
   expect(site.letters).toEqual([]);
 });
 
-test('parked messages run without a further call when the node dies right after a retry', {
+test('messages that waited for a halted entity run without a further call, even if the node dies right after `retry`', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(kinds);
   bug.isThere = true;
   await site.outcome(site.get('lists', 'a').ask({ type: 'break' }));
   await site.sim.advance(100);
-  // More than the write of the retry takes.
+  // These are more messages than the write of the `retry` can consume.
   await tell(site, adds(...upTo(300)));
   await site.sim.advance(200_000);
   const session = await site.sim.store.open('default', site.sim.clock);
@@ -156,7 +156,7 @@ test('parked messages run without a further call when the node dies right after 
   expect(await site.context('lists', 'a')).toEqual({ seen: upTo(300) });
 });
 
-test('messages that the last owner has run after the read of the next one run once', async () => {
+test('messages run once even if the previous owner commits them after the new owner has read them', async () => {
   let rivals = 0;
   /** PostgreSQL may commit a write of the last owner after the shard has moved. */
   class Overtaken extends MemoryTables {
@@ -175,7 +175,7 @@ test('messages that the last owner has run after the read of the next one run on
   expect([rivals, await site.context('lists', 'a')]).toEqual([1, { seen: [1, 2] }]);
 });
 
-test('messages reach a kind in another store once and in order, through crashes', {
+test('messages reach a kind in another store once and in order, despite crashes', {
   tags: 'slow',
 }, async () => {
   const other = memoryStore();
@@ -238,7 +238,7 @@ test('a forwarded request is answered by its receiver, or fails with the actual 
   expect(await pass('close')).toBeUndefined();
 });
 
-test('a request nested in a message is answered days later, not by an entity that only saw it', async () => {
+test('a request that is nested in messages stays open for days until one receiver answers, although another receiver ignores it', async () => {
   const site = await Site.start(({ to }) => {
     const wrapped = ({ event }: { event: object }) => ({ type: 'note', request: event });
     const desk = createMachine({
@@ -309,7 +309,7 @@ test('a finished entity does not expire while its forwarded request is pending',
   expect(await site.outcome(site.get('fronts', 'f').snapshot())).toBeUndefined();
 });
 
-test('a first message that only a later state handles creates the entity, and is reported', async () => {
+test('a first message that only a later state handles creates the entity, and becomes a dead letter', async () => {
   const account = createMachine({
     initial: 'new',
     states: { new: { on: { open: 'open' } }, open: { on: { credit: 'open' } } },

@@ -1,4 +1,4 @@
-/** Each entity owns its initial context. */
+/** Each entity gets its own copy of the machine's initial context. */
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, assign, createMachine, fromTransition } from 'xstate';
 import { Site } from './site.ts';
@@ -12,7 +12,7 @@ async function secondContext(machine: AnyActorLogic) {
 
 const push = assign(({ context }) => ({ count: context.items.push(1) }));
 
-test('a change in place reaches no other entity, whatever the container', async () => {
+test('changing an array, set, map, date or buffer of the initial context in place does not affect other entities', async () => {
   const machine = createMachine({
     context: {
       frozen: Object.freeze({ list: [0] }),
@@ -43,7 +43,7 @@ test('a change in place reaches no other entity, whatever the container', async 
   });
 });
 
-test('entry actions get the copy, and a frozen config stays as it is', async () => {
+test('entry actions change a copy of the initial context, and a frozen machine config is left unchanged', async () => {
   const config = Object.freeze({ context: { items: [] }, entry: push, on: { go: {} } });
   const machine = createMachine(config as never);
   expect(await secondContext(machine)).toEqual({ items: [1], count: 1 });
@@ -51,7 +51,7 @@ test('entry actions get the copy, and a frozen config stays as it is', async () 
   expect(config.context).toEqual({ items: [] });
 });
 
-test('child machines get a copy', async () => {
+test('a child machine gets its own copy of its initial context', async () => {
   const context = { items: [] };
   const src = createMachine({ context, entry: push } as never);
   await secondContext(createMachine({ invoke: { src }, on: { go: {} } }));
@@ -63,7 +63,7 @@ test('the initial state of fromTransition is copied', async () => {
   expect(await secondContext(logic)).toEqual([1]);
 });
 
-test('a deeply frozen value stays shared, and a repeated one is copied once', async () => {
+test('a deeply frozen value in the initial context is not copied, and a value that occurs twice is still one object in the copy', async () => {
   const [plan, list] = [Object.freeze({ rights: Object.freeze(['read']) }), [0]];
   const machine = createMachine({
     context: { plan, a: list, b: list, same: [false] },

@@ -1,4 +1,7 @@
-/** What the `delivered: 'no'` of a call inside a step says about the step's attempt. */
+/**
+ * A call inside a step may fail with `delivered: 'no'`. That proves that the whole attempt had no
+ * effect only if the call was made before the step's first `await`.
+ */
 import { describe, expect, test } from 'vitest';
 import { type AnyActorLogic, createActor, createMachine, toPromise } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
@@ -70,15 +73,15 @@ describe.each<[string, Call]>([
       return client.requestKey('k', 'look', undefined, SOON);
     },
   ],
-])('with atMostOnce, the error of %s', (_, call) => {
-  test('stands for the attempt before the first await', async () => {
+])('in an `atMostOnce` step, an undelivered error of %s', (_, call) => {
+  test("counts as an undelivered attempt if the call precedes the step's first `await`", async () => {
     expect(await run(call, false, ONCE)).toMatchObject({
       context: { result: { delivered: 'no' } },
       told: [],
     });
   });
 
-  test('ends the step with an unknown outcome after it', async () => {
+  test('ends the step with an unknown outcome (`inner_call`) if the call follows an `await`', async () => {
     expect(await run(call, true, ONCE)).toMatchObject({
       value: 'unknown',
       attempts: 1,
@@ -88,13 +91,13 @@ describe.each<[string, Call]>([
   });
 });
 
-test("an application's own delivered: 'no' is retried after an await", async () => {
+test("an `atMostOnce` step is retried if the application itself throws `delivered: 'no'`, even after an `await`", async () => {
   const call = () => Promise.reject(Object.assign(new Error('429'), { delivered: 'no' }));
   expect(await run(call, true, ONCE)).toMatchObject({ attempts: 2 });
 });
 
-describe('without atMostOnce', () => {
-  test('the step keeps its error, and the node warns once', async () => {
+describe('in a step without `atMostOnce`', () => {
+  test('an undelivered call after an `await` fails the step with its own error, and the node warns once', async () => {
     expect(await run(askList, true, { retries: 0 }, 'ab')).toMatchObject({
       value: 'refused',
       context: { result: { delivered: 'no' } },
@@ -102,17 +105,17 @@ describe('without atMostOnce', () => {
     });
   });
 
-  test('a first call causes no warning', async () => {
+  test('an undelivered call before the first `await` causes no warning', async () => {
     expect(await run(askList, false, { retries: 0 })).toMatchObject({ value: 'refused', told: [] });
   });
 
-  test('an error that is retried causes no warning', async () => {
+  test('an undelivered call after an `await` causes no warning if the step is retried', async () => {
     const call: Call = (site) => actorsOf(site).group('none').ask(EVENT);
     expect(await run(call, true, {})).toMatchObject({ value: 'working', attempts: 3, told: [] });
   });
 });
 
-describe('in plain XState', () => {
+describe('for an `atMostOnce` step in plain XState', () => {
   const plain = (work: () => Promise<unknown>) =>
     toPromise(createActor(step(work, { atMostOnce: true, retries: 0 })).start());
 
@@ -124,7 +127,7 @@ describe('in plain XState', () => {
     ]);
   }
 
-  test('the rule holds for actors and singletons', async () => {
+  test('an undelivered ask to an actor or a singleton becomes `inner_call` only after an `await`', async () => {
     const site = await Site.start(() => []);
     const actors = actorsOf(site);
     actors.behaviors.register('list', list);
@@ -135,7 +138,7 @@ describe('in plain XState', () => {
     await expectBoth(site, () => singleton.ask(EVENT, SOON));
   });
 
-  test('the rule holds for a group that asks one member after another', async () => {
+  test('an undelivered ask to a group that tries several members becomes `inner_call` only after an `await`', async () => {
     const site = await Site.start(() => [], 3);
     const group = actorsOf(site).group('lists');
     for (const name of ['n2', 'n3']) {
@@ -153,7 +156,7 @@ describe('in plain XState', () => {
     await expectBoth(site, () => group.ask(EVENT));
   });
 
-  test("the first call of another step is not this step's first call", async () => {
+  test('the undelivered error of a nested step becomes `inner_call` if that step was started after an `await`', async () => {
     const inner = () => plain(() => Promise.reject(new AskError('a', 'no_actor', 'no')));
     await expect(plain(() => Promise.resolve().then(inner))).rejects.toHaveProperty(
       'reason',
@@ -162,7 +165,7 @@ describe('in plain XState', () => {
   });
 });
 
-test('in explore, the error of a fake stands for the attempt', async () => {
+test("in `explore`, an `atMostOnce` step is retried if its fake throws an error with `delivered: 'no'`", async () => {
   const kind = defineKind({ name: 'jobs', machine: jobOf(step(async () => {}, ONCE)) });
   const attempts = new Set<number>();
   const work = ({ attempt }: { attempt: number }) => {

@@ -92,7 +92,7 @@ test('@statelyai/inspect gets the chart, its children and its states, without se
   expect(texts.filter((text) => text.includes('LEAK'))).toEqual([]);
 });
 
-test('no inspection event of any type leads to a secret', async () => {
+test('no secret can be reached from an inspection event of any type', async () => {
   const events: InspectionEvent[] = [];
   await payOrder((event) => events.push(event));
   const { rootId } =

@@ -46,7 +46,7 @@ async function start(options: StepOptions = {}, work = hang) {
   return { sim, mails, keys, reports, errors, crash };
 }
 
-test('a crash names the running step with its key, and no queued one', async () => {
+test('after a crash, the running step is reported as interrupted with its idempotency key, and a queued step is not', async () => {
   const { sim, mails, keys, reports, errors, crash } = await start({
     limit: limit('smtp', { concurrency: 1 }),
   });
@@ -58,9 +58,9 @@ test('a crash names the running step with its key, and no queued one', async () 
   ]);
 });
 
-test('each crash has one report, and only a pause advises a bound', async () => {
+test('each crash is reported once, and only a report that comes with a backoff suggests a `perNode` limit', async () => {
   const { sim, mails, reports, errors, crash } = await start();
-  // A step pauses only if another one may have caused the crashes.
+  // An interrupted step backs off only if another step may have caused the crashes.
   await sim.settle(mails().create('b'));
   await sim.advance(1_000);
   for (let crashes = 0; crashes < 3; crashes += 1) await crash();
@@ -73,7 +73,7 @@ test('each crash has one report, and only a pause advises a bound', async () => 
   expect(advising.sort()).toEqual(['step.failed mails/a 3', 'step.failed mails/b 3']);
 });
 
-test('a database outage that repeats a step is reported', async () => {
+test('a step that runs again because of a database outage is reported as interrupted', async () => {
   const { sim, keys, reports } = await start();
   sim.store.cut();
   await sim.advance(30_000);
@@ -82,7 +82,7 @@ test('a database outage that repeats a step is reported', async () => {
   expect([keys.length, reports]).toEqual([2, ['STEP_FAILED_INTERRUPTED mails/a 1']]);
 });
 
-test('the retry of a halted job is no interruption', async () => {
+test('the `retry` of a halted job is not reported as an interruption', async () => {
   const { sim, mails, keys, reports } = await start({ retries: 0 }, () =>
     Promise.reject(new Error('503')),
   );

@@ -64,14 +64,17 @@ async function charging(options: StepOptions<unknown> = { retries: 0 }, hangs = 
   };
 }
 
-describe('resolve', slow, () => {
-  test.each(['charge', 'card'])('ends the halted step %s without an attempt', async (name) => {
-    const { site, resolve, state, attempts } = await charging();
-    expect(await state()).toEqual(['charging', 'halted']);
-    expect(await resolve({ output: 'r-1' }, name)).toBe(undefined);
-    await site.crash();
-    expect([await state(), attempts]).toEqual([['paid', 'r-1'], [1]]);
-  });
+describe('`resolve`', slow, () => {
+  test.each(['charge', 'card'])(
+    'completes a halted step that is addressed as %s, without another attempt',
+    async (name) => {
+      const { site, resolve, state, attempts } = await charging();
+      expect(await state()).toEqual(['charging', 'halted']);
+      expect(await resolve({ output: 'r-1' }, name)).toBe(undefined);
+      await site.crash();
+      expect([await state(), attempts]).toEqual([['paid', 'r-1'], [1]]);
+    },
+  );
 
   test('with an error counts as a definite failure', async () => {
     const { resolve, state } = await charging();
@@ -89,7 +92,7 @@ describe('resolve', slow, () => {
     expect([await state(), attempts]).toEqual([['paid', 'r-1'], [1]]);
   });
 
-  test('runs before an overdue delay and before the inbox', async () => {
+  test('takes effect before an overdue timer and before waiting posts', async () => {
     const { site, orders, resolve, state } = await charging();
     await site.run(orders().get('o').post({ type: 'note' }));
     await site.sim.skip(700_000);
@@ -168,7 +171,7 @@ describe('resolve', slow, () => {
     },
   );
 
-  test('needs the id of a step that runs twice, and the other one still halts', async () => {
+  test('needs the invoke id if a step is invoked twice, and the entity stays halted until both are resolved', async () => {
     const charge = step(async () => fail(), { retries: 0 });
     const region = (id: string) => ({
       initial: 'charging',
@@ -202,14 +205,14 @@ describe('resolve', slow, () => {
 describe('retry with an event', slow, () => {
   const cancel = { event: { type: 'cancel' } };
 
-  test('runs it once, before any attempt, also if the reply of its write is lost', async () => {
+  test('runs the event once and makes no new attempt, even if the reply to its write is lost', async () => {
     const { site, retry, state, attempts } = await charging();
     site.sim.store.loseReply('n1');
     expect(await retry(cancel)).toBe(true);
     expect([await state(), attempts]).toEqual([['cancelled', 'cancel'], [1]]);
   });
 
-  test('does not send it to an entity that is not halted', async () => {
+  test('does not send the event to an entity that is not halted', async () => {
     const { retry, state } = await charging({ minDelayMs: 60_000, maxDelayMs: 60_000 });
     expect([await retry(cancel), await state()]).toEqual([false, ['charging']]);
   });
@@ -244,7 +247,7 @@ describe('retry with an event', slow, () => {
 describe('the history', slow, () => {
   const halted = { type: 'halted', error: expect.stringContaining('socket hang up') };
 
-  test('has halts, retries and resolutions as notes, only on request', async () => {
+  test('includes halts, retries and resolutions as notes, only with `notes: true`', async () => {
     const { site, retry, resolve, history } = await charging();
     await retry({ by: 'bob' });
     await site.crash();

@@ -8,7 +8,7 @@ import { createSimulation, type SimulationOptions } from '../../../src/testing/i
 export interface Attempt extends StepArgs<string> {
   readonly node: string;
   readonly at: number;
-  /** Resolves after that virtual time, and rejects if the attempt is aborted first. */
+  /** Resolves after `ms` of virtual time, and rejects if the attempt is aborted first. */
   takes(ms: number): Promise<void>;
 }
 
@@ -64,9 +64,9 @@ export async function startJobs(run: (attempt: Attempt) => unknown, options: Job
     ...stepOptions
   } = options;
   const attempts: Attempt[] = [];
-  /** As `type entity: error`. */
+  /** The `entity.troubled` and `entity.halted` events, each as `type entity: error`. */
   const reports: string[] = [];
-  /** The statements of entities, as `read key` and `write key`. */
+  /** The reads and writes of entity records, each as `read key` or `write key`. */
   const statements: string[] = [];
   const kindOn = (node: string) => {
     const { clock } = sim.node(node);

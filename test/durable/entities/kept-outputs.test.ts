@@ -1,4 +1,7 @@
-/** A halt keeps the outputs of the steps that have succeeded. */
+/**
+ * When an entity halts, it stores the outputs of the steps that have succeeded, so that `retry`
+ * need not call them again.
+ */
 import { expect, test } from 'vitest';
 import { assign } from 'xstate';
 import { describe as logLine } from '../../../src/api/reports/log.ts';
@@ -87,7 +90,7 @@ async function halted(options?: StepOptions, output: unknown = 'r-1') {
 }
 
 test.for([false, true])(
-  'a retry after a fix makes no second call (atMostOnce: %s)',
+  'after a bug in onDone is fixed, `retry` uses the stored output and does not call the step again (atMostOnce: %s)',
   async (atMostOnce) => {
     const { site, command, state, calls } = await halted({ atMostOnce });
     await site.crash();
@@ -100,7 +103,7 @@ test.for([false, true])(
   },
 );
 
-test('a kept output precedes the deadlines and messages that came after it', async () => {
+test('after `retry`, the stored output of a step runs before the timers and messages that came after it', async () => {
   const { site, command, state, post } = await halted();
   await post('cancel');
   await site.sim.skip(3_600_000);
@@ -111,7 +114,7 @@ test('a kept output precedes the deadlines and messages that came after it', asy
   });
 });
 
-test('a retry calls again, and says so, if the machine fails on the output again', async () => {
+test('if onDone throws again on the stored output, `retry` calls the step again and reports that', async () => {
   const { site, command, bugs, calls, answer, state } = await halted();
   bugs.add('charge');
   await command('retry');
@@ -122,7 +125,7 @@ test('a retry calls again, and says so, if the machine fails on the output again
   expect([calls.length, (await state()).context.charge]).toEqual([2, 'r-2']);
 });
 
-test('an atMostOnce step stays halted with its output until the fix', async () => {
+test('an `atMostOnce` step is not called again while onDone throws, and its stored output is used after the fix', async () => {
   const { command, bugs, calls, state } = await halted({ atMostOnce: true });
   bugs.add('charge');
   expect(await command('retry')).toMatchObject({ cause: { message: 'a bug after charge' } });
@@ -131,7 +134,7 @@ test('an atMostOnce step stays halted with its output until the fix', async () =
   expect([calls.length, (await state()).context.charge]).toEqual([1, 'r-1']);
 });
 
-test('a failure of other work is not blamed on the output', async () => {
+test('the stored output of a step is still used if a `retry` has failed because of an unrelated timer', async () => {
   const { site, command, bugs, calls, state } = await halted();
   let failures = 1;
   bugs.has = (name) => name === 'reminder' && failures-- > 0;
@@ -144,13 +147,16 @@ test('a failure of other work is not blamed on the output', async () => {
 test.for([
   [{ note: 'checked' }, ['charge 70'], []],
   [{ cents: 80 }, ['charge 70', 'charge 80'], [expect.stringContaining('a repair has changed')]],
-])('a repair of %j calls again only if it changes the input', async ([changes, ...expected]) => {
-  const { site, command, calls } = await halted();
-  await command('repair', changes);
-  expect([calls, site.troubles]).toEqual(expected);
-});
+])(
+  "a repair of %j calls a successful step again only if it changes the step's input",
+  async ([changes, ...expected]) => {
+    const { site, command, calls } = await halted();
+    await command('repair', changes);
+    expect([calls, site.troubles]).toEqual(expected);
+  },
+);
 
-test('a new version voids the output, and check, migrateAll and the retry say so', async () => {
+test('after a version change, a stored output is discarded, and `check`, `migrateAll` and `retry` all report that', async () => {
   const { site, command, calls, next } = await halted();
   const options = { store: site.sim.store };
   const text = '1 will not use the kept output of `charge`, which is from another version';
@@ -166,14 +172,14 @@ test('a new version voids the output, and check, migrateAll and the retry say so
   expect([calls.length, site.troubles]).toEqual([2, [expect.stringContaining('another version')]]);
 });
 
-test('an event that leaves the state reports the output that it discards', async () => {
+test('`retry` with an event that leaves the state reports that a stored output is discarded, without quoting the output', async () => {
   const { site, command } = await halted({}, 'secret-receipt');
   await command('retry', { event: { type: 'cancel' } });
   expect(site.troubles).toEqual([expect.stringContaining('no longer waits for that call')]);
   expect(site.troubles.join()).not.toContain('secret-receipt');
 });
 
-test('resolve overrides the output, without a warning', async () => {
+test('`resolve` overrides the stored output of a step, without a warning', async () => {
   const { site, command, state } = await halted();
   await command('resolve', 'charge', { output: 'corrected' });
   expect([(await state()).context.charge, site.troubles]).toEqual(['corrected', []]);
@@ -182,14 +188,17 @@ test('resolve overrides the output, without a warning', async () => {
 test.for([
   ['is too large', 'x'.repeat(1_100_000)],
   ['is not plain data', { close() {} }],
-])('an output that %s is reported, and fetched again', async ([, output]) => {
-  const { site, command, calls } = await halted({}, output);
-  expect(site.troubles).toEqual([expect.stringContaining('only plain data of up to 1 MiB')]);
-  await command('retry');
-  expect(calls).toHaveLength(2);
-});
+])(
+  'an output that %s is not stored at a halt: that is reported, and `retry` calls the step again',
+  async ([, output]) => {
+    const { site, command, calls } = await halted({}, output);
+    expect(site.troubles).toEqual([expect.stringContaining('only plain data of up to 1 MiB')]);
+    await command('retry');
+    expect(calls).toHaveLength(2);
+  },
+);
 
-test('a parallel step ends after the halt, and needs no resolution', async () => {
+test('a parallel step that succeeds after the entity has halted keeps its output, and needs no `resolve`', async () => {
   const { site, answer, command, state, calls, aborts } = await shop(['a', 'b', 'c']);
   await answer('a', new Error('401'));
   await site.sim.advance(20_000);
@@ -205,7 +214,7 @@ test('a parallel step ends after the halt, and needs no resolution', async () =>
   expect([calls.length, site.troubles]).toEqual([3, []]);
 });
 
-test('a resolution never repeats another step on whose output the machine fails', async () => {
+test("`resolve` of one step does not call another step again, even if onDone throws on that step's stored output", async () => {
   const { answer, command, state, calls, bugs } = await shop(['a', 'b']);
   await answer('a', new Error('401'));
   await answer('b', 'late');
@@ -218,21 +227,24 @@ test.for([
   ['retry', [], 'b interrupted'],
   ['resolve', ['a', { output: 1 }], 'b interrupted'],
   ['forget', [], 'b cancelled'],
-] as const)('%s aborts an attempt that still runs', async ([name, args, abort]) => {
-  const { answer, command, aborts } = await shop(['a', 'b']);
-  await answer('a', new Error('401'));
-  await command(name, ...args);
-  expect(aborts).toEqual([abort]);
-});
+] as const)(
+  '%s aborts an attempt that is still running in a halted entity',
+  async ([name, args, abort]) => {
+    const { answer, command, aborts } = await shop(['a', 'b']);
+    await answer('a', new Error('401'));
+    await command(name, ...args);
+    expect(aborts).toEqual([abort]);
+  },
+);
 
-test('an attempt keeps its timeout after the halt', async () => {
+test('a running attempt still times out after its entity has halted', async () => {
   const { site, answer, aborts } = await shop(['a', 'b'], { timeoutMs: 10_000 });
   await answer('a', new Error('401'));
   await site.sim.advance(10_000);
   expect(aborts).toEqual(['b timeout']);
 });
 
-test('a stopping node waits for a late output, and stores it', async () => {
+test('a stopping node waits for an attempt that is still running in a halted entity, and stores its output', async () => {
   const { site, answer, command, state } = await shop(['a', 'b']);
   await answer('a', new Error('401'));
   const stopped = site.sim.node('n1').cluster.stop();
@@ -244,7 +256,7 @@ test('a stopping node waits for a late output, and stores it', async () => {
   expect((await state()).context.b).toBe('late');
 });
 
-test('the outputs of one halt take at most 4 MiB', async () => {
+test('a halted entity stores at most 4 MiB of outputs, and `retry` calls the steps beyond that again', async () => {
   const { site, answer, command, calls } = await shop([...'abcdef']);
   await answer('a', new Error('401'));
   for (const name of 'bcdef') await answer(name, 'x'.repeat(1_000_000));
@@ -253,7 +265,7 @@ test('the outputs of one halt take at most 4 MiB', async () => {
   expect(calls.slice(6)).toEqual(['a 70', 'f 70']);
 });
 
-test('a sequence does not repeat the step before a selector that has thrown', async () => {
+test('`retry` of a sequence whose `each` selector has thrown does not repeat the preceding step', async () => {
   const calls: unknown[] = [];
   let isFixed = false;
   const machine = sequence()
@@ -272,7 +284,7 @@ test('a sequence does not repeat the step before a selector that has thrown', as
   expect(calls).toEqual(['load', 'send']);
 });
 
-test('a deadline that came before a late output precedes it', async () => {
+test('if a timer was due before a step succeeded in a halted entity, `retry` runs the timer first and discards the output', async () => {
   const { site, answer, command, state } = await shop(['a', 'b'], { timeoutMs: 3_600_000 });
   await answer('a', new Error('401'));
   await site.sim.advance(601_000);
@@ -282,7 +294,7 @@ test('a deadline that came before a late output precedes it', async () => {
   expect(site.troubles).toEqual([expect.stringContaining('no longer waits for that call')]);
 });
 
-test('a repair calls again if the machine fails on the output again', async () => {
+test('`repair` calls a step again if onDone throws again on its stored output', async () => {
   const { site, command, bugs, calls } = await halted();
   bugs.add('charge');
   await command('repair', { note: 'checked' });
@@ -292,22 +304,25 @@ test('a repair calls again if the machine fails on the output again', async () =
 test.for<[string, (store: KindSite['sim']['store']) => void]>([
   ['a lost reply', (store) => store.loseReply('n1')],
   ['a short outage', (store) => store.restart({ downMs: 200 })],
-])('%s of the store at each write of a halt loses no output', async ([, fault]) => {
-  const { site, answer, command, state, calls, bugs } = await shop(['a', 'b', 'c']);
-  bugs.add('a');
-  for (const name of 'abc') {
-    fault(site.sim.store);
-    await answer(name, name);
-    await site.sim.advance(3_000);
-  }
-  bugs.clear();
-  await command('retry');
-  expect((await state()).context).toMatchObject({ a: 'a', b: 'b', c: 'c' });
-  expect([calls.length, site.troubles]).toEqual([3, []]);
-});
+])(
+  'a halting entity loses no output if each of its writes suffers %s of the store',
+  async ([, fault]) => {
+    const { site, answer, command, state, calls, bugs } = await shop(['a', 'b', 'c']);
+    bugs.add('a');
+    for (const name of 'abc') {
+      fault(site.sim.store);
+      await answer(name, name);
+      await site.sim.advance(3_000);
+    }
+    bugs.clear();
+    await command('retry');
+    expect((await state()).context).toMatchObject({ a: 'a', b: 'b', c: 'c' });
+    expect([calls.length, site.troubles]).toEqual([3, []]);
+  },
+);
 
 test.for([false, true])(
-  "`outputs: 'use'` stays halted until the fix (new version: %s)",
+  "with `outputs: 'use'`, the entity stays halted until onDone is fixed, and the step is not called again (new version: %s)",
   async (isRaised) => {
     const { site, command, bugs, calls, state, next } = await halted();
     if (isRaised) site.kinds = [next];
@@ -392,13 +407,16 @@ test.for([
   });
 });
 
-test.for([true, false])('the log explains `outputs` if one is kept (%s)', async (isKept) => {
-  const { site, bugs, answer } = await shop(['charge']);
-  const lines: string[] = [];
-  site.sim.node('n1').cluster.events$.subscribe((event) => {
-    if (event.type === 'entity.halted') lines.push(logLine(event));
-  });
-  bugs.add('charge');
-  await answer('charge', isKept ? 'r-1' : new Error('401'));
-  expect(lines.map((line) => /"charge" is kept.*'use'.*'discard'/.test(line))).toEqual([isKept]);
-});
+test.for([true, false])(
+  'the log line of a halt explains the `outputs` option only if an output is stored (stored: %s)',
+  async (isKept) => {
+    const { site, bugs, answer } = await shop(['charge']);
+    const lines: string[] = [];
+    site.sim.node('n1').cluster.events$.subscribe((event) => {
+      if (event.type === 'entity.halted') lines.push(logLine(event));
+    });
+    bugs.add('charge');
+    await answer('charge', isKept ? 'r-1' : new Error('401'));
+    expect(lines.map((line) => /"charge" is kept.*'use'.*'discard'/.test(line))).toEqual([isKept]);
+  },
+);

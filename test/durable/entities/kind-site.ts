@@ -1,4 +1,7 @@
-/** One simulated node that serves kinds of `defineKind`, and whose calls move the virtual time. */
+/**
+ * One simulated node that serves kinds made by `defineKind`. Its methods advance the virtual time
+ * until their calls have settled.
+ */
 
 import { onTestFinished } from 'vitest';
 import {
@@ -41,7 +44,10 @@ export class KindSite {
     });
   }
 
-  /** `stores` has the kinds that do not use the simulation's store, by name. */
+  /**
+   * `stores` maps the name of a kind to its store, for the kinds that do not use the simulation's
+   * store.
+   */
   static async start(
     kinds: readonly AnyKind[],
     stores: Record<string, EntityStore> = {},

@@ -62,7 +62,10 @@ const desk = createMachine({
 });
 const deskKind = defineKind({ name: 'desks', machine: desk, input: () => undefined });
 
-/** Two nodes serve the kinds. With `released`, their first processes serve that instead. */
+/**
+ * Starts two nodes that serve `kind`. If `released` is given, they serve those options instead
+ * until they restart.
+ */
 async function start(kind: AnyKind, released?: EntityOptions) {
   const letters: string[] = [];
   const sim = createSimulation({
@@ -86,7 +89,10 @@ async function start(kind: AnyKind, released?: EntityOptions) {
       promise.catch((error) => error),
       { withinMs: 20_000 },
     );
-  /** Makes the calls in one tick. An event of the type `create` stands for that call. */
+  /**
+   * Makes the calls in one tick. An event of the type `create` means a call of `create`, and any
+   * other an `ask`.
+   */
   const atOnce = (key: string, ...events: readonly Event[]) => {
     const call = (event: Event) =>
       event.type === 'create'
@@ -230,7 +236,7 @@ describe('an unknown key', () => {
   });
 });
 
-test('a finished entity refuses events, and a once still gets its first answer', async () => {
+test('a finished entity refuses new events, but a repeated `once` key still gets its original reply', async () => {
   const { create, ask, pass } = await start(orderKind);
   await create('a');
   expect(await ask('a', { type: 'close' }, 'c-1')).toBe('bye');
@@ -239,20 +245,22 @@ test('a finished entity refuses events, and a once still gets its first answer',
   expect(await pass('a', { type: 'pay' })).toMatchObject({ reason: 'finished' });
 });
 
-describe('schema', () => {
+describe('the `schema` of a kind', () => {
   const schema = v.strictObject({
     type: v.literal('pay'),
     cents: v.optional(v.pipe(v.number(), v.transform(Math.round)), 1),
   });
   const kind = defineKind({ name: 'orders', machine: order, schema, input: () => 0 }) as AnyKind;
 
-  test('gives the machine its result, and never sees the replyTo', { tags: 'slow' }, async () => {
+  test('passes its transformed output to the machine, and is not given the `replyTo`', {
+    tags: 'slow',
+  }, async () => {
     const { ask, pass } = await start(kind);
     expect(await ask('a', { type: 'pay', cents: 4.6 })).toEqual([5]);
     expect(await pass('a', { type: 'pay' })).toEqual([5, 1]);
   });
 
-  test('refuses asks and messages, names the field, and creates no entity', {
+  test('refuses invalid asks and messages, names the invalid field, and creates no entity', {
     tags: 'slow',
   }, async () => {
     const { ask, pass, letters, context } = await start(kind);
@@ -276,7 +284,7 @@ describe('schema', () => {
   });
 });
 
-describe('a kept event', () => {
+describe('an asked event that the machine stores', () => {
   const machine = setup({
     actors: { work: fromPromise(() => new Promise(() => {})) },
   }).createMachine({
@@ -309,7 +317,9 @@ describe('a kept event', () => {
     });
   });
 
-  test('stays open when the machine takes its replyTo by name', { tags: 'slow' }, async () => {
+  test('keeps its ask open if the machine explicitly stores `event.replyTo`', {
+    tags: 'slow',
+  }, async () => {
     const { atOnce } = await start(kind);
     const [waited] = await atOnce('a', { type: 'wait' }, { type: 'go' });
     expect(waited).toEqual({ type: 'gone' });
@@ -319,35 +329,38 @@ describe('a kept event', () => {
 test.each([
   ['whole', (event: Event) => ({ type: 'log', event }), 'answered'],
   ['by name', (event: Event) => ({ type: 'unknown', asker: event.replyTo }), 'refused'],
-])('a request nested %s inside a message leaves no caller waiting', async (_, inside, value) => {
-  const machine = setup({
-    types: { events: {} as Event },
-    actors: { question: askEntity('nodes', 'question') },
-  }).createMachine({
-    on: {
-      question: { actions: sendTo(entity('nodes', 'audit'), ({ event }) => inside(event)) },
-      log: {},
-    },
-    initial: 'idle',
-    states: {
-      idle: { on: { begin: 'asking' } },
-      asking: {
-        invoke: {
-          src: 'question',
-          input: { key: 'desk', payload: {} },
-          onDone: 'answered',
-          onError: 'refused',
-        },
+])(
+  'an `askEntity` caller gets an outcome when its request is passed on %s inside another message',
+  async (_, inside, value) => {
+    const machine = setup({
+      types: { events: {} as Event },
+      actors: { question: askEntity('nodes', 'question') },
+    }).createMachine({
+      on: {
+        question: { actions: sendTo(entity('nodes', 'audit'), ({ event }) => inside(event)) },
+        log: {},
       },
-      answered: {},
-      refused: {},
-    },
-  });
-  const { sim, ask, of } = await start(defineKind({ name: 'nodes', machine, input: () => 0 }));
-  await ask('asker', { type: 'begin' });
-  await sim.advance(1_000);
-  expect(await sim.settle(of().get('asker').snapshot())).toMatchObject({ value });
-});
+      initial: 'idle',
+      states: {
+        idle: { on: { begin: 'asking' } },
+        asking: {
+          invoke: {
+            src: 'question',
+            input: { key: 'desk', payload: {} },
+            onDone: 'answered',
+            onError: 'refused',
+          },
+        },
+        answered: {},
+        refused: {},
+      },
+    });
+    const { sim, ask, of } = await start(defineKind({ name: 'nodes', machine, input: () => 0 }));
+    await ask('asker', { type: 'begin' });
+    await sim.advance(1_000);
+    expect(await sim.settle(of().get('asker').snapshot())).toMatchObject({ value });
+  },
+);
 
 test('a kind reads the records that were written with `entities({ name, machine, store })`', {
   tags: 'slow',
@@ -359,7 +372,7 @@ test('a kind reads the records that were written with `entities({ name, machine,
   expect([await create('a'), await create('a', 1)]).toMatchObject(['orders/a', refused('exists')]);
 });
 
-test('provide gives a kind with other implementations, and leaves the first as it is', {
+test('`provide` returns a kind with other implementations, and leaves the original kind unchanged', {
   tags: 'slow',
 }, async () => {
   const machine = setup({ guards: { isOpen: () => false } }).createMachine({
@@ -374,7 +387,7 @@ test('provide gives a kind with other implementations, and leaves the first as i
   });
 });
 
-describe('mistakes', () => {
+describe('mistakes in defining or serving a kind', () => {
   const define = (options: object) => () =>
     defineKind({ name: 'orders', machine: order, ...options });
   const serve = (kind: object, options: object) => () =>
@@ -393,12 +406,12 @@ describe('mistakes', () => {
     [serve({ name: 'orders' }, { ifServed: 'keep' }), 'needs a kind from defineKind()'],
     [serve({ name: 'orders' }, { store: 'shop.db' }), 'store must be postgresStore(pool)'],
     [() => entities(createCluster(), { ...orderKind }), 'pass the kind as defineKind returns it'],
-  ])('are refused at once: %#', (call, text) => {
+  ])('throw an `InvalidEntityOptionError` immediately (case %#)', (call, text) => {
     expect(call).toThrow(InvalidEntityOptionError);
     expect(call).toThrow(text);
   });
 
-  test('a node without a store names the remedy, before and after its start', async () => {
+  test('serving a kind on a node without a store fails with the remedy, both before and after the node starts', async () => {
     const cluster = createCluster();
     const early = entities(cluster, orderKind);
     await cluster.start({ nodeName: 'shop', host: '127.0.0.1', port: await freePort() });

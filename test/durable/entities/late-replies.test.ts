@@ -17,7 +17,7 @@ const auction = createMachine({
 });
 const start = () => Site.start(() => [{ name: 'auctions', machine: auction }]);
 
-test('reply(to, answer) answers a kept ask, and the answer is stored for its repeat', async () => {
+test('`reply(to, answer)` answers an earlier ask whose `replyTo` was stored, and a repeat of its `once` key gets the same answer', async () => {
   const site = await start();
   const ask = (type: string) => site.get('auctions', 'a').ask({ type }, { once: type });
   const selling = ask('sell');

@@ -10,7 +10,10 @@ const HUNG = Number.POSITIVE_INFINITY;
 const BACKOFF = { minDelayMs: 20_000, maxDelayMs: 20_000 };
 
 interface Script {
-  /** The duration of each attempt. With a negative one, the attempt then fails. */
+  /**
+   * The duration of each attempt. A negative number means that the attempt fails after that many
+   * seconds.
+   */
   readonly seconds: readonly number[];
   readonly options?: StepOptions;
   readonly maxAwake?: number;
@@ -113,23 +116,26 @@ test.for<[string, Script, string]>([
     { seconds: [3_700], options: { concurrency: 1 } },
     'call 2 at 3700, output 2 at 3701',
   ],
-])('%s', async ([, script, expected]) => {
+])('when a call outlasts the default timeout of its step: %s', async ([, script, expected]) => {
   const { site, log, state } = await started(script);
   await site.sim.advance(Number(expected.split(' ').at(-1)) * 1_000 + 30_000);
   expect(log.join(', ')).toBe(`call 1 at 0, ${expected}`);
   expect((await state()).value).toBe('done');
 });
 
-test.for([{ atMostOnce: true }, { retries: 0 }])('a timeout with %o halts', async (options) => {
-  const { site, log, state } = await started({ seconds: [70], options });
-  await site.sim.advance(90_000);
-  expect([log, (await state()).halted]).toEqual([
-    ['call 1 at 0'],
-    expect.stringContaining('timed out'),
-  ]);
-});
+test.for([{ atMostOnce: true }, { retries: 0 }])(
+  'a step with %o halts its entity when it times out, although its call succeeds later',
+  async (options) => {
+    const { site, log, state } = await started({ seconds: [70], options });
+    await site.sim.advance(90_000);
+    expect([log, (await state()).halted]).toEqual([
+      ['call 1 at 0'],
+      expect.stringContaining('timed out'),
+    ]);
+  },
+);
 
-test('the node warns once, with the duration and the option, and frees the permit', async () => {
+test('when a call succeeds after the default timeout, the node warns once with its duration and `timeoutMs`, and frees its permit', async () => {
   const { site, kind } = await started({ seconds: [90], options: { concurrency: 1 } });
   await site.create(kind, 'k');
   await site.sim.advance(190_000);
@@ -139,7 +145,7 @@ test('the node warns once, with the duration and the option, and frees the permi
   ]);
 });
 
-test('an awaited call shows as running, and a crash repeats it at once', async () => {
+test('a step that waits for its timed-out call is shown as running, and a crash repeats it immediately', async () => {
   const { site, state } = await started({ seconds: [150, 150] });
   await site.sim.advance(170_000);
   expect((await state()).steps).toMatchObject([{ status: 'running', attempt: 2, retryAt: null }]);
@@ -148,7 +154,7 @@ test('an awaited call shows as running, and a crash repeats it at once', async (
   expect((await state()).context.results).toEqual({ write: 3 });
 });
 
-test('a halt keeps a late output', async () => {
+test('an output that arrives after the timeout is stored if the entity then halts, and `retry` uses it', async () => {
   let isFixed = false;
   const { site, kind, log, state } = await started({ seconds: [70] }, () => {
     if (!isFixed) throw new Error('bug');
@@ -160,7 +166,7 @@ test('a halt keeps a late output', async () => {
   expect(log).toEqual(['call 1 at 0', 'output 1 at 100']);
 });
 
-test('a late output is ignored once an operator has resolved the step', async () => {
+test('an output that arrives after the timeout is ignored if an operator has resolved the step', async () => {
   const { site, kind, log } = await started({ seconds: [70] });
   await site.sim.advance(63_600);
   await site.run(site.of(kind).resolve('j', 'write', { output: 9 }));
@@ -172,7 +178,7 @@ test.for([
   [56_600, 'call 1 at 60'],
   [63_600, 'call 1 at 65'],
 ] as const)(
-  'a late call gives its slot of maxAwake to a job created after %i ms',
+  'a job whose call has timed out gives up its `maxAwake` slot to a job that is created after %i ms',
   async ([ms, call]) => {
     const { site, kind, log } = await started({ seconds: [HUNG], maxAwake: 1 });
     await site.sim.advance(ms);
@@ -195,18 +201,21 @@ test.for<[string, Script, string[]]>([
     { seconds: [70], options: { timeoutMs: 60_000 } },
     ['delayed', 'delayed'],
   ],
-])('a step with a late call is running %s', async ([, script, expected]) => {
-  const { site, kind } = await started({ ...script, idleMs: 600_000 });
-  const seen: string[] = [];
-  for (const ms of [63_000, 10_000]) {
-    await site.sim.advance(ms);
-    for (const status of ['queued', 'running', 'delayed'])
-      if (await site.sim.settle(site.of(kind).count({ status }))) seen.push(status);
-  }
-  expect(seen).toEqual(expected);
-});
+])(
+  'a step whose timed-out call has not ended counts as running %s',
+  async ([, script, expected]) => {
+    const { site, kind } = await started({ ...script, idleMs: 600_000 });
+    const seen: string[] = [];
+    for (const ms of [63_000, 10_000]) {
+      await site.sim.advance(ms);
+      for (const status of ['queued', 'running', 'delayed'])
+        if (await site.sim.settle(site.of(kind).count({ status }))) seen.push(status);
+    }
+    expect(seen).toEqual(expected);
+  },
+);
 
-test('a crash during a late call counts no death, and keeps the backoff', async () => {
+test('a crash while a timed-out call is still running is not counted against the entity, and the backoff continues', async () => {
   const options = { minDelayMs: 100_000, maxDelayMs: 100_000 };
   const { site, kind, log } = await started({ seconds: [HUNG], options });
   const { sim } = site;

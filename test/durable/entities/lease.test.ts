@@ -8,8 +8,8 @@ import { createSimulation } from '../../../src/testing/index.ts';
 const HOUR_MS = 3_600_000;
 
 /**
- * One export runs on n1 until the test finishes it. n1 has `leaseMs`. With `hasRival`, a second node
- * with the default lease serves the kind, too.
+ * Starts one export, which runs on n1 until the test finishes it. n1 has the option `leaseMs`. With
+ * `hasRival`, a second node with the default lease also serves the kind.
  */
 async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
   const log: { readonly what: string; readonly atMs: number }[] = [];
@@ -54,7 +54,7 @@ async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
   sim.start();
   await sim.advance(2_000);
   const exports = entities<ReturnType<typeof kindOf>>(sim.node('n1').cluster, { name: 'exports' });
-  // Exports end at once on n2, until a key is assigned to n1.
+  // Exports finish immediately on n2. Keep creating them until a key is assigned to n1.
   let key = '';
   while (log.length === 0 && key.length < 20) {
     key += 'a';
@@ -70,7 +70,7 @@ async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
     events,
     finish: () => finish(),
     state: async () => (await sim.settle(exports.get(key).snapshot()))?.value,
-    /** Runs until the event, and returns the seconds that this took. */
+    /** Runs the simulation until `what` is logged, and returns how many seconds that took. */
     async secondsUntil(what: string) {
       const sinceMs = sim.clock.now();
       await sim.until(() => events().includes(what), { withinMs: 120_000 });
@@ -82,13 +82,13 @@ async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
 const between = (least: number, most: number) =>
   expect.toSatisfy((value: number) => value >= least && value <= most, `${least} to ${most}`);
 
-describe('other nodes honour the lease time of the holder', () => {
+describe("other nodes respect the `leaseMs` of a shard's owner", () => {
   test.each([
     [2_000, 1.5, 3.1],
     [4_000, 3, 5.1],
     [20_000, 19, 21.1],
   ])(
-    'a machine with %i ms loses power, and is taken over after %d to %d s',
+    'a node with a lease of %i ms that loses power is taken over after %d to %d s',
     async (leaseMs, least, most) => {
       const { sim, secondsUntil } = await startExport({ leaseMs });
       sim.kill('n1', { power: false });
@@ -104,7 +104,7 @@ describe('other nodes honour the lease time of the holder', () => {
     expect(await secondsUntil('n2 starts')).toBeLessThan(1);
   });
 
-  test('a stall within the lease keeps the step, although the links time out', {
+  test('a node that freezes for less than its lease keeps running its step, although its links time out', {
     tags: 'slow',
   }, async () => {
     const { sim, events, finish, state } = await startExport({ leaseMs: 40_000 });
@@ -117,7 +117,7 @@ describe('other nodes honour the lease time of the holder', () => {
     expect([events(), await state()]).toEqual([['n1 starts'], 'done']);
   });
 
-  test('an observer that often stalls for two seconds still sees a long lease expire', async () => {
+  test("a node that often freezes for two seconds still notices that another node's long lease has expired", async () => {
     const { sim, events } = await startExport({ leaseMs: 12_000 });
     sim.kill('n1', { power: false });
     for (let round = 0; round < 6; round += 1) {
@@ -130,13 +130,13 @@ describe('other nodes honour the lease time of the holder', () => {
   });
 });
 
-describe('a node without the store', () => {
+describe('a node that cannot reach the store', () => {
   test.each([
     [2_000, 1.25, 1.75],
     [4_000, 2.5, 3.5],
     [20_000, 16.5, 17.5],
   ])(
-    'with %i ms aborts its step after %d to %d s, before another node starts it',
+    'with a lease of %i ms aborts its step after %d to %d s, before another node starts it',
     { tags: 'slow' },
     async (leaseMs, least, most) => {
       const { sim, events, secondsUntil } = await startExport({ leaseMs });
@@ -159,8 +159,10 @@ describe('a node without the store', () => {
     expect([events(), reports]).toEqual([['n1 starts'], ['n1 store.failed', 'n1 store.recovered']]);
   });
 
-  // Each round begins 200 ms later between two renewals.
-  test('keeps its step through silent outages of 1.9 s', { tags: 'slow' }, async () => {
+  // Each outage begins 200 ms later in the interval between two renewals of the lease.
+  test('keeps its step running if the store is silent for 1.9 s at a time', {
+    tags: 'slow',
+  }, async () => {
     const { sim, events } = await startExport();
     for (let round = 0; round < 5; round += 1) {
       sim.store.cut();
@@ -171,7 +173,9 @@ describe('a node without the store', () => {
     expect(events()).toEqual(['n1 starts']);
   });
 
-  test('keeps its step through restarts of 2.2 s', { tags: 'slow' }, async () => {
+  test('keeps its step running if the store restarts for 2.2 s at a time', {
+    tags: 'slow',
+  }, async () => {
     const { sim, events } = await startExport();
     for (let round = 0; round < 10; round += 1) {
       sim.store.restart({ downMs: 2_200 });
@@ -181,7 +185,7 @@ describe('a node without the store', () => {
   });
 });
 
-describe('after a stall that was longer than the lease', () => {
+describe('after a node has been frozen for longer than its lease', () => {
   async function stalled(hasRival: boolean) {
     const started = await startExport({ hasRival });
     started.sim.freeze('n1');
@@ -205,7 +209,7 @@ describe('after a stall that was longer than the lease', () => {
     expect(events()).toEqual(['n1 starts', 'n2 starts', 'n1 aborts']);
   });
 
-  test('the step is aborted within the margin if the store does not answer', async () => {
+  test('the step is aborted after 500 ms if the store does not answer', async () => {
     const { sim, secondsUntil } = await stalled(false);
     sim.store.cut();
     sim.thaw();
@@ -246,7 +250,7 @@ describe('a blocked event loop', () => {
     ]);
   });
 
-  test('is not reported while it is far within the lease', async () => {
+  test('is not reported if it is much shorter than the lease', async () => {
     expect(await reportsAfter(6_250, { leaseMs: 20_000 })).toEqual([]);
   });
 
@@ -257,7 +261,7 @@ describe('a blocked event loop', () => {
   });
 });
 
-describe('beside a node that stores no lease time', () => {
+describe('while the cluster has a node of an earlier release, which does not store its lease time', () => {
   async function besideOlder(leaseMs: number) {
     const started = await startExport({ leaseMs, hasRival: false });
     const { sim } = started;
@@ -267,7 +271,7 @@ describe('beside a node that stores no lease time', () => {
     return { ...started, leave: () => sim.settle(older.end(7, null)) };
   }
 
-  test('the lease time is 4 s, with one warning', async () => {
+  test('a longer `leaseMs` is ignored in favour of 4 s, with one warning', async () => {
     const { sim, reports, secondsUntil } = await besideOlder(20_000);
     expect(reports).toEqual([
       'n1 CHARTMESH_FIXED_LEASE: leaseMs is 20000, but old@10.0.0.9:4369 runs an earlier release of ' +

@@ -6,7 +6,9 @@ import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { Service } from './service.ts';
 import { Site } from './site.ts';
 
-test('a large answer is in the record until its entity sleeps', { tags: 'slow' }, async () => {
+test('a large reply stays in the stored record only until the entity goes to sleep', {
+  tags: 'slow',
+}, async () => {
   const machine = setup({
     types: {} as { events: { readonly type: 'tell' } },
     actions: { tell: reply(() => ({ text: 'x'.repeat(5_000) })) },
@@ -29,7 +31,7 @@ test('a large answer is in the record until its entity sleeps', { tags: 'slow' }
   expect(await bytes()).toBeLessThan(1_000);
 });
 
-test('reusing the id of a running child is reported, and that of a stopped one is not', async () => {
+test('spawning a child with the id of a running child is reported, but reusing the id of a stopped child is not', async () => {
   const spawn = spawnChild('mail', { id: 'mail' });
   const machine = createMachine(
     { on: { add: { actions: spawn }, replace: { actions: [stopChild('mail'), spawn] } } },

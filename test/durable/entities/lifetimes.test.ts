@@ -31,7 +31,7 @@ async function countersWith(options: { readonly onceForMs?: number } = {}) {
   };
 }
 
-test('a reference alone starts nothing', async () => {
+test('`get(key)` alone neither reads nor writes the entity', async () => {
   const { simulation, statements, ref } = await countersWith();
   const ofEntities = () => statements.filter((each) => each === 'read' || each === 'write');
   await simulation.advance(5_000);

@@ -1,4 +1,7 @@
-/** What the web handler gets of entities: ordered states, and asks that check what was read. */
+/**
+ * The interface of entities that the web handler uses: ordered states, and asks that run only if
+ * the state that the handler has read is still current.
+ */
 import * as v from 'valibot';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine, raise, setup } from 'xstate';
@@ -66,7 +69,7 @@ async function start() {
   return { sim, of, live, settle, reasonOf, seen };
 }
 
-describe('an ask with an expectation', () => {
+describe('an ask with the option `expect`', () => {
   test('is refused when an event of the same write has changed a field that was read', {
     tags: 'slow',
   }, async () => {
@@ -83,7 +86,7 @@ describe('an ask with an expectation', () => {
     ]);
   });
 
-  test('can cover the whole state as it was read, with actors and other values in it', async () => {
+  test('can expect the whole state as it was read, including actor references, dates, sets and errors', async () => {
     const { live, settle, reasonOf, seen } = await start();
     const { status, value, context } = seen.state;
     const whole = { life: seen.life, status, value: value as string, wholeContext: context };
@@ -99,13 +102,13 @@ describe('an ask with an expectation', () => {
     [{ context: { owner: undefined } }],
     [{ context: { missing: 1 } }],
     [false as const],
-  ])('fails for %j', async (expected) => {
+  ])('fails with `unexpected` if it expects %j, which does not match', async (expected) => {
     const { live, settle, reasonOf } = await start();
     const asked = live.ask('o-1', { type: 'note' }, { expect: expected });
     expect(await settle(reasonOf(asked))).toBe('unexpected no');
   });
 
-  test('gets the stored answer to its once, whatever it expects by then', async () => {
+  test('gets the stored reply for a repeated `once` key, even if its expectation no longer holds', async () => {
     const { live, settle } = await start();
     const note = (expected: false | object) =>
       settle(live.ask('o-1', { type: 'note' }, { once: 'a', expect: expected }));
@@ -114,7 +117,7 @@ describe('an ask with an expectation', () => {
     expect(answers.map(({ answer }) => answer)).toEqual([1, 1]);
   });
 
-  test('gives the machine its caller after the schema, and returns the new state', async () => {
+  test('adds `by` to the event after schema validation, and returns the new state', async () => {
     const { of, live, settle, seen: before } = await start();
     const { seen } = await settle(live.ask('o-1', { type: 'note' }, { by: 'ann' }));
     expect(seen).toMatchObject({ life: before.life, revision: before.revision + 1, version: 1 });
@@ -132,7 +135,7 @@ describe('an ask with an expectation', () => {
   });
 });
 
-test('a watcher is notified of absence, new deadlines, the end, forget and the next generation', async () => {
+test('a watcher is notified of a missing entity, its creation, a new deadline, its final state, its deletion and its re-creation', async () => {
   const { sim, of, live, settle } = await start();
   const told: string[] = [];
   const lives: string[] = [];
@@ -181,7 +184,7 @@ test('a `by` that is not a string is refused before the event is sent', {
   await expect(asked).rejects.toMatchObject({ code: 'INVALID_ENTITY_OPTION' });
 });
 
-test('a reader gets each `after`, and the 32 other delays that are due first', {
+test('a watcher gets every `after` delay, but only the 32 earliest of the other delayed events', {
   tags: 'slow',
 }, async () => {
   const ids = Array.from({ length: 40 }, (_, at) => `hold-${at}`);

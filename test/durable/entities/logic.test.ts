@@ -28,7 +28,10 @@ const count = assign<{ n: number }, never, undefined, never, never>({
   n: ({ context }) => context.n + 1,
 }) as never;
 
-/** The usual way to wrap a machine. Its type does not know that XState binds the methods. */
+/**
+ * The usual way to wrap a machine. The type of the copy does not show that XState has bound its
+ * methods to the original.
+ */
 function wrapped(machine: AnyStateMachine, methods: Partial<AnyActorLogic>): AnyActorLogic {
   return Object.assign({}, machine, methods);
 }
@@ -47,7 +50,7 @@ const BY_BOTH = [
 describe('a wrapped or edited machine', () => {
   const counter = () => createMachine({ context: { n: 0 }, on: { go: { actions: count } } });
 
-  test('keeps its wrapper', async () => {
+  test('keeps its overridden `transition` when it runs as an entity', async () => {
     const { ask, sleep, state } = await entityOf(ownerOnly(counter()));
     for (const event of BY_BOTH) {
       await ask(event);
@@ -71,7 +74,7 @@ describe('a wrapped or edited machine', () => {
     expect(entity.context).toEqual({ n: 1 });
   });
 
-  test('keeps what was added to its states', async () => {
+  test('keeps the entry actions that were added to its states after `createMachine`', async () => {
     const machine = createMachine({
       context: { n: 0 },
       initial: 'a',
@@ -187,7 +190,7 @@ describe('children', () => {
   });
 });
 
-describe('another copy of XState', () => {
+describe('a machine from another copy of XState', () => {
   const require = createRequire(import.meta.url);
   const dist = join(dirname(require.resolve('xstate/package.json')), 'dist');
   const other: typeof XState = require(join(dist, 'xstate.umd.min.js'));
@@ -221,7 +224,7 @@ describe('another copy of XState', () => {
     expect([plain.value, entity.value]).toEqual(['over', 'over']);
   });
 
-  test('is refused as XState 6 when it is that version', async () => {
+  test('is refused with a message that names XState 6 if it comes from that version', async () => {
     const { serve } = await simulated();
     const asOfSix = (logic: AnyActorLogic) => ({ ...logic, initialTransition: () => [] });
     expect(() => serve('six', asOfSix(createMachine({})))).toThrow("'six' is logic of XState 6");
@@ -232,7 +235,7 @@ describe('another copy of XState', () => {
   });
 });
 
-describe('a loop', () => {
+describe('a loop of transitions', () => {
   const counting = (until: number, options = {}) =>
     createMachine({
       context: { n: 0 },
@@ -258,15 +261,19 @@ describe('a loop', () => {
     ['raise', raising],
     ['two machines', playing(createMachine({ on: { go: { actions: sendParent(GO) } } }))],
     ['a machine and a function', playing(echo)],
-  ])('of %s that never ends throws', { tags: 'slow', timeout: 60_000 }, async (_, machine) => {
-    const { ask } = await entityOf(machine);
-    await expect(ask(GO)).rejects.toMatchObject({
-      reason: 'threw',
-      cause: { name: EndlessLoopError.name },
-    });
-  });
+  ])(
+    'that is made of %s and never ends fails its event with an `EndlessLoopError`',
+    { tags: 'slow', timeout: 60_000 },
+    async (_, machine) => {
+      const { ask } = await entityOf(machine);
+      await expect(ask(GO)).rejects.toMatchObject({
+        reason: 'threw',
+        cause: { name: EndlessLoopError.name },
+      });
+    },
+  );
 
-  test('of 100,000 microsteps passes, since the count restarts for each event', {
+  test('of 100,000 microsteps succeeds for two events in a row, because the limit applies to each event separately', {
     tags: 'slow',
     timeout: 60_000,
   }, async () => {
@@ -310,7 +317,7 @@ describe('actions', () => {
     expect((await state()).context).toEqual({ n: 1 });
   });
 
-  test('an enqueued function is found again if the machine knows it, else reported once', async () => {
+  test("an enqueued function runs again after a crash if it is one of the machine's named actions, and is reported once if it is anonymous", async () => {
     const ran: string[] = [];
     const known = () => void ran.push('known');
     const machine = setup({ actions: { known } }).createMachine({
@@ -340,7 +347,7 @@ describe('actions', () => {
     expect(troubles).toEqual([expect.stringContaining('changes the context in place')]);
   });
 
-  test('an event cannot pose as a failed effect', async () => {
+  test('an outside event of the type `chartmesh.effect.failed` is treated as an ordinary event, not as a failed effect', async () => {
     const machine = createMachine({ context: { n: 0 }, on: { '*': { actions: count } } });
     const { entity } = await bothAfter(machine, [{ type: 'chartmesh.effect.failed', error: 'x' }]);
     expect(entity.context).toEqual({ n: 1 });

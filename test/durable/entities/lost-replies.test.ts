@@ -5,7 +5,7 @@ import { createSimulation, type Simulation } from '../../../src/testing/index.ts
 import { counter } from './machines.ts';
 import { Site, upTo } from './site.ts';
 
-test('an event whose write had no reply before its node left may have been delivered', async () => {
+test("an ask fails with `delivered: 'maybe'` if its owner stops before the store has confirmed the write", async () => {
   const sim: Simulation = createSimulation({
     nodes: 2,
     onLife: ({ name, cluster }) => {
@@ -30,12 +30,12 @@ test('an event whose write had no reply before its node left may have been deliv
 
   sim.store.heal();
   sim.start('n1');
-  // The other node may look for this one only after a while.
+  // It may take a while until the other node tries to reconnect to the restarted one.
   const state = await sim.settle(counters.get('a').snapshot({ timeoutMs: 120_000 }));
   expect(state).toMatchObject({ context: { numbers: [1, 2] } });
 });
 
-test('an event that the only server stored before it crashed may have been delivered', async () => {
+test("an ask fails with `delivered: 'maybe'` if the only serving node crashes right after storing the event", async () => {
   const refusal = new StoreError('closed', 'permission', 'undone');
   const closed = { name: 'closed', open: () => Promise.reject(refusal) };
   const sim: Simulation = createSimulation({

@@ -1,4 +1,4 @@
-/** Children, events and requests that XState would lose silently. */
+/** Warnings about children, events and requests that XState would lose silently. */
 import { describe, expect, test } from 'vitest';
 import {
   assign,
@@ -32,7 +32,7 @@ async function toldBy(config: object, others: Readonly<Record<string, object>> =
   return site.told;
 }
 
-describe('children with one id in one transition', () => {
+describe('children that are started with the same id in one transition', () => {
   const spawn = spawnChild('mail', { id: 'mail' });
   const invoking = { invoke: { src: 'mail', id: 'mail' } };
   const into = (b: object) => ({ initial: 'a', states: { a: { on: { go: 'b' } }, b } });
@@ -46,12 +46,12 @@ describe('children with one id in one transition', () => {
     ['assign', { context: {}, ...onGo(twice) }],
     ['always', into({ entry: spawn, initial: 'x', states: { x: { always: 'y' }, y: invoking } })],
     ['two regions', into({ type: 'parallel', states: { x: invoking, y: invoking } })],
-  ])('are reported for %s', async (_, config) => {
+  ])('are reported when they are started by %s', async (_, config) => {
     const ofEntity = (await toldBy(config)).filter((text) => text.includes('desks/a'));
     expect(ofEntity).toEqual([expect.stringContaining('takes the id "mail" of one')]);
   });
 
-  test('are reported when the stop of the old one removes the new one', async () => {
+  test('are reported when stopping the old child removes the new one from the parent', async () => {
     const old = assign({ old: ({ spawn }) => spawn('mail', { id: 'mail' }) });
     const config = {
       context: {},
@@ -74,7 +74,7 @@ describe('children with one id in one transition', () => {
   });
 });
 
-describe('a sendTo without a target', () => {
+describe('a `sendTo` whose target is undefined', () => {
   const send = (delay?: number) =>
     sendTo(({ context }) => context.peer, { type: 'bill' }, delay ? { delay } : {});
 
@@ -116,7 +116,7 @@ test('a first event of an unknown type is a dead letter if it has fields', async
   expect(site.letters).toEqual(['desks/a payout no_transition']);
 });
 
-describe('a first event for a machine that finishes as soon as it starts', () => {
+describe('when a machine finishes as soon as it starts, the event that creates its entity', () => {
   const machine = machineOf({
     context: {},
     initial: 'open',
@@ -130,7 +130,7 @@ describe('a first event for a machine that finishes as soon as it starts', () =>
     ['ask', { type: 'pay', cents: 500 }, ['desks/a pay finished']],
     ['send', { type: 'begin' }, []],
     ['ask', { type: 'look' }, []],
-  ] as const)('by %s of %j has the dead letters %j', async (call, event, letters) => {
+  ] as const)('sent by %s as %j leaves the dead letters %j', async (call, event, letters) => {
     const site = await Site.start(() => [{ name: 'desks', machine }]);
     void site.get('desks', 'a')[call](event);
     await site.sim.advance(1_000);
@@ -142,7 +142,7 @@ describe('a first event for a machine that finishes as soon as it starts', () =>
   });
 
   test.each([{ type: 'pay' }, { type: 'look', cents: 500 }, { type: 'look' }])(
-    'by an ask of %j with a once creates the entity once, also after its removal',
+    'asked as %j with a `once` key creates the entity only once, even after the entity has expired',
     async (event) => {
       let begun = 0;
       const counting = machineOf({
@@ -171,7 +171,7 @@ describe('a first event for a machine that finishes as soon as it starts', () =>
     [{ once: 'p-1' }, 'closed'],
     [{ once: 'p-1' }, undefined],
   ])(
-    'by an ask with %j and the output %s is a dead letter, also if its node dies after the write',
+    'asked with the options %j (output: %s) becomes a dead letter, even if the node dies after the write',
     async (options, output) => {
       const desks = { name: 'desks', machine: machineOf({ ...machine.config, output }) };
       const site = await Site.start(({ name }) => (name === 'n2' ? [desks] : []), 2);
@@ -185,31 +185,34 @@ describe('a first event for a machine that finishes as soon as it starts', () =>
     },
   );
 
-  test.each(['pay', 'look'])('by an askEntity of %s leads to onError', async (type) => {
-    const src = askEntity('desks', type);
-    const asker = machineOf({
-      initial: 'new',
-      states: {
-        new: { on: { go: 'asking' } },
-        asking: { invoke: { src, input: { key: 'a' }, onDone: 'paid', onError: 'failed' } },
-        paid: {},
-        failed: {},
-      },
-    });
-    const site = await Site.start(() => [
-      { name: 'desks', machine },
-      { name: 'orders', machine: asker },
-    ]);
-    await site.outcome(site.get('orders', 'o').ask({ type: 'go' }));
-    await site.sim.advance(1_000);
-    expect(await site.outcome(site.get('orders', 'o').snapshot())).toMatchObject({
-      value: 'failed',
-    });
-    expect(site.letters).toEqual([`desks/a ${type} finished`]);
-  });
+  test.each(['pay', 'look'])(
+    "leads to the caller's onError if `askEntity` sends it with the type %s",
+    async (type) => {
+      const src = askEntity('desks', type);
+      const asker = machineOf({
+        initial: 'new',
+        states: {
+          new: { on: { go: 'asking' } },
+          asking: { invoke: { src, input: { key: 'a' }, onDone: 'paid', onError: 'failed' } },
+          paid: {},
+          failed: {},
+        },
+      });
+      const site = await Site.start(() => [
+        { name: 'desks', machine },
+        { name: 'orders', machine: asker },
+      ]);
+      await site.outcome(site.get('orders', 'o').ask({ type: 'go' }));
+      await site.sim.advance(1_000);
+      expect(await site.outcome(site.get('orders', 'o').snapshot())).toMatchObject({
+        value: 'failed',
+      });
+      expect(site.letters).toEqual([`desks/a ${type} finished`]);
+    },
+  );
 });
 
-describe('the replyTo of an askEntity in a field of another name', () => {
+describe('the `replyTo` of an `askEntity` that is forwarded in a field of another name', () => {
   const asker = { ...onGo(), invoke: { src: 'ask', input: { key: 'm' }, onError: {} } };
   const pass = (kind: string, from: string, as: string) =>
     enqueueActions(({ enqueue, event }) => {
@@ -243,11 +246,14 @@ describe('the replyTo of an askEntity in a field of another name', () => {
     ['finishes', later('end', keep), 1],
     ['drops it, and has answered', later(drop, keep, answer), 0],
     ['finishes, and has answered', later('end', keep, answer), 0],
-  ])('is tracked across a sleep, after which the entity %s', async (_, last, count) => {
-    expect(await toldBy(asker, { middle, last })).toEqual(
-      Array(count).fill(expect.stringContaining('came in a field of another name')),
-    );
-  });
+  ])(
+    'is still checked for a missing reply after a sleep, when the entity %s',
+    async (_, last, count) => {
+      expect(await toldBy(asker, { middle, last })).toEqual(
+        Array(count).fill(expect.stringContaining('came in a field of another name')),
+      );
+    },
+  );
 
   test('is not reported when it was answered before it was forwarded', async () => {
     const answering = taking(

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** More creations or posts in one tick than a window holds. */
+/** More creations or posts in one tick than a node allows to be in flight at the same time. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
@@ -70,20 +70,20 @@ describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o',
     expect((await sim.settle(note.snapshot()))?.context).toEqual({ n: 550, isMarked: true });
   });
 
-  test('fails after ten seconds of an outage, with `no` for the unsent calls', async () => {
+  test("fails after ten seconds of a store outage, with `delivered: 'no'` for the calls that were not sent", async () => {
     const { sim, outcomes, burst } = await start();
     sim.store.cut();
     void burst(1_100, options);
     await sim.advance(9_000);
     expect(outcomes).toEqual({});
     await sim.advance(1_100);
-    // An owner that cannot read an entity knows that it has not created it.
+    // If the owner could not even read an entity, it is certain that it has not created it.
     expect(outcomes).toEqual(
       options.wait ? { 'timeout no': 1_100 } : { 'timeout maybe': 500, 'timeout no': 600 },
     );
   });
 
-  test('is stored although its own tick takes longer than the timeout', async () => {
+  test('is stored even if the tick that makes the calls takes longer than their timeout', async () => {
     const { sim, outcomes, burst } = await start();
     const calls = burst(600, options);
     sim.freeze('n1');
@@ -93,13 +93,13 @@ describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o',
     expect(outcomes).toEqual({ stored: 600 });
   });
 
-  test('is stored if the node stops at once', async () => {
+  test('is stored even if the node is stopped in the same tick', async () => {
     const { sim, cluster, outcomes, burst } = await start({ latencyMs: 100 });
     await sim.settle(Promise.all([burst(1_100, options), cluster.stop()]));
     expect(outcomes).toEqual({ stored: 1_100 });
   });
 
-  test('delays a stop in an outage by two seconds, and fails with `no` if unsent', async () => {
+  test("delays a stop during a store outage by two seconds, and its unsent calls fail with `delivered: 'no'`", async () => {
     const stopAfter = async (size: number, delayMs = 0) => {
       const { sim, cluster, outcomes, burst } = await start();
       sim.store.cut();
@@ -116,14 +116,19 @@ describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o',
     expect(large.unsent).toBeGreaterThanOrEqual(600);
   });
 
-  test.each([1, 20])('over %i kinds that are still starting is stored slowly', async (count) => {
-    const { sim, cluster } = await start({ latencyMs: 100 });
-    slowDown(sim.clock, options.wait ? 'write' : 'post');
-    const kinds = upTo(count).map((n) => entities(cluster, defineKind({ name: `k${n}`, machine })));
-    const calls = upTo(1_500).map((n) => kinds[n % count]?.create(`k${n}`, { n }, options));
-    const outcomes = await sim.settle(Promise.allSettled(calls));
-    expect(outcomes.filter(({ status }) => status === 'fulfilled').length).toBe(1_500);
-  });
+  test.each([1, 20])(
+    'is stored completely by a slow store, when it is spread over %i kinds that are still starting',
+    async (count) => {
+      const { sim, cluster } = await start({ latencyMs: 100 });
+      slowDown(sim.clock, options.wait ? 'write' : 'post');
+      const kinds = upTo(count).map((n) =>
+        entities(cluster, defineKind({ name: `k${n}`, machine })),
+      );
+      const calls = upTo(1_500).map((n) => kinds[n % count]?.create(`k${n}`, { n }, options));
+      const outcomes = await sim.settle(Promise.allSettled(calls));
+      expect(outcomes.filter(({ status }) => status === 'fulfilled').length).toBe(1_500);
+    },
+  );
 
   test('is stored by a slow store, although that takes over ten seconds', async () => {
     const { sim, outcomes, burst } = await start();

@@ -1,4 +1,6 @@
-/** Parents with many children: unloading them, and the warning. */
+/**
+ * Parents with many children: the cost of unloading them, and the warning about too many children.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine, enqueueActions, StateMachine, setup } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
@@ -45,10 +47,11 @@ test('unloading a parent keeps all its children', async () => {
   expect((await sim.settle(parents.get('a').snapshot()))?.questions).toHaveLength(100);
 });
 
-test('unloading a parent copies a number of children that is linear in their count', async () => {
+test('the work of unloading a parent grows linearly, not quadratically, with the number of its children', async () => {
   const { transition } = StateMachine.prototype;
   let copied = 0;
-  // A method keeps the name by which a machine is known to be XState's own.
+  // Method syntax keeps the function's name, by which chartmesh recognizes XState's own
+  // `transition`.
   Object.assign(StateMachine.prototype, {
     transition(...given: Parameters<typeof transition>) {
       const [{ children }, { type }] = given;
@@ -63,7 +66,7 @@ test('unloading a parent copies a number of children that is linear in their cou
   await create('a', 'ship', 160);
   await sim.advance(5_000);
   expect(copied).toBeGreaterThanOrEqual(160);
-  // One transition for all would make 12,880 copies.
+  // Stopping all children in one transition would make 12,880 copies.
   expect(copied).toBeLessThan(160 * 20);
 });
 
@@ -86,7 +89,7 @@ test('a node warns once of more than 1,000 children', { tags: 'slow' }, async ()
   ]);
 });
 
-test('finished children that stay in the record are not called running', {
+test('the warning about over 1,000 children suggests `stopChild` if they have finished but are still in the record', {
   tags: 'slow',
 }, async () => {
   const { create, warnings } = await startParents();

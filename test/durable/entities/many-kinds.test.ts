@@ -1,5 +1,5 @@
 // @module-tag slow
-/** Deploys in virtual time, with a store that is 2 ms away. */
+/** Deploys of nodes with many kinds, in virtual time, with a round trip of 2 ms to the store. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type AnyStateMachine, createMachine } from 'xstate';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
@@ -87,7 +87,7 @@ test('a stop hands over 100 kinds in time if each statement takes half a second'
   expect(sim.clock.now() - from).toBeLessThan(8_000);
 }, 120_000);
 
-test('kinds with a backlog under perNode share the statements of a join', async () => {
+test('when a node joins, kinds with a backlog under a `perNode` limit are handed over together in few statements', async () => {
   const options = { limit: limit('cpu', { perNode: 1 }), timeoutMs: 600_000 };
   const logic = sequence()
     .step('run', () => new Promise(() => {}), options)
@@ -122,13 +122,13 @@ test('shards with loaded entities move first', async () => {
   );
 });
 
-test('the counts of all kinds read the lag of feeds once', async () => {
+test('counting the entities of all kinds queries the lag of feeds only once', async () => {
   const { sim, store } = await startKinds(5, { nodes: 1 });
   await sim.settle(new InventoryReader(sim.node('n1').cluster).counts());
   expect(store.feedLags).toBe(1);
 });
 
-test('the counts of all kinds, as for ls and doctor, do not search their queues', async () => {
+test('counting the entities of all kinds, as `ls` and `doctor` do, does not search their queues', async () => {
   const logic = sequence()
     .sleep('due', 60_000)
     .step('send', async () => {})

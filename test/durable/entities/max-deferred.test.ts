@@ -113,7 +113,8 @@ async function start(first: Options = { maxDeferred: 1_000 }, seed = 1) {
         };
         return session;
       };
-      // The wrapper forwards nothing but `open`, as those written for the first release do.
+      // The wrapper forwards only `open`, like store wrappers that were written for the first
+      // release.
       entities(cluster, deskKind(clock, options), { store: { name: 'memory', open } });
     },
   });
@@ -149,7 +150,7 @@ async function start(first: Options = { maxDeferred: 1_000 }, seed = 1) {
       const { body } = await sim.settle(session.read(name));
       return body && new EnvelopeCodec().formatOf(body);
     },
-    /** The most deferred and refused events that any record has held. */
+    /** The largest number of deferred and refused events that any written record has contained. */
     mostInRecord() {
       const all = writes.map(({ body }) => (body ? recordOf(body).deferred : undefined));
       return Math.max(...all.map((each) => (each ? each.waiting.length + each.refused.length : 0)));
@@ -166,7 +167,7 @@ async function start(first: Options = { maxDeferred: 1_000 }, seed = 1) {
 const refused = (from: number, to: number, reason: string) =>
   range(from, to).map((n) => `${n} ${reason}`);
 
-describe('a burst', { tags: 'slow' }, () => {
+describe('a burst of deferred events', { tags: 'slow' }, () => {
   test('waits in the store, lets other events pass, and runs in order', async () => {
     const { post, log, snapshot, format, queues, letters, troubles, mostInRecord } = await start();
     await post(...events('a', 0, 100));
@@ -195,7 +196,7 @@ describe('a burst', { tags: 'slow' }, () => {
     expect([await log(), (await snapshot())?.overflow]).toEqual([range(120, 160), { a: 20 }]);
   });
 
-  test('runs before a delay', async () => {
+  test('runs before a timer of the state that ends the deferral', async () => {
     const { post, log } = await start();
     await post(...events('a', 0, 150), { type: 'timed' });
     expect(await log()).toEqual([...range(0, 150), 'delay']);
@@ -226,7 +227,7 @@ describe('a burst', { tags: 'slow' }, () => {
     expect(await letters()).toEqual(['4 too_many_deferred']);
   });
 
-  test('answers the request of another entity in its turn', async () => {
+  test('answers a request from another entity in its order of arrival', async () => {
     const { sim, desks, post, log, troubles } = await start();
     await post(...events('a', 0, 120));
     await sim.settle(desks.get('asker').post({ type: 'query' }));
@@ -235,7 +236,7 @@ describe('a burst', { tags: 'slow' }, () => {
     expect([await log('asker'), troubles]).toEqual([['after 120'], []]);
   });
 
-  test('is no feed and no unserved kind', async () => {
+  test('is not mistaken for a lagging feed or an unserved kind while it waits in the store', async () => {
     const { sim, session, post, troubles } = await start();
     await post(...events('a', 0, 110));
     await sim.advance(120_000);
@@ -245,7 +246,7 @@ describe('a burst', { tags: 'slow' }, () => {
   });
 });
 
-describe('the limit', { tags: 'slow' }, () => {
+describe('the `maxDeferred` limit', { tags: 'slow' }, () => {
   test.for([5, 120])('of %i refuses further posts', async (maxDeferred) => {
     const { sim, desks, post, letters } = await start({ maxDeferred });
     await post(...events('a', 0, maxDeferred + 1));
@@ -254,7 +255,7 @@ describe('the limit', { tags: 'slow' }, () => {
     expect(letter?.error).toContain(`and maxDeferred is ${maxDeferred}`);
   });
 
-  test('refuses a call that would have to wait in the store', async () => {
+  test('refuses an ask that would have to be deferred in the store instead of in the record', async () => {
     const { sim, desk, post } = await start();
     await post(...events('a', 0, 101));
     await expect(sim.settle(desk.ask({ type: 'b' }))).rejects.toMatchObject({
@@ -274,7 +275,7 @@ describe('the limit', { tags: 'slow' }, () => {
   });
 });
 
-describe('queued events', { tags: 'slow' }, () => {
+describe('deferred events that wait in the store', { tags: 'slow' }, () => {
   test('without a transition become dead letters, and do not pile up in the record', async () => {
     const { post, letters, queues, mostInRecord } = await start();
     await post(...events('a', 0, 300), { type: 'deaf' });
@@ -298,7 +299,7 @@ describe('queued events', { tags: 'slow' }, () => {
     expect([await log(), await letters()]).toEqual([[], []]);
   });
 
-  test('are deleted by `forget`, and a waiting entity learns it', async () => {
+  test('are deleted by `forget`, and an entity whose request was among them gets the error `forgotten`', async () => {
     const { sim, desks, post, log, letters, queues } = await start();
     await post(...events('a', 0, 400));
     await post(...events('b', 0, 16));
@@ -324,7 +325,7 @@ describe('queued events', { tags: 'slow' }, () => {
   test('of an earlier entity with the key become dead letters', async () => {
     const { sim, session, writes, post, log, letters, crash } = await start();
     await post(...events('a', 0, 105));
-    // Delete only the record, as a node does that cannot read it.
+    // Delete only the record, as a node would if it could not read the record.
     const { kind, key, shard, life, tag, columns } = writes.at(-1) ?? fail();
     const removal = { kind, key, shard, life, was: tag, tag: 1, body: null, due: null, once: [] };
     expect(await sim.settle(session.write({ ...removal, columns }))).toBe(true);
@@ -345,7 +346,7 @@ describe('queued events', { tags: 'slow' }, () => {
     expect([await log(), await letters()]).toEqual([range(0, 130), ['-1 too_many_deferred']]);
   });
 
-  test('go on by themselves after a crash between two pages', async () => {
+  test('keep running without a further call if the node crashes between two pages of them', async () => {
     const { sim, session, control, post, queues, log, crash } = await start();
     await post(...events('a', 0, 150));
     control.isLost = ({ queue }) => queue !== undefined;
@@ -358,7 +359,7 @@ describe('queued events', { tags: 'slow' }, () => {
   });
 
   test.for([1, 2])(
-    'run once and in order through lost replies and crashes, seed %i',
+    'run once and in order despite lost replies and crashes (seed %i)',
     async (seed) => {
       const { sim, post, log, letters, queues, crash } = await start(undefined, seed);
       await post(...range(0, 200).map((n) => ({ type: n % 4 === 0 ? 'a' : 'job', n })));

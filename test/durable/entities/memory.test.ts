@@ -46,7 +46,7 @@ test('beyond entityCacheBytes the least recently used idle entities are evicted'
   ]);
 });
 
-test('the budget never holds back work, and an evicted entity keeps its delay', async () => {
+test('a tiny `entityCacheBytes` does not hold back work, and an evicted entity still retries its step on time', async () => {
   const { sim, attempts, create, jobs } = await startJobs(
     ({ attempt, takes }) => (attempt === 1 ? Promise.reject(new Error('503')) : takes(1_000)),
     { config: { entityCacheBytes: 1 } },
@@ -56,7 +56,7 @@ test('the budget never holds back work, and an evicted entity keeps its delay', 
   expect([attempts.length, await sim.settle(jobs().count({ in: 'done' }))]).toEqual([40, 20]);
 });
 
-test('the receipts of callers that never return expire while their entity sleeps', {
+test('the stored replies for callers that have crashed expire, so the record of a sleeping entity does not grow', {
   tags: 'slow',
 }, async () => {
   const machine = createMachine({ on: { get: { actions: reply(() => 'x'.repeat(1_000)) } } });

@@ -86,7 +86,7 @@ async function begin({ isJammed }: Reader = { isJammed: () => false }) {
     store,
     writers: service.of<ReturnType<typeof writerMachine>>('writers'),
     readers: service.of<ReturnType<typeof readerMachine>>('readers'),
-    /** When the entity has to run by itself, and the bytes of its record. */
+    /** Returns when the entity is next due to wake, and the size of its record in bytes. */
     rowOf: async (kind: string, key: string) => {
       const name = { kind, key, shard: shardOf(key), life: 0 };
       const { body } = await simulation.settle(session.read({ ...name, was: null }));
@@ -96,7 +96,7 @@ async function begin({ isJammed }: Reader = { isJammed: () => false }) {
   };
 }
 
-test('a message that the receiver refuses leaves the record of its sender', {
+test('a refused message neither blocks the next one nor leaves its sender with pending work', {
   tags: 'slow',
 }, async () => {
   const { simulation, writers, readers, rowOf } = await begin();
@@ -123,11 +123,11 @@ test('the record of a receiver does not grow with processed messages', {
     return (await rowOf('readers', 'one')).bytes;
   };
   const few = await bytesAfter(3);
-  // In less time than a message may be in flight.
+  // These rounds take less time than a message is allowed to be in flight.
   expect(await bytesAfter(10)).toBeLessThan(few + 500);
 });
 
-test('a halted receiver gets its messages in order, whenever `retry` comes', {
+test('a halted receiver gets its messages in order, even if `retry` comes while it is being loaded', {
   tags: 'slow',
 }, async () => {
   let isJammed = true;

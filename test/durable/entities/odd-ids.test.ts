@@ -1,4 +1,4 @@
-/** Ids and references that XState accepts, also after a sleep. */
+/** Unusual ids and references that XState accepts still work after the entity has slept. */
 import { expect, test } from 'vitest';
 import { assign, cancel, createMachine, raise, sendParent, stopChild } from 'xstate';
 import { Site } from './site.ts';
@@ -16,7 +16,7 @@ test.each([
   ['a spawned child with a number as its id', { entry: spawning }, [], 1],
   ['an invoke with a number as its id', { invoke: { src: 'child', id: ONE } }, [], 1],
   ['the stop of a child that is stopped already', { entry: spawning }, [stopping], 0],
-])('%s survives a sleep', async (_, start, actions, count) => {
+])('%s still works after the entity has slept', async (_, start, actions, count) => {
   const config: object = {
     ...start,
     context: { count: 0 },

@@ -10,7 +10,7 @@ afterEach(() => {
 });
 
 test.each([true, false])(
-  'event, forget, event leaves the last event; awake: %s',
+  'after an event, a `forget` and a second event, the entity contains only the second event (awake at first: %s)',
   async (isAwake) => {
     const site = await Site.start(lists, 2);
     const ref = site.get('lists', 'a');
@@ -30,19 +30,22 @@ test.each([
     (site: Site) => site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'late' }),
     ['new'],
   ],
-])('%s whose reply is lost does not run again in the next generation', async (_, call, seen) => {
-  const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
-  await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
-  site.sim.cut('n1', 'n2', { oneWay: true });
-  const called = call(site);
-  await site.sim.advance(200);
-  await site.outcome(site.of('lists').forget('a'));
-  await site.outcome(site.get('lists', 'a').ask({ type: 'add', n: 'new' }));
-  site.sim.heal();
-  site.sim.resetLinks('n1', 'n2');
-  expect(await site.outcome(called)).toBeUndefined();
-  expect(await site.context('lists', 'a')).toEqual({ seen });
-});
+])(
+  '%s whose reply is lost does not run again after the entity has been re-created',
+  async (_, call, seen) => {
+    const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
+    await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
+    site.sim.cut('n1', 'n2', { oneWay: true });
+    const called = call(site);
+    await site.sim.advance(200);
+    await site.outcome(site.of('lists').forget('a'));
+    await site.outcome(site.get('lists', 'a').ask({ type: 'add', n: 'new' }));
+    site.sim.heal();
+    site.sim.resetLinks('n1', 'n2');
+    expect(await site.outcome(called)).toBeUndefined();
+    expect(await site.context('lists', 'a')).toEqual({ seen });
+  },
+);
 
 test.each([
   ['look', { reason: 'forgotten', delivered: 'yes' }],
@@ -67,7 +70,7 @@ test('a machine that finishes at its start gives each ask its output', async () 
   expect([await ask(), await ask()]).toEqual([7, 7]);
 });
 
-test('a forget erases the stored replies of a generation that forgetAfterMs has ended', async () => {
+test('`forget` erases the stored `once` replies of an entity that `forgetAfterMs` has already deleted', async () => {
   const site = await Site.start(() => [{ name: 'lists', machine: list, forgetAfterMs: 1_000 }]);
   const ref = site.get('lists', 'a');
   const look = () => site.outcome(ref.ask({ type: 'look' }, { once: 'look' }));
@@ -81,7 +84,7 @@ test('a forget erases the stored replies of a generation that forgetAfterMs has 
   expect(await look()).toBeUndefined();
 });
 
-test('after a crash, the root does not get the event for a callback that has ended', async () => {
+test('after a crash, an event for a callback actor that has ended is not delivered to the root machine instead', async () => {
   const line = fromCallback(() => {});
   const machine = setup({ actors: { line } }).createMachine({
     initial: 'online',
@@ -104,7 +107,7 @@ test('after a crash, the root does not get the event for a callback that has end
   expect(await site.outcome(site.get('lines', 'a').snapshot())).toMatchObject({ value: 'offline' });
 });
 
-test('watchers are notified of a forget, even if the next generation has begun by then', async () => {
+test('watchers are notified of a `forget`, even if the entity is re-created immediately', async () => {
   const site = await Site.start(lists, 2);
   const ref = site.get('lists', 'a');
   const heard: unknown[] = [];
@@ -187,7 +190,7 @@ test.each(['ask', 'forget'])(
   },
 );
 
-test('an overdue delay answers a pending request with an object', async () => {
+test('a timer can answer an ask that has timed out, and a repeat of its `once` key gets that answer', async () => {
   const machine = createMachine({
     context: { asker: null },
     on: { request: { actions: assign({ asker: ({ event }) => event.replyTo }) } },
@@ -206,23 +209,26 @@ test('an overdue delay answers a pending request with an object', async () => {
 test.each([
   [-5, 'rang'],
   [Number.POSITIVE_INFINITY, 'waiting'],
-])('after a delay of %d ms the entity is %s, and its neighbour is served', async (ms, value) => {
-  const machine = setup({ delays: { odd: ms } }).createMachine({
-    on: { go: {} },
-    initial: 'waiting',
-    states: { waiting: { after: { odd: 'rang' } }, rang: {} },
-  });
-  const site = await Site.start(() => [...lists(), { name: 'waits', machine }]);
-  const asks = [
-    site.get('waits', 'w').ask({ type: 'go' }),
-    site.get('lists', 'a').ask({ type: 'look' }),
-  ];
-  expect(await site.outcome(Promise.all(asks))).toEqual([undefined, []]);
-  await site.sim.advance(100);
-  expect(await site.outcome(site.get('waits', 'w').snapshot())).toMatchObject({ value });
-});
+])(
+  'with a delay of %d ms the entity is in the state %s, and other entities are still served',
+  async (ms, value) => {
+    const machine = setup({ delays: { odd: ms } }).createMachine({
+      on: { go: {} },
+      initial: 'waiting',
+      states: { waiting: { after: { odd: 'rang' } }, rang: {} },
+    });
+    const site = await Site.start(() => [...lists(), { name: 'waits', machine }]);
+    const asks = [
+      site.get('waits', 'w').ask({ type: 'go' }),
+      site.get('lists', 'a').ask({ type: 'look' }),
+    ];
+    expect(await site.outcome(Promise.all(asks))).toEqual([undefined, []]);
+    await site.sim.advance(100);
+    expect(await site.outcome(site.get('waits', 'w').snapshot())).toMatchObject({ value });
+  },
+);
 
-test('a halt is stored and reported once across restarts, whatever its message, and is in snapshots', async () => {
+test('a halt whose error has invalid characters is stored, is reported once across restarts, and is shown in snapshots', async () => {
   let calls = 0;
   const charge = fromPromise(async () => {
     calls += 1;
@@ -288,7 +294,7 @@ test.each([
   expect(await site.context('lists', 'a')).toBeUndefined();
 });
 
-test('a stored event without an answer is not retryable, and its error says where replyTo is', async () => {
+test('an ask whose event is stored but never answered is not retryable, and its error says where the context holds the `replyTo`', async () => {
   const machine = createMachine({
     on: { submit: { actions: assign(({ event }) => ({ form: event })) } },
   });
@@ -302,7 +308,7 @@ test('a stored event without an answer is not retryable, and its error says wher
 });
 
 test.each([false, true])(
-  'skip fires each delay at its time; with running code: %s',
+  "the simulation's `skip` fires each timer at its due time (with a running invocation: %s)",
   async (hasCode) => {
     const DAY = 86_400_000;
     const rang: number[] = [];
@@ -338,7 +344,7 @@ test.each([
   ['after a sleep', 100, {}],
   ['with once', 100, { once: 'first' }],
 ])(
-  'a refused call whose reply is lost does not run after a later one %s',
+  'a refused ask whose reply is lost stays refused when it is resent, although a later event has made it acceptable (%s)',
   async (_, pauseMs, options) => {
     const door = createMachine({
       initial: 'shut',
@@ -367,7 +373,7 @@ test.each([
   },
 );
 
-test('a stop stores the sends before it', async () => {
+test('events that were sent just before the node stops are stored', async () => {
   const site = await Site.start(lists);
   for (const n of [1, 2, 3]) site.get('lists', 'a').send({ type: 'add', n });
   site.sim.stop('n1');

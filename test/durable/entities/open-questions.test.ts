@@ -43,7 +43,7 @@ function startWithPorters(): Promise<Service> {
   });
 }
 
-test('the next message arrives although the previous one has thrown', async () => {
+test('a pending forwarded request is still answered after another message to its receiver has thrown', async () => {
   const service = await startWithPorters();
   const { simulation } = service;
   const porter = service.of<ReturnType<typeof porterFor>>('porters').get('p');
@@ -55,7 +55,7 @@ test('the next message arrives although the previous one has thrown', async () =
   expect(await simulation.settle(answer, { withinMs: 1_000 })).toEqual({ type: 'answered' });
 });
 
-test('events flow beside a pending request after a store read for `snapshot()` fails', async () => {
+test('an entity with a pending request keeps running events after a store read for `snapshot()` has failed', async () => {
   let losses = 0;
   const service = await Service.start({
     nodes: ['n1'],
@@ -72,7 +72,7 @@ test('events flow beside a pending request after a store read for `snapshot()` f
   expect(await simulation.settle(answer, { withinMs: 1_000 })).toEqual({ type: 'answered' });
 });
 
-test('no key shares the channel of messages to another key', async () => {
+test('an entity with the key "a from 1" does not collide with the channel of messages from entity 1 to the key "a"', async () => {
   const service = await startWithPorters();
   const { simulation } = service;
   service.of('porters').get('p').send({ type: 'keep' });

@@ -40,13 +40,13 @@ test('`fromTransition` defines entities that get an input, sleep and migrate', a
   expect(await count()).toEqual({ name: 'A', count: 6, isOld: true });
 });
 
-test('singletons may not take all slots of maxAwake', async () => {
+test('a kind is refused if its `keepAwake` keys would take all slots of `maxAwake`', async () => {
   const { sim } = await Site.start(() => []);
   const kind = { name: 'lists', machine: list, store: sim.store, keepAwake: ['a'], maxAwake: 1 };
   expect(() => entities(sim.node('n1').cluster, kind)).toThrow('maxAwake must be above');
 });
 
-test('an entity that is kept awake starts by itself, runs once, and resumes elsewhere', {
+test('an entity in `keepAwake` starts by itself, runs on one node only, and resumes on another node after a crash', {
   tags: 'slow',
 }, async () => {
   const started: string[] = [];

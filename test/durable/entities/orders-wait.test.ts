@@ -30,7 +30,7 @@ async function shop() {
   return { simulation: service.simulation, orders, log, writes };
 }
 
-test('a restart is answered only when the invocation has begun again', async () => {
+test('`retry` with `restart` resolves only when the invocation has started again, even if writes fail first', async () => {
   const { simulation, orders, log, writes } = await shop();
   await simulation.settle(orders().get('a').ask({ type: 'pay' }));
   await simulation.advance(100);
@@ -49,7 +49,7 @@ test('the actions of a stored event run before a forget, also after a failed wri
   await simulation.advance(100);
   simulation.kill('n1', { power: false });
   expect(log).toEqual([]);
-  // The first write of the next process counts its attempt.
+  // The first write of the next process increments the entity's count of attempts.
   writes.push({ ...FINE, replyMs: 500 }, REFUSED);
   simulation.start('n1');
   await simulation.settle(orders('n1').forget('a'));
@@ -91,7 +91,7 @@ async function busyShop() {
   return { simulation, restart, charges, reminders };
 }
 
-test('a restart of a busy entity ends, and repeats no action', async () => {
+test('`retry` with `restart` completes in an entity that gets events continuously, and repeats no action', async () => {
   const { simulation, restart, charges, reminders } = await busyShop();
   expect(await restart(1_000)).toBe(true);
   expect(charges).toEqual(['charge', 'charge']);

@@ -35,7 +35,7 @@ async function start() {
 }
 
 test.each(['n1', 'n3'])(
-  'a post of %s runs at once, with its `by` in the history',
+  'a post from the node %s runs immediately, with its `by` in the history',
   { tags: 'slow' },
   async (node) => {
     const { sim, on, tab, items } = await start();
@@ -47,7 +47,7 @@ test.each(['n1', 'n3'])(
 );
 
 test.each(['n1', 'n3'])(
-  'posts of %s run once and in order while the store is unreliable',
+  'posts from the node %s run once and in order while the store is unreliable',
   { tags: 'slow' },
   async (node) => {
     const { sim, on, items } = await start();
@@ -60,7 +60,9 @@ test.each(['n1', 'n3'])(
   },
 );
 
-test('a post while no node serves runs when one does', { tags: 'slow' }, async () => {
+test('a post that is made while no node serves its kind runs when a node starts', {
+  tags: 'slow',
+}, async () => {
   const { sim, tab, items } = await start();
   sim.kill(['n1', 'n2']);
   await sim.advance(15_000);
@@ -131,7 +133,7 @@ test('a post for a kind that was never served is not stored', { tags: 'slow' }, 
 });
 
 test.each(['n1', 'n3'])(
-  'a post of %s without a reply is safe to retry only with `once`',
+  'a post from the node %s that times out is marked retryable only if it has a `once` key',
   async (node) => {
     const { sim, on, outcome } = await start();
     await sim.settle(on(node).get('a').post({ type: 'add', n: 0 }));

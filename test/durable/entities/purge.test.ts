@@ -36,7 +36,7 @@ async function haltedWith(posts: number): Promise<Site> {
   return site;
 }
 
-test('without `purge`, waiting posts are the first events of the key', async () => {
+test('after `forget` without `purge`, the posts that were waiting run in a new entity with the same key', async () => {
   const site = await haltedWith(2);
   await site.outcome(site.of('lists').forget('a'));
   await site.sim.advance(3_000);
@@ -44,7 +44,7 @@ test('without `purge`, waiting posts are the first events of the key', async () 
 });
 
 test.each([2, 300])(
-  '`purge` drops %i waiting posts, and no later one',
+  '`forget` with `purge` drops %i waiting posts, but not a later post',
   { tags: 'slow' },
   async (posts) => {
     const site = await haltedWith(posts);

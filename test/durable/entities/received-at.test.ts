@@ -31,8 +31,8 @@ async function started() {
   return { site, post, ages: async () => (await site.snapshot(bids, 'b')).context.ages };
 }
 
-describe('the age of an event in minutes', { tags: 'slow' }, () => {
-  test('is the downtime for a post, and 0 for an ask', async () => {
+describe('the time since `receivedAt()`', { tags: 'slow' }, () => {
+  test('is the downtime for a post that waited for a node, and zero for an ask', async () => {
     const { site, post, ages } = await started();
     site.kinds = [];
     await site.crash();

@@ -23,7 +23,10 @@ export async function serveOrders(store: EntityStore) {
     const body = `return (async () => {${block.replace(/^import .*$/gm, '')}})()`;
     return new Function(...Object.keys(scope), body)(...Object.values(scope));
   };
-  /** The last post proves that no earlier one is still pending. */
+  /**
+   * Checks how often `settled` has run. A last post is sent first, whose refusal proves that no
+   * earlier post is still pending.
+   */
   const expectSettled = async (times: number) => {
     await orders.get('o-17').post({ type: 'last' });
     await expect.poll(() => orders.discard({ key: 'o-17' })).toBe(1);

@@ -12,7 +12,7 @@ const NEXT = { type: 'next' } as const;
 test('monitors and `snapshots$` continue while the entity sleeps and moves', {
   tags: 'slow',
 }, async () => {
-  /** The nodes that have started the machine, in their order: each start has another `self`. */
+  /** The nodes that have started the machine, in order. Each start has a different `self`. */
   const starts = new Map<object, string>();
   const service = await Service.start({
     nodes: ['n1', 'n2'],

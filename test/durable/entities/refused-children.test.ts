@@ -47,7 +47,9 @@ async function shop({
   };
 }
 
-describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
+describe('a parent that has halted because its child could not be created', {
+  tags: 'slow',
+}, () => {
   test('halts again after each retry, until the cause is fixed', async () => {
     const { site, orders, fix, retry, halted, parcel } = await shop();
     await site.create(orders, 'o');
@@ -60,7 +62,7 @@ describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
     expect([await halted(), (await parcel()).parent]).toEqual([undefined, 'orders/o']);
   });
 
-  test('names a taken key and the remedy, which works', async () => {
+  test('reports a key that is in use, and recovers after the suggested `forget` and a `retry`', async () => {
     const { site, orders, parcels, fix, retry, halted, parcel } = await shop();
     fix();
     await site.create(parcels, 'p');
@@ -71,7 +73,7 @@ describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
     expect([await halted(), (await parcel()).parent]).toEqual([undefined, 'orders/o']);
   });
 
-  test('repeats a forwarded cancel with the creation', async () => {
+  test('sends a forwarded cancel again when `retry` creates the child', async () => {
     const shipping = { entry: sendTo('ship', CANCEL) };
     const { site, orders, fix, retry, parcel } = await shop({ cancel: CANCEL, shipping });
     await site.create(orders, 'o');
@@ -80,7 +82,7 @@ describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
     expect((await parcel()).context).toEqual({ cancels: 1 });
   });
 
-  test('gives the refusal to an `onError` that was deployed since', async () => {
+  test('passes the error to an `onError` that a later deploy has added', async () => {
     const { site, orders, parcels, orderOf, fix, retry, parcel } = await shop();
     await site.create(orders, 'o');
     fix();
@@ -102,7 +104,7 @@ describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
     ]);
   });
 
-  test('leaves no dead letter if a payment keeps it halted after `resolve`', async () => {
+  test('leaves no dead letter if another step keeps it halted after `resolve`', async () => {
     const root = { invoke: { id: 'pay', src: 'pay' } };
     const { site, orders, halted, parcel } = await shop({ root });
     const resolve = (id: string) => site.run(site.of(orders).resolve('o', id, { output: null }));
@@ -125,7 +127,7 @@ describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
   });
 });
 
-describe('a refusal that nobody awaits', { tags: 'slow' }, () => {
+describe('a failed creation of a child that its parent no longer awaits', { tags: 'slow' }, () => {
   const shipping = { after: { 0: 'idle' } };
 
   test.each([
@@ -154,11 +156,14 @@ describe('a refusal that nobody awaits', { tags: 'slow' }, () => {
 test.each([
   ['an event', { on: { go: { actions: sendParent(CANCEL) } } }],
   ['the start', { entry: sendParent(CANCEL) }],
-])('sendParent at %s of an entity names the remedy', async (_, config) => {
-  const kind = defineKind({ name: 'parcels', machine: createMachine(config), input: () => {} });
-  const site = await KindSite.start([kind]);
-  expect(await site.ask(kind, 'p', 'go')).toMatchObject({
-    reason: 'threw',
-    cause: { message: expect.stringContaining('use sendTo(entity(kind, key), event)') },
-  });
-});
+])(
+  '`sendParent` at %s of an entity fails, and suggests `sendTo(entity(kind, key), event)`',
+  async (_, config) => {
+    const kind = defineKind({ name: 'parcels', machine: createMachine(config), input: () => {} });
+    const site = await KindSite.start([kind]);
+    expect(await site.ask(kind, 'p', 'go')).toMatchObject({
+      reason: 'threw',
+      cause: { message: expect.stringContaining('use sendTo(entity(kind, key), event)') },
+    });
+  },
+);

@@ -30,7 +30,7 @@ async function siteOf(machine: AnyStateMachine, more: object = {}, input: object
   };
 }
 
-/** An order that the bank has declined, as it does with each amount above 50. */
+/** Creates an order that the bank has declined. The bank declines each amount above 50. */
 async function declinedOrder(more?: object) {
   const keys: string[] = [];
   const charge = step<void, { cents: number }>(
@@ -70,7 +70,7 @@ async function declinedOrder(more?: object) {
 
 const AGAIN = { from: 'declined', to: 'charging', accept: ['charge', 'ship'] };
 
-test('the plan has the differences, inputs, keys and risks, and runs nothing', async () => {
+test('the plan of a `reopen` lists differences, inputs, keys and risks, and nothing runs until all risks are accepted', async () => {
   const { reopen, keys, history, state } = await declinedOrder();
   const options = { ...AGAIN, changes: { cents: 40 }, by: 'ann' };
   const refusal = await reopen({ ...options, accept: ['charge'] });
@@ -99,7 +99,7 @@ test('the plan has the differences, inputs, keys and risks, and runs nothing', a
   ]);
 });
 
-test('it applies once for each `once`, beyond `onceForMs`, and anew for a new entity', async () => {
+test('`reopen` applies once for each `once` key, even after `onceForMs`, and applies again to a re-created entity', async () => {
   const { site, kind, reopen, keys } = await declinedOrder({ onceForMs: 60_000 });
   const both = await site.run(Promise.all([1, 2].map(() => site.of(kind).reopen('o', AGAIN))));
   expect(both).toMatchObject([{ applied: true }, { applied: false, plan: null }]);
@@ -112,7 +112,7 @@ test('it applies once for each `once`, beyond `onceForMs`, and anew for a new en
   expect(await reopen(AGAIN)).toMatchObject({ applied: true });
 });
 
-test('a repetition leaves an entity halted that has halted since', async () => {
+test('a repeated `reopen` does not resume an entity that has halted since the first one', async () => {
   const { site, reopen, state, keys } = await declinedOrder();
   await reopen({ ...AGAIN, changes: { cents: -1 } });
   await site.crash();
@@ -121,7 +121,7 @@ test('a repetition leaves an entity halted that has halted since', async () => {
   expect([(await state()).halted, keys.length]).toEqual(['500', 2]);
 });
 
-test('a plan does not apply to a later ending', async () => {
+test('`reopen` fails with `changed` if the entity was reopened and finished again while the plan was being confirmed', async () => {
   const { site, kind, reopen, keys } = await declinedOrder();
   const confirm = async () => {
     await site.of(kind).reopen('o', { ...AGAIN, once: 'other' });
@@ -131,7 +131,7 @@ test('a plan does not apply to a later ending', async () => {
   expect(keys).toHaveLength(2);
 });
 
-test('a reopened entity outlives its former retention, and is refused while it is active', async () => {
+test('a reopened entity is not deleted by `forgetAfterMs`, and cannot be reopened again while it is active', async () => {
   const { site, reopen, state } = await declinedOrder({ forgetAfterMs: DAY });
   await reopen({ ...AGAIN, to: 'paid' });
   await site.sim.skip(3 * DAY);
@@ -152,7 +152,7 @@ test.for([
   [{ accept: 'charge' }, 'reopen(): accept must be'],
   [{ acept: [] }, 'accept'],
   [{ changes: { token: '[hidden]' } }, 'only a placeholder'],
-] as const)('%j is refused', async ([options, text]) => {
+] as const)('`reopen` refuses the options %j', async ([options, text]) => {
   const { reopen, history } = await declinedOrder();
   expect(await reopen({ ...AGAIN, ...options })).toHaveProperty(
     'message',
@@ -161,7 +161,7 @@ test.for([
   expect(await history()).toHaveLength(3);
 });
 
-/** An entity that has finished in `over` at once. */
+/** Creates an entity that finishes in the state `over` almost immediately. */
 async function finished(config: Parameters<typeof machineWith>[1], calls: unknown[] = []) {
   const call = step(async ({ input }) => calls.push(input));
   const actors = { call, other: call, ticker: fromCallback(() => {}) };
@@ -179,18 +179,21 @@ test.for<[string, object]>([
   ['"target.a" is a parallel region', { type: 'parallel', states: { a: {}, b: {} } }],
   ['Unexpected end of JSON', { invoke: { src: 'call', input: () => JSON.parse('') } }],
   ['context.f', { always: { target: 'first', actions: assign({ f: () => () => {} }) } }],
-])('a target is refused: %s', async ([text, target]) => {
-  const calls: unknown[] = [];
-  const paying = { invoke: { src: 'call', input: cents } };
-  const { reopen, state } = await finished({ states: { target, paying } as never }, calls);
-  expect(await reopen({ from: 'over', to: 'target', accept: ['call'] })).toMatchObject({
-    reason: 'bad_target',
-    message: expect.stringContaining(text),
-  });
-  expect([calls, (await state()).status]).toEqual([[], 'done']);
-});
+])(
+  '`reopen` refuses an unsuitable target state with a message that contains: %s',
+  async ([text, target]) => {
+    const calls: unknown[] = [];
+    const paying = { invoke: { src: 'call', input: cents } };
+    const { reopen, state } = await finished({ states: { target, paying } as never }, calls);
+    expect(await reopen({ from: 'over', to: 'target', accept: ['call'] })).toMatchObject({
+      reason: 'bad_target',
+      message: expect.stringContaining(text),
+    });
+    expect([calls, (await state()).status]).toEqual([[], 'done']);
+  },
+);
 
-test('`always` runs before the invocations, within the one entry of the history', async () => {
+test('on `reopen`, `always` transitions run before any invocation starts, and are part of the same history entry', async () => {
   const calls: unknown[] = [];
   const { site, force, history, state } = await finished(
     {
@@ -221,7 +224,7 @@ test('`always` runs before the invocations, within the one entry of the history'
   expect([(await state()).value, site.troubles]).toEqual(['next', []]);
 });
 
-test('started entities, entry actions, stopped children and past deadlines are risks', async () => {
+test('`reopen` lists entities that would be started, entry actions, stopped children and past deadlines as risks', async () => {
   const mail = startEntity('mails', () => []);
   const { risks, force, state, site } = await finished({
     entry: spawnChild('ticker', { id: 'tick' }),
@@ -241,7 +244,7 @@ test('started entities, entry actions, stopped children and past deadlines are r
   expect(await state()).toMatchObject({ value: 'next' });
 });
 
-test('another region is a risk only if a transition can enter it again', async () => {
+test('`reopen` lists the steps of a parallel region as risks only if a transition can lead to them again', async () => {
   const payment = { initial: 'due', states: { due: { invoke: { src: 'call' } }, paid: {} } };
   const states = {
     idle: { on: { go: 'moving' } },
@@ -261,7 +264,7 @@ test('another region is a risk only if a transition can enter it again', async (
   ]);
 });
 
-test('a parent is a risk, and gets no second output', async () => {
+test('reopening a child entity lists its parent as a risk, and the parent gets no second output', async () => {
   const states = { open: { after: { 10: 'over' } }, over: FINAL };
   const child = defineKind({
     name: 'parts',
@@ -282,7 +285,10 @@ test('a parent is a risk, and gets no second output', async () => {
   expect([await site.snapshot(parent, 'p'), await site.letters()]).toEqual([before, []]);
 });
 
-/** A mailing whose second item is refused, or with `isCancelled` waits for a `cancel`. */
+/**
+ * Creates a mailing that has failed at its second item or, with `isCancelled`, was cancelled during
+ * that item.
+ */
 async function stoppedMailing(isCancelled: boolean) {
   const calls: unknown[] = [];
   const dates: number[] = [];
@@ -325,21 +331,21 @@ test.for([
   ['failed', 'send', 'b c x'],
   ['cancelled', 'send', 'c x'],
   ['failed', 'load', 'load a b c x'],
-] as const)('a sequence that is %s continues at %s', async ([from, to, expected]) => {
+] as const)('a %s sequence can be reopened at its part %s', async ([from, to, expected]) => {
   const { force, calls, state } = await stoppedMailing(from === 'cancelled');
   await force({ from, to });
   expect(calls.join(' ')).toBe(expected);
   expect((await state()).output).toEqual({ outcome: 'done', value: ['a', 'b', 'c'] });
 });
 
-test('the plan of a sequence lists its later parts, and the results that it clears', async () => {
+test('the `reopen` plan of a sequence lists the remaining parts as risks, and the results that would be cleared', async () => {
   const { plan, risks } = await stoppedMailing(false);
   expect(await risks({ from: 'failed', to: 'send' })).toEqual(['send', 'file', 'bill']);
   const { differences } = await plan({ from: 'failed', to: 'load' });
   expect(differences).toContainEqual({ path: 'context.results.load', from: 'abc', to: undefined });
 });
 
-test('a sequence skips a part only with its result, and then drops the pending items', async () => {
+test("`reopen` skips a part of a sequence only if it is given that part's result, and then drops the part's pending items", async () => {
   const { site, reopen, force, calls, dates } = await stoppedMailing(false);
   const options = { from: 'failed', to: 'file' };
   expect(await reopen(options)).toHaveProperty(
@@ -351,7 +357,7 @@ test('a sequence skips a part only with its result, and then drops the pending i
   expect(Math.abs(site.sim.node('n1').clock.wallNow() - (dates[0] ?? 0))).toBeLessThan(10_000);
 });
 
-test('a receipt lasts for 90 days', async () => {
+test('a repeated `reopen` is recognized and ignored for 90 days', async () => {
   const { site, reopen } = await declinedOrder();
   await reopen(AGAIN);
   await site.sim.skip(89.5 * DAY);
@@ -360,7 +366,7 @@ test('a receipt lasts for 90 days', async () => {
   expect(await reopen(AGAIN)).toMatchObject({ applied: true });
 });
 
-test('`from` cannot be a parallel region, which is part of each ending', async () => {
+test('the `from` of `reopen` cannot name a parallel region, because every final state would match it', async () => {
   const region = { initial: 'open', states: { open: { after: { 1: 'over' } }, over: FINAL } };
   const { reopen } = await siteOf(
     machineWith({}, { type: 'parallel', states: { a: region, b: region } }),
@@ -370,7 +376,7 @@ test('`from` cannot be a parallel region, which is part of each ending', async (
   expect(await reopen({ from: 'a.over', to })).toMatchObject({ applied: true });
 });
 
-test('a plan does not apply to a later ending that no step has preceded', async () => {
+test('`reopen` fails with `changed` if the entity finished again during the confirmation, even without running a step', async () => {
   const { site, kind, reopen } = await finished({});
   const options = { from: 'over', to: 'first' };
   const confirm = async () => {
@@ -381,7 +387,7 @@ test('a plan does not apply to a later ending that no step has preceded', async 
   expect(await reopen({ ...options, confirm })).toMatchObject({ reason: 'changed' });
 });
 
-test('a sequence refuses a change outside its input and results', async () => {
+test('`reopen` of a sequence refuses `changes` outside its input and results', async () => {
   const { reopen } = await stoppedMailing(false);
   expect(await reopen({ from: 'failed', to: 'send', changes: { to: 'ann' } })).toMatchObject({
     reason: 'bad_target',
@@ -393,7 +399,7 @@ test.for([
   ['over', ['entry:target']],
   ['target', ['start:mails', 'entry:target']],
 ] as const)(
-  "the target's entry can start entities only on a way back: %s",
+  'a `startEntity` in the entry of the `reopen` target is a risk only if the machine can return there (next transition: %s)',
   async ([back, names]) => {
     const target = { entry: startEntity('mails', () => []), on: { go: 'next' } };
     const { risks } = await finished({ states: { target, next: { on: { go: back } } } });

@@ -27,24 +27,28 @@ async function halted(build: (refund: Refund) => AnyKind['machine'] = once, isLo
   return { site, kind, calls, refunds, add, resolve };
 }
 
-test.for([1, 256, 257, 600])('resolve settles %i of them', { tags: 'slow' }, async (count) => {
-  const { site, calls, add, resolve } = await halted();
-  await add('a', count);
-  expect(await site.run(resolve())).toBeUndefined();
-  expect(calls).toEqual(['a']);
-  expect(await site.letters()).toEqual([]);
-  const reported = site.troubles.map((text) => Number(/(\d+) waiting creation/.exec(text)?.[1]));
-  expect(reported).toEqual({ 1: [1], 256: [256], 257: [255, 2], 600: [510, 90] }[count]);
-  await add('a');
-  expect(calls).toEqual(['a', 'a']);
-});
+test.for([1, 256, 257, 600])(
+  '`resolve` of a halted job drops %i waiting creations with the same input, and reports them',
+  { tags: 'slow' },
+  async (count) => {
+    const { site, calls, add, resolve } = await halted();
+    await add('a', count);
+    expect(await site.run(resolve())).toBeUndefined();
+    expect(calls).toEqual(['a']);
+    expect(await site.letters()).toEqual([]);
+    const reported = site.troubles.map((text) => Number(/(\d+) waiting creation/.exec(text)?.[1]));
+    expect(reported).toEqual({ 1: [1], 256: [256], 257: [255, 2], 600: [510, 90] }[count]);
+    await add('a');
+    expect(calls).toEqual(['a', 'a']);
+  },
+);
 
 test.for([
   [256, 'replaceFinished', 1],
   [300, 'replaceFinished', 1],
   [300, 'keep', 1],
 ] as const)(
-  'after forget, %i with %s start %i runs',
+  "after a halted job is forgotten, %i waiting creations with `ifExists: '%s'` start %i runs",
   { tags: 'slow' },
   async ([length, ifExists, runs]) => {
     const { site, calls, refunds } = await halted();
@@ -77,7 +81,7 @@ test('a resolve that drops no creation reports nothing', async () => {
   expect(site.troubles).toEqual([]);
 });
 
-test('a creation with another input runs', async () => {
+test('a waiting creation with a different input runs after the halted job is resolved', async () => {
   const { site, calls, add, resolve } = await halted();
   await add('a', 2);
   await add('b');
@@ -85,7 +89,7 @@ test('a creation with another input runs', async () => {
   expect(calls).toEqual(['a', 'b']);
 });
 
-test('a creation behind a posted event runs', async () => {
+test('a creation that waits behind a posted event runs after the halted job is resolved', async () => {
   const { site, calls, add, refunds, resolve } = await halted();
   await site.run(refunds().get('r').post({ type: 'cancel' }));
   await add('a');
@@ -93,35 +97,41 @@ test('a creation behind a posted event runs', async () => {
   expect(calls).toEqual(['a', 'a']);
 });
 
-test.for(['resolve', 'forget'])('it runs if %s gives the job up', async (way) => {
-  const { site, calls, add, refunds } = await halted();
-  await add('a');
-  await site.run(refunds().resolve('r', 'unknown', { output: 1 }));
-  if (way === 'forget') await site.run(refunds().forget('r'));
-  else await site.run(refunds().resolve('r', 'refund', { error: 'never sent' }));
-  expect(calls).toEqual(['a', 'a']);
-});
+test.for(['resolve', 'forget'])(
+  'a waiting creation runs if the halted job is abandoned with %s',
+  async (way) => {
+    const { site, calls, add, refunds } = await halted();
+    await add('a');
+    await site.run(refunds().resolve('r', 'unknown', { output: 1 }));
+    if (way === 'forget') await site.run(refunds().forget('r'));
+    else await site.run(refunds().resolve('r', 'refund', { error: 'never sent' }));
+    expect(calls).toEqual(['a', 'a']);
+  },
+);
 
 test.for([
   ['cancelled', 2],
   ['done', 1],
-] as const)('after a cancel, a job that ends as %s has %i runs', async ([ending, count]) => {
-  const keys = new Set<string>();
-  const refund = async ({ key }: { key: string }) => {
-    if (keys.add(key).size === 1) throw new Error('socket hang up');
-  };
-  const first = sequence().step('refund', refund, { retries: 4 });
-  const machine = ending === 'done' ? first.done() : first.step('mail', async () => {}).done();
-  const kind = defineKind({ name: 'refunds', machine });
-  const site = await KindSite.start([kind]);
-  await site.create(kind, 'r');
-  await site.ask(kind, 'r', 'cancel');
-  await site.sim.advance(60_000);
-  await site.create(kind, 'r', undefined, LATER);
-  await site.run(site.of(kind).resolve('r', 'refund', { output: 'found' }));
-  expect((await site.snapshot(kind, 'r')).value).toBe('done');
-  expect(keys.size).toBe(count);
-});
+] as const)(
+  'if a cancelled job is resolved and ends as %s, a waiting creation brings its number of runs to %i',
+  async ([ending, count]) => {
+    const keys = new Set<string>();
+    const refund = async ({ key }: { key: string }) => {
+      if (keys.add(key).size === 1) throw new Error('socket hang up');
+    };
+    const first = sequence().step('refund', refund, { retries: 4 });
+    const machine = ending === 'done' ? first.done() : first.step('mail', async () => {}).done();
+    const kind = defineKind({ name: 'refunds', machine });
+    const site = await KindSite.start([kind]);
+    await site.create(kind, 'r');
+    await site.ask(kind, 'r', 'cancel');
+    await site.sim.advance(60_000);
+    await site.create(kind, 'r', undefined, LATER);
+    await site.run(site.of(kind).resolve('r', 'refund', { output: 'found' }));
+    expect((await site.snapshot(kind, 'r')).value).toBe('done');
+    expect(keys.size).toBe(count);
+  },
+);
 
 const chart = (refund: Refund, atMostOnce: boolean, entry = () => {}) =>
   machineWith(
@@ -142,27 +152,34 @@ test.for([
   ['close', true, 1],
   ['cancel', true, 2],
   ['close', false, 2],
-] as const)('retry with %s, atMostOnce %s: %i calls', async ([type, atMostOnce, count]) => {
-  const { site, calls, add, refunds } = await halted((refund) => chart(refund, atMostOnce));
-  await add('a');
-  expect(await site.run(refunds().retry('r', { event: { type } }))).toBe(true);
-  expect(calls).toHaveLength(count);
-});
+] as const)(
+  'with a creation waiting, `retry` with the event %s (atMostOnce: %s) leads to %i calls in all',
+  async ([type, atMostOnce, count]) => {
+    const { site, calls, add, refunds } = await halted((refund) => chart(refund, atMostOnce));
+    await add('a');
+    expect(await site.run(refunds().retry('r', { event: { type } }))).toBe(true);
+    expect(calls).toHaveLength(count);
+  },
+);
 
-test.for([false, true])('retry settles 300, lost call: %s', { tags: 'slow' }, async (isLost) => {
-  let json = '{';
-  const build = (refund: Refund) =>
-    sequence<{ order: string }>()
-      .step('refund', refund, { retries: 0 })
-      .done(() => JSON.parse(json));
-  const { site, calls, add, refunds } = await halted(build, isLost);
-  await add('a', 300);
-  json = '{}';
-  expect(await site.run(refunds().retry('r', {}))).toBe(true);
-  expect(calls).toHaveLength(isLost ? 2 : 1);
-});
+test.for([false, true])(
+  'a `retry` that completes a halted job drops its 300 waiting creations (first call failed: %s)',
+  { tags: 'slow' },
+  async (isLost) => {
+    let json = '{';
+    const build = (refund: Refund) =>
+      sequence<{ order: string }>()
+        .step('refund', refund, { retries: 0 })
+        .done(() => JSON.parse(json));
+    const { site, calls, add, refunds } = await halted(build, isLost);
+    await add('a', 300);
+    json = '{}';
+    expect(await site.run(refunds().retry('r', {}))).toBe(true);
+    expect(calls).toHaveLength(isLost ? 2 : 1);
+  },
+);
 
-test('an entity that has halted after its end is replaced', async () => {
+test('a waiting creation replaces an entity that halted in the entry action of its final state', async () => {
   let json = '{';
   const build = (refund: Refund) => chart(refund, true, () => JSON.parse(json));
   const { site, calls, add, refunds } = await halted(build, false);
@@ -172,7 +189,9 @@ test('an entity that has halted after its end is replaced', async () => {
   expect(calls).toEqual(['a', 'a']);
 });
 
-test('a crash leaves the job resolved, or halted with a creation', { tags: 'slow' }, async () => {
+test('a crash during `resolve` leaves the job either resolved without its waiting creations, or still halted with at least one', {
+  tags: 'slow',
+}, async () => {
   const outcomes = new Set<string>();
   for (let afterMs = 0; afterMs < 12; afterMs += 1) {
     const { site, kind, calls, add, refunds, resolve } = await halted();

@@ -163,7 +163,7 @@ test('resending a dead letter also removes the others with the same `once`', asy
   expect([await site.context('gates', 'a'), await numbers()]).toEqual([{ seen: [HOOK] }, []]);
 });
 
-test('within one write, a refused duplicate leaves no dead letter, but a conflict does', async () => {
+test('a refused post leaves no dead letter if its duplicate runs in the same write, but a different event with its `once` key does', async () => {
   const { site, gates, numbers } = await start();
   const posts = [HOOK, { type: 'open' }, HOOK, { type: 'add', n: 2 }].map((event) =>
     gates.get('a').post(event, event.type === 'add' ? { once: 'hook' } : {}),

@@ -78,7 +78,7 @@ test.each([
   expect(await state()).toMatchObject({ value: PAID });
 });
 
-test('retry resumes the entity that a resolution has left halted', async () => {
+test('`retry` resumes an entity that is still halted after one of its two steps was resolved', async () => {
   const { calls, resolve, retry, state } = await paying();
   await resolve('ann');
   await retry();
@@ -86,7 +86,7 @@ test('retry resumes the entity that a resolution has left halted', async () => {
   expect(await state()).toMatchObject({ value: PAID });
 });
 
-test('a resolution keeps the knowledge of which atMostOnce step has halted the entity', async () => {
+test('after another step is resolved, a confirmed retry still repeats the `atMostOnce` step that halted the entity', async () => {
   const { calls, resolve, retry, state } = await paying({ atMostOnce: true });
   await resolve('bob');
   await retry({ [CONFIRMED]: (await state()).steps });
@@ -94,14 +94,14 @@ test('a resolution keeps the knowledge of which atMostOnce step has halted the e
   expect(await state()).toMatchObject({ value: PAID });
 });
 
-test('a step that follows a held resolution has had no attempt', async () => {
+test('`hasNoAttempt` holds for the step after a resolved one, while another step keeps the entity halted', async () => {
   const { resolve, retry, state } = await paying();
   await resolve('ann');
   await retry({ event: { type: 'skip' } });
   expect((await state()).value).toEqual({ ann: 'skipped', bob: 'paid' });
 });
 
-test('a held resolution applies once if the reply of its write is lost', async () => {
+test('a `resolve` that leaves the entity halted applies once, even if the reply to its write is lost', async () => {
   const { site, calls, resolve, state } = await paying();
   site.sim.store.loseReply('n1');
   await resolve('ann');
@@ -111,7 +111,7 @@ test('a held resolution applies once if the reply of its write is lost', async (
   ]);
 });
 
-test('with another idempotency key, resolve changes nothing', async () => {
+test('`resolve` is refused if its `idempotencyKey` is not that of the step', async () => {
   const { resolve, state } = await paying();
   const before = await state();
   const [ann, bob] = before.steps.map(({ key }: { key: string }) => key);
@@ -125,7 +125,7 @@ test('with another idempotency key, resolve changes nothing', async () => {
   expect((await state()).value.ann).toBe('thanking');
 });
 
-test.each(['', null, 7])('the idempotency key %j is refused', async (idempotencyKey) => {
+test.each(['', null, 7])('`resolve` refuses the `idempotencyKey` %j', async (idempotencyKey) => {
   const { resolve } = await paying();
   expect(String(await resolve('ann', { idempotencyKey }))).toContain('must be the key of a step');
 });

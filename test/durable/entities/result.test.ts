@@ -90,7 +90,7 @@ function track(result: Promise<unknown>): { now: unknown } {
   return outcome;
 }
 
-test('a waiting caller and a later one get the output, with its type', async () => {
+test('`result()` resolves to the typed output, whether it is called before or after the entity finishes', async () => {
   const { sim, tabs, settle } = await start();
   const tab = await settle(tabs.create('a', {}));
   const waiting = tab.result();
@@ -102,7 +102,7 @@ test('a waiting caller and a later one get the output, with its type', async () 
   expect(await settle(tab.result())).toEqual({ total: 1 });
 });
 
-test('the wait for a loaded entity costs no read, however many transitions it spans', async () => {
+test('`result()` of a loaded entity causes no store read, however many transitions it waits through', async () => {
   const { sim, tabs, settle, reads } = await start();
   const readsOf = async (key: string, isAwaited: boolean) => {
     const tab = await settle(tabs.create(key, {}));
@@ -118,7 +118,7 @@ test('the wait for a loaded entity costs no read, however many transitions it sp
   expect((await readsOf('awaited', true)) - (await readsOf('alone', false))).toBe(0);
 });
 
-test('an owner that cannot renew its lease does not trust its loaded entity', async () => {
+test('`result()` reads the store instead of the loaded entity if the owner cannot renew its lease', async () => {
   const { sim, tabs, settle, reads } = await start();
   const tab = await settle(tabs.create('a', {}));
   sim.store.cut('n1');
@@ -129,11 +129,11 @@ test('an owner that cannot renew its lease does not trust its loaded entity', as
   expect(reads.count).toBeGreaterThan(before);
 });
 
-test('the wait neither loads the entity nor keeps it loaded', async () => {
+test('a pending `result()` neither loads the entity nor keeps it in memory', async () => {
   const { sim, tabs, settle, reads } = await start({ idleMs: 1_000 });
   const tab = await settle(tabs.create('a', {}));
   const outcome = track(tab.result());
-  // The request is renewed just before the end of this time.
+  // The request of `result()` is renewed just before this time is over.
   await sim.advance(48_500);
   const readsOfAsk = async () => {
     const before = reads.count;
@@ -146,7 +146,7 @@ test('the wait neither loads the entity nor keeps it loaded', async () => {
   expect(outcome.now).toEqual({ total: 2 });
 });
 
-test('a halt ends the current wait and later ones', async () => {
+test('`result()` rejects with `halted` if the entity halts while it waits, or is already halted', async () => {
   const { tabs, settle } = await start();
   const tab = await settle(tabs.create('a', {}));
   const waiting = tab.result().catch((error) => error);
@@ -159,7 +159,7 @@ test('a halt ends the current wait and later ones', async () => {
   await expect(settle(tab.result())).rejects.toMatchObject({ reason: 'halted' });
 });
 
-test('the error of a call without an event names that call', async () => {
+test('the errors of `snapshot`, `retry` and `forget` name the call that failed', async () => {
   const { tabs, settle } = await start();
   const messageOf = (call: Promise<unknown>) => settle(call.catch((error) => error.message));
   const signal = AbortSignal.abort();
@@ -174,7 +174,7 @@ test('the error of a call without an event names that call', async () => {
   ]);
 });
 
-test('a record that the next version cannot read ends the wait', async () => {
+test('`result()` rejects with `unreadable` if a new version cannot read the record', async () => {
   const { sim, tabs, settle, served } = await start();
   const outcome = track((await settle(tabs.create('a', {}))).result());
   await sim.advance(100);
@@ -186,7 +186,7 @@ test('a record that the next version cannot read ends the wait', async () => {
   expect(outcome.now).toBe('unreadable');
 });
 
-test('an abort or a timeout ends the wait, and leaves the entity running', async () => {
+test('an abort or a timeout rejects `result()`, and leaves the entity running', async () => {
   const { sim, tabs, settle } = await start();
   const tab = await settle(tabs.create('a', {}));
   const abort = new AbortController();
@@ -202,7 +202,7 @@ test('an abort or a timeout ends the wait, and leaves the entity running', async
   expect(await settle(tab.result())).toEqual({ total: 1 });
 });
 
-test('a stop of the calling node ends the wait', async () => {
+test('`result()` rejects with `stopped` when the calling node stops', async () => {
   const { sim, tabs, settle } = await start();
   const outcome = track((await settle(tabs.create('a', {}))).result());
   await sim.advance(100);
@@ -210,7 +210,7 @@ test('a stop of the calling node ends the wait', async () => {
   expect(outcome.now).toBe('stopped');
 });
 
-test('a missing entity, a kind that nobody serves and wrong options are refused', async () => {
+test('`result()` rejects for a missing entity, an unserved kind and invalid options', async () => {
   const { sim, tabs, settle } = await start();
   const misspelt = entities(sim.node('n2').cluster, { name: 'tbas' }).get('a');
   await expect(settle(tabs.get('a').result())).rejects.toMatchObject({ reason: 'not_found' });
@@ -219,7 +219,7 @@ test('a missing entity, a kind that nobody serves and wrong options are refused'
   await expect(tabs.get('a').result({ timeout: 1 } as object)).rejects.toThrow('timeoutMs');
 });
 
-test('`forget` ends the wait, also when the key is used again at once', async () => {
+test('`result()` rejects with `forgotten` after `forget`, even if the key is reused immediately', async () => {
   const { sim, tabs, settle } = await start();
   const outcomes = [];
   for (const key of ['gone', 'again']) {
@@ -231,7 +231,7 @@ test('`forget` ends the wait, also when the key is used again at once', async ()
   expect(outcomes).toEqual([{ now: 'forgotten' }, { now: 'forgotten' }]);
 });
 
-test('a creation in a transaction that is still in the inbox is not `not_found`', async () => {
+test('`result()` waits for an entity whose committed creation is still in the inbox, instead of failing with `not_found`', async () => {
   const { sim, tabs, settle } = await start();
   const session = await sim.store.open('default', sim.clock);
   const own = entities<typeof kind>(sim.node('n1').cluster, { name: 'tabs' });
@@ -250,17 +250,18 @@ test('a creation in a transaction that is still in the inbox is not `not_found`'
   expect(outcomes).toEqual([{ now: { total: 0 } }, { now: 'not_found' }]);
 });
 
-test('an entity whose first event is still in flight is not `not_found`', async () => {
+test('`result()` waits for an entity whose first event is still in flight, instead of failing with `not_found`', async () => {
   const { tabs, settle } = await start({ input: () => ({}) });
   tabs.get('a').send({ type: 'close' });
   expect(await settle(tabs.get('a').result())).toEqual({ total: 0 });
 });
 
-test('no caller loses its result to a short `forgetAfterMs`, whatever the timing', {
+test('`result()` gets the output even with `forgetAfterMs: 1`, whenever the entity finishes', {
   tags: 'slow',
 }, async () => {
   const { sim, tabs, settle } = await start({ forgetAfterMs: 1 });
-  // The first finishes before the call arrives, and others while a request is renewed.
+  // The first entity finishes before the call arrives. Others finish while the request of
+  // `result()` is being renewed.
   const times = [0, 500, ...Array.from({ length: 20 }, (_, ms) => 47_998 + ms)];
   const results = times.map(async (ms) => (await tabs.create(`t${ms}`, { ms })).result());
   expect(await settle(Promise.all(results))).toEqual(times.map(() => ({ total: 0 })));
@@ -272,7 +273,7 @@ test('no caller loses its result to a short `forgetAfterMs`, whatever the timing
   await expect(settle(tabs.get('t500').result())).rejects.toMatchObject({ reason: 'not_found' });
 });
 
-test('the wait outlasts a hand-over, kills, and a time without any owner', {
+test('`result()` keeps waiting across a hand-over, crashes, and a period in which no node serves the kind', {
   tags: 'slow',
 }, async () => {
   const { sim, tabs, settle } = await start({ nodes: 2 });
@@ -298,7 +299,7 @@ test('the wait outlasts a hand-over, kills, and a time without any owner', {
   expect(outcome.now).toEqual(keys.map(() => ({ total: 2 })));
 });
 
-test('a guest gets the result', async () => {
+test('`result()` works from a guest', async () => {
   const store = memoryStore();
   const node = createCluster();
   await node.start({ store, port: await freePort(), host: '127.0.0.1' });

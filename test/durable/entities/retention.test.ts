@@ -1,4 +1,7 @@
-/** `forgetAfterMs` follows the present setting of the kind's nodes, also for old entities. */
+/**
+ * The current `forgetAfterMs` of the kind's nodes applies to all finished entities, including those
+ * that finished before it was set. The sweep is the background scan that deletes them.
+ */
 import { expect, test } from 'vitest';
 import { createMachine, sendTo } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
@@ -67,7 +70,10 @@ async function start(first: Partial<EntityOptions> = {}, nodes = ['n1']) {
       const rows = await sim.settle(session.list({ kind: 'orders', limit: 5_000 }));
       return rows.map(({ key }) => key).sort();
     },
-    /** Changes a row in the name of its owner, as an earlier release or a fault would leave it. */
+    /**
+     * Rewrites a row under its owner's lease, to simulate what an earlier release or a fault would
+     * leave.
+     */
     async rewrite(key: string, change: (row: WriteRequest & { body: Uint8Array }) => object) {
       const { tag, body, columns } = await read(key);
       const shard = shardOf(key);
@@ -84,28 +90,32 @@ async function start(first: Partial<EntityOptions> = {}, nodes = ['n1']) {
 test.each([
   ['added', {}],
   ['shortened', { forgetAfterMs: 365 * DAY_MS }],
-])('a retention that a deploy has %s deletes each entity at its age', slow, async (_, before) => {
-  const { sim, ask, deploy, stored } = await start(before);
-  await ask('close', 'old');
-  await ask('touch', 'active');
-  await sim.advance(2 * MINUTE_MS);
-  await ask('close', 'young');
-  // The grace period of `old` takes the first two minutes.
-  await deploy({ forgetAfterMs: 4 * MINUTE_MS });
-  await sim.advance(115_000);
-  expect(await stored()).toEqual(['active', 'old', 'young']);
-  await sim.advance(20_000);
-  expect(await stored()).toEqual(['active', 'young']);
-  await sim.advance(100_000);
-  expect(await stored()).toEqual(['active', 'young']);
-  await sim.advance(10_000);
-  expect(await stored()).toEqual(['active']);
-});
+])(
+  'after a deploy has %s `forgetAfterMs`, each finished entity is deleted when it reaches that age',
+  slow,
+  async (_, before) => {
+    const { sim, ask, deploy, stored } = await start(before);
+    await ask('close', 'old');
+    await ask('touch', 'active');
+    await sim.advance(2 * MINUTE_MS);
+    await ask('close', 'young');
+    // The grace period of `old` takes the first two minutes.
+    await deploy({ forgetAfterMs: 4 * MINUTE_MS });
+    await sim.advance(115_000);
+    expect(await stored()).toEqual(['active', 'old', 'young']);
+    await sim.advance(20_000);
+    expect(await stored()).toEqual(['active', 'young']);
+    await sim.advance(100_000);
+    expect(await stored()).toEqual(['active', 'young']);
+    await sim.advance(10_000);
+    expect(await stored()).toEqual(['active']);
+  },
+);
 
 test.each([
   ['none', {}],
   ['a longer one', { forgetAfterMs: DAY_MS }],
-])('nothing expires while another node has %s, whatever the deadline', slow, async (_, other) => {
+])("no entity expires while another node's `forgetAfterMs` is %s", slow, async (_, other) => {
   const short = { forgetAfterMs: 20_000 };
   const { sim, ask, deploy, stored, counts } = await start(short, ['n1', 'n2']);
   await ask('close', ...keysUpTo(20));
@@ -120,58 +130,66 @@ test.each([
   expect(await stored()).toEqual([]);
 });
 
-test('a node that has stopped serving the kind no longer counts', slow, async () => {
-  const { sim, store, ask, deploy, stored } = await start({}, ['n1', 'n2']);
-  const { cluster } = sim.node('n2');
-  entities(cluster, { name: 'others', machine: order, store });
-  await ask('close', ...keysUpTo(20));
-  await deploy({ forgetAfterMs: 1_000 });
-  await sim.advance(20_000);
-  expect(await stored()).toHaveLength(20);
-  await sim.settle(entities(cluster, { name: 'orders', machine: order, store }).stop());
-  await sim.advance(35_000);
-  expect(await stored()).toEqual([]);
-});
-
-test('the sweep deletes history and index rows, keeps receipts and tells feeds', slow, async () => {
-  const kindWith = (retention: object) =>
-    defineKind({
-      name: 'kept',
-      machine: order,
-      history: { keepMs: DAY_MS },
-      feeds: ['sales'],
-      index: { customer: ({ context }) => context.customer },
-      ...retention,
-    });
-  const { sim, store, session } = await start();
-  const serve = (retention: object) =>
-    entities(sim.node('n1').cluster, kindWith(retention), { store });
-  const before = serve({});
-  const close = ({ get }: Pick<typeof before, 'get'>) =>
-    sim.settle(get('a').ask({ type: 'close' }, { once: 'close' }));
-  await sim.settle(before.create('a'));
-  expect(await close({ get: (key) => before.get(key) })).toBe('bye');
-  await sim.settle(before.stop());
-
-  const after = serve({ forgetAfterMs: 1_000 });
-  const fed: unknown[] = [];
-  after.feed('sales', ({ event, context }) => void fed.push({ event, context }));
-  await sim.advance(15_000);
-  expect(fed.at(-1)).toEqual({
-    event: { type: 'chartmesh.forget', isExpired: true },
-    context: { customer: 'ann' },
-  });
-  const along = { field: 'customer', value: '"ann"' };
-  const all = { skippedStates: [], skippedSorts: [], fields: [], status: null, before: null };
-  const search = { ...all, kind: 'kept', along, after: '', steps: 1, limit: 1 };
-  expect(await sim.settle(session.find(search))).toMatchObject({ keys: [], reached: null });
-  expect(await close({ get: (key) => after.get(key) })).toBe('bye');
-  await sim.settle(after.create('a'));
-  expect(await sim.settle(after.get('a').history())).toHaveLength(1);
-});
+test(
+  'a node without `forgetAfterMs` no longer prevents expiry once it has stopped serving the kind',
+  slow,
+  async () => {
+    const { sim, store, ask, deploy, stored } = await start({}, ['n1', 'n2']);
+    const { cluster } = sim.node('n2');
+    entities(cluster, { name: 'others', machine: order, store });
+    await ask('close', ...keysUpTo(20));
+    await deploy({ forgetAfterMs: 1_000 });
+    await sim.advance(20_000);
+    expect(await stored()).toHaveLength(20);
+    await sim.settle(entities(cluster, { name: 'orders', machine: order, store }).stop());
+    await sim.advance(35_000);
+    expect(await stored()).toEqual([]);
+  },
+);
 
 test(
-  'the sweep restores no machine, so it also deletes entities of removed states',
+  'the retention sweep deletes history and index rows, keeps `once` replies, and writes an entry to the feeds',
+  slow,
+  async () => {
+    const kindWith = (retention: object) =>
+      defineKind({
+        name: 'kept',
+        machine: order,
+        history: { keepMs: DAY_MS },
+        feeds: ['sales'],
+        index: { customer: ({ context }) => context.customer },
+        ...retention,
+      });
+    const { sim, store, session } = await start();
+    const serve = (retention: object) =>
+      entities(sim.node('n1').cluster, kindWith(retention), { store });
+    const before = serve({});
+    const close = ({ get }: Pick<typeof before, 'get'>) =>
+      sim.settle(get('a').ask({ type: 'close' }, { once: 'close' }));
+    await sim.settle(before.create('a'));
+    expect(await close({ get: (key) => before.get(key) })).toBe('bye');
+    await sim.settle(before.stop());
+
+    const after = serve({ forgetAfterMs: 1_000 });
+    const fed: unknown[] = [];
+    after.feed('sales', ({ event, context }) => void fed.push({ event, context }));
+    await sim.advance(15_000);
+    expect(fed.at(-1)).toEqual({
+      event: { type: 'chartmesh.forget', isExpired: true },
+      context: { customer: 'ann' },
+    });
+    const along = { field: 'customer', value: '"ann"' };
+    const all = { skippedStates: [], skippedSorts: [], fields: [], status: null, before: null };
+    const search = { ...all, kind: 'kept', along, after: '', steps: 1, limit: 1 };
+    expect(await sim.settle(session.find(search))).toMatchObject({ keys: [], reached: null });
+    expect(await close({ get: (key) => after.get(key) })).toBe('bye');
+    await sim.settle(after.create('a'));
+    expect(await sim.settle(after.get('a').history())).toHaveLength(1);
+  },
+);
+
+test(
+  'the retention sweep also deletes finished entities whose state the machine no longer has',
   slow,
   async () => {
     const { sim, ask, deploy, stored } = await start();
@@ -182,51 +200,59 @@ test(
   },
 );
 
-test('rows that must stay are passed once, and block nothing', slow, async () => {
-  const { sim, ask, deploy, stored, rewrite, read, counts } = await start();
-  const active = keysUpTo(600);
-  const kept = ['awake', 'broken', 'garbled', 'halted', 'marked', 'statusless'];
-  await ask('touch', ...active, 'statusless');
-  await ask('close', ...kept.slice(0, -1));
-  await sim.advance(1_000);
-  await ask('close', 'last');
-  await rewrite('broken', () => ({ body: Uint8Array.of(0xc1) }));
-  await rewrite('garbled', ({ body }) => ({
-    body: envelopes.write({ ...envelopes.read(body), record: Uint8Array.of(0xc1) }, 2),
-  }));
-  await rewrite('halted', ({ columns }) => ({
-    columns: { ...columns, status: 'halted', halted: 'x' },
-  }));
-  await rewrite('marked', ({ columns }) => ({
-    columns: { ...columns, status: 'unreadable', halted: 'x' },
-  }));
-  await rewrite('statusless', ({ columns }) => ({ columns: { ...columns, status: null } }));
-  const { tag } = await read('statusless');
-  await deploy({ forgetAfterMs: 1_000, keepAwake: ['awake'] });
-  await sim.advance(15_000);
-  expect(await stored()).toEqual([...active, ...kept].sort());
-  expect((await read('garbled')).columns?.status).toBe('unreadable');
-  expect((await read('statusless')).tag).toBe(tag);
-  Object.assign(counts, { read: 0, write: 0, find: 0 });
-  await sim.advance(130_000);
-  expect(counts).toMatchObject({ read: 0, write: 0, find: 2 });
-});
+test(
+  'the retention sweep examines rows that it must keep only once, and they do not block the deletion of others',
+  slow,
+  async () => {
+    const { sim, ask, deploy, stored, rewrite, read, counts } = await start();
+    const active = keysUpTo(600);
+    const kept = ['awake', 'broken', 'garbled', 'halted', 'marked', 'statusless'];
+    await ask('touch', ...active, 'statusless');
+    await ask('close', ...kept.slice(0, -1));
+    await sim.advance(1_000);
+    await ask('close', 'last');
+    await rewrite('broken', () => ({ body: Uint8Array.of(0xc1) }));
+    await rewrite('garbled', ({ body }) => ({
+      body: envelopes.write({ ...envelopes.read(body), record: Uint8Array.of(0xc1) }, 2),
+    }));
+    await rewrite('halted', ({ columns }) => ({
+      columns: { ...columns, status: 'halted', halted: 'x' },
+    }));
+    await rewrite('marked', ({ columns }) => ({
+      columns: { ...columns, status: 'unreadable', halted: 'x' },
+    }));
+    await rewrite('statusless', ({ columns }) => ({ columns: { ...columns, status: null } }));
+    const { tag } = await read('statusless');
+    await deploy({ forgetAfterMs: 1_000, keepAwake: ['awake'] });
+    await sim.advance(15_000);
+    expect(await stored()).toEqual([...active, ...kept].sort());
+    expect((await read('garbled')).columns?.status).toBe('unreadable');
+    expect((await read('statusless')).tag).toBe(tag);
+    Object.assign(counts, { read: 0, write: 0, find: 0 });
+    await sim.advance(130_000);
+    expect(counts).toMatchObject({ read: 0, write: 0, find: 2 });
+  },
+);
 
-test('a record that is marked as unreadable outlasts its deadline', slow, async () => {
-  const { sim, orders, ask, deploy, stored } = await start({ forgetAfterMs: 20_000 });
-  await ask('close', 'a');
-  await deploy({ forgetAfterMs: 20_000, machine: createMachine({}), version: 2 });
-  await expect(sim.settle(orders.get('a').ask({ type: 'touch' }))).rejects.toMatchObject({
-    reason: 'unreadable',
-  });
-  await sim.advance(30_000);
-  // A new owner loads each unreadable entity that is due.
-  await deploy({ forgetAfterMs: 20_000, machine: createMachine({}), version: 2 });
-  expect(await stored()).toEqual(['a']);
-  await deploy({ forgetAfterMs: 20_000 });
-  await sim.advance(1_000);
-  expect(await stored()).toEqual([]);
-});
+test(
+  'a finished record that is marked as unreadable is not deleted until it is readable again',
+  slow,
+  async () => {
+    const { sim, orders, ask, deploy, stored } = await start({ forgetAfterMs: 20_000 });
+    await ask('close', 'a');
+    await deploy({ forgetAfterMs: 20_000, machine: createMachine({}), version: 2 });
+    await expect(sim.settle(orders.get('a').ask({ type: 'touch' }))).rejects.toMatchObject({
+      reason: 'unreadable',
+    });
+    await sim.advance(30_000);
+    // A new owner loads each unreadable entity that is due.
+    await deploy({ forgetAfterMs: 20_000, machine: createMachine({}), version: 2 });
+    expect(await stored()).toEqual(['a']);
+    await deploy({ forgetAfterMs: 20_000 });
+    await sim.advance(1_000);
+    expect(await stored()).toEqual([]);
+  },
+);
 
 test('pending actions run before the entity is deleted', slow, async () => {
   let [runs, onRun] = [0, () => {}];
@@ -260,37 +286,41 @@ test('pending actions run before the entity is deleted', slow, async () => {
   expect([runs, await stored()]).toEqual([1, []]);
 });
 
-test('an entity stays while a request that it has passed on may be answered', slow, async () => {
-  const machine = createMachine({
-    initial: 'open',
-    states: {
-      open: {
-        on: {
-          close: {
-            target: 'closed',
-            actions: sendTo(
-              () => elsewhere(),
-              ({ event }) => event,
-            ),
+test(
+  'a finished entity does not expire while a request that it has forwarded may still be answered',
+  slow,
+  async () => {
+    const machine = createMachine({
+      initial: 'open',
+      states: {
+        open: {
+          on: {
+            close: {
+              target: 'closed',
+              actions: sendTo(
+                () => elsewhere(),
+                ({ event }) => event,
+              ),
+            },
           },
         },
+        closed: { type: 'final' },
       },
-      closed: { type: 'final' },
-    },
-  });
-  const { sim, orders, deploy, stored, service } = await start({ machine });
-  const elsewhere = () => service.of('unserved', 'n1').get('x');
-  orders
-    .get('a')
-    .ask({ type: 'close' }, { timeoutMs: 40_000 })
-    .catch(() => {});
-  await sim.advance(2_000);
-  await deploy({ machine, forgetAfterMs: 1_000 });
-  await sim.advance(30_000);
-  expect(await stored()).toEqual(['a']);
-  await sim.advance(60_000);
-  expect(await stored()).toEqual([]);
-});
+    });
+    const { sim, orders, deploy, stored, service } = await start({ machine });
+    const elsewhere = () => service.of('unserved', 'n1').get('x');
+    orders
+      .get('a')
+      .ask({ type: 'close' }, { timeoutMs: 40_000 })
+      .catch(() => {});
+    await sim.advance(2_000);
+    await deploy({ machine, forgetAfterMs: 1_000 });
+    await sim.advance(30_000);
+    expect(await stored()).toEqual(['a']);
+    await sim.advance(60_000);
+    expect(await stored()).toEqual([]);
+  },
+);
 
 test('a child gives its parent the output before it expires', slow, async () => {
   const children = defineKind({
@@ -343,19 +373,23 @@ test('an entity that replaces a finished one survives the sweep', slow, async ()
   expect(await stored()).toEqual(keys.sort());
 });
 
-test('a backlog goes in batches, and callers are answered meanwhile', slow, async () => {
-  const { sim, ask, deploy, stored, counts } = await start();
-  await ask('close', ...keysUpTo(1_200));
-  await deploy({ forgetAfterMs: 1_000 });
-  Object.assign(counts, { find: 0, write: 0 });
-  for (let waited = 0; counts.write === 0 && waited < 15_000; waited += 5) await sim.advance(5);
-  await ask('touch', 'caller');
-  expect((await stored()).length).toBeGreaterThan(900);
-  await sim.advance(2_000);
-  expect(await stored()).toEqual(['caller']);
-});
+test(
+  'many expired entities are deleted in batches, and asks are answered meanwhile',
+  slow,
+  async () => {
+    const { sim, ask, deploy, stored, counts } = await start();
+    await ask('close', ...keysUpTo(1_200));
+    await deploy({ forgetAfterMs: 1_000 });
+    Object.assign(counts, { find: 0, write: 0 });
+    for (let waited = 0; counts.write === 0 && waited < 15_000; waited += 5) await sim.advance(5);
+    await ask('touch', 'caller');
+    expect((await stored()).length).toBeGreaterThan(900);
+    await sim.advance(2_000);
+    expect(await stored()).toEqual(['caller']);
+  },
+);
 
-test('the sweep waits while a feed of the kind is behind', slow, async () => {
+test('the retention sweep waits while a feed of the kind has a large backlog', slow, async () => {
   const { sim, store } = await start();
   const options = { name: 'fed', machine: order, feeds: ['sales'] };
   const { cluster } = sim.node('n1');
@@ -374,21 +408,25 @@ test('the sweep waits while a feed of the kind is behind', slow, async () => {
   expect(await sim.settle(after.count())).toBe(1);
 });
 
-test('a failing sweep is reported once, and resumes', slow, async () => {
-  const { sim, ask, deploy, stored, failing } = await start();
-  await ask('close', 'a');
-  failing.add('find');
-  await deploy({ forgetAfterMs: 1_000 });
-  const troubled: string[] = [];
-  sim.node('n1').cluster.events$.subscribe((event) => {
-    if (event.type === 'entity.troubled') troubled.push(event.entity);
-  });
-  await sim.advance(30_000);
-  failing.clear();
-  expect([troubled, await stored()]).toEqual([['orders'], ['a']]);
-  await sim.advance(45_000);
-  expect(await stored()).toEqual([]);
-});
+test(
+  'a failing retention sweep is reported once, and resumes when the store recovers',
+  slow,
+  async () => {
+    const { sim, ask, deploy, stored, failing } = await start();
+    await ask('close', 'a');
+    failing.add('find');
+    await deploy({ forgetAfterMs: 1_000 });
+    const troubled: string[] = [];
+    sim.node('n1').cluster.events$.subscribe((event) => {
+      if (event.type === 'entity.troubled') troubled.push(event.entity);
+    });
+    await sim.advance(30_000);
+    failing.clear();
+    expect([troubled, await stored()]).toEqual([['orders'], ['a']]);
+    await sim.advance(45_000);
+    expect(await stored()).toEqual([]);
+  },
+);
 
 test('check counts the entities that a retention will delete', slow, async () => {
   const { sim, store, ask } = await start();

@@ -31,7 +31,7 @@ function orderMachine(charge: (key: string | undefined) => Promise<void>) {
   });
 }
 
-test('nodes restart in turn: no ask fails or waits long, and no promise runs twice', {
+test('during a rolling restart, no ask fails or waits long, and no invoked promise runs twice', {
   tags: 'slow',
 }, async () => {
   const charges: (string | undefined)[] = [];
@@ -75,8 +75,11 @@ test('nodes restart in turn: no ask fails or waits long, and no promise runs twi
   expect(new Set(charges).size).toBe(charges.length);
 });
 
-describe('promises of 20 s', () => {
-  /** Charges in two nodes, of which one hands its orders over. Returns the keys of all charges. */
+describe('invoked promises that take 20 s', () => {
+  /**
+   * Starts eight charges on two nodes, and stops one of them with `stop`. Returns how long the stop
+   * took, and the numbers of calls and of distinct idempotency keys.
+   */
   async function handOver(handOverMs: number, stop: (service: Service) => Promise<void>) {
     const charges: (string | undefined)[] = [];
     const machine = orderMachine(async (key) => {

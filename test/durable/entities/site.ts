@@ -17,16 +17,19 @@ type Ref = Omit<EntityRef<{ type: string; [field: string]: unknown }>, 'ask'> & 
 
 export interface Life {
   readonly name: string;
-  /** Counts the starts of the node, from 1. */
+  /** How often the node has been started, including this start. */
   readonly lives: number;
   to(kind: string, key: string): EntityRef;
 }
 
 export class Site {
   readonly sim: Simulation;
-  /** As `target type reason`. */
+  /** The reported dead letters, each as `target type reason`. */
   readonly letters: string[] = [];
-  /** Events of entities and stores, without failed attempts, as `type entity: error`. */
+  /**
+   * The cluster's events about entities and stores, except `step.failed`, each as
+   * `type entity: error`.
+   */
   readonly told: string[] = [];
 
   private constructor(nodes: number, kinds: (life: Life) => readonly EntityOptions[]) {
@@ -35,7 +38,7 @@ export class Site {
       nodes,
       onLife: ({ name, lives, cluster }) => {
         const to = (kind: string, key: string) => entities(cluster, { name: kind }).get(key);
-        // A node without kinds asks.
+        // Registers a kind by name, so that a node that serves no kind can still ask entities.
         entities(cluster, { name: 'any' });
         for (const kind of kinds({ name, lives, to })) {
           entities(cluster, { store: this.sim.store, ...kind });
@@ -100,7 +103,7 @@ export function fail(): never {
   throw new Error('a bad event');
 }
 
-/** Lists the `n` of its events. */
+/** A machine that appends the `n` of each `add` event to its context. */
 export const list = createMachine({
   context: { seen: [] as unknown[] },
   initial: 'open',
@@ -127,7 +130,7 @@ function breaks(): boolean {
   return true;
 }
 
-/** Sends `event.events` to the entity `event.to` of the kind. */
+/** A machine that sends each of `event.events` to the entity of `kind` with the key `event.to`. */
 export function sender({ to }: Life, kind: string): AnyActorLogic {
   return createMachine({
     on: {

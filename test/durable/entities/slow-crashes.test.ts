@@ -1,4 +1,7 @@
-/** Crashes that come too late for isolation separate their suspects by random pauses. */
+/**
+ * A step may crash its process so long after starting that crash-loop isolation does not notice.
+ * The interrupted steps then get random backoffs, so that the one at fault eventually runs alone.
+ */
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
@@ -91,19 +94,22 @@ test.for([
   [1, {}, true],
   [1, { concurrency: 8 }, false],
   [3, {}, true],
-] as const)('only the job at fault halts: %i nodes, %j', async ([nodes, options, hasRemedy]) => {
-  const work = ({ id, node, wait }: Attempt) =>
-    id === 3 ? wait(8_000).then(() => jobs.crash(node)) : wait(45_000);
-  const jobs: Jobs = await startJobs(30, work, { nodes, options });
-  await jobs.finished();
-  expect(jobs.seen).toEqual({ crashes: 11, done: 29, halted: ['videos/v3'] });
-  await jobs.sim.advance(10_000);
-  const halt = JSON.stringify(await jobs.sim.settle(jobs.videos().list({ status: 'halted' })));
-  expect(halt).toContain('The process died, or lost its lease, while the step ran');
-  expect(halt.includes('bound its concurrency with `limit(name, { perNode })`')).toBe(hasRemedy);
-});
+] as const)(
+  'of 30 jobs, only the one that crashes its process after 8 s halts (%i nodes, options %j)',
+  async ([nodes, options, hasRemedy]) => {
+    const work = ({ id, node, wait }: Attempt) =>
+      id === 3 ? wait(8_000).then(() => jobs.crash(node)) : wait(45_000);
+    const jobs: Jobs = await startJobs(30, work, { nodes, options });
+    await jobs.finished();
+    expect(jobs.seen).toEqual({ crashes: 11, done: 29, halted: ['videos/v3'] });
+    await jobs.sim.advance(10_000);
+    const halt = JSON.stringify(await jobs.sim.settle(jobs.videos().list({ status: 'halted' })));
+    expect(halt).toContain('The process died, or lost its lease, while the step ran');
+    expect(halt.includes('bound its concurrency with `limit(name, { perNode })`')).toBe(hasRemedy);
+  },
+);
 
-test('a burst that exhausts the memory only together finishes', async () => {
+test('all jobs of a burst finish, although running them together crashes the process', async () => {
   let running = 0;
   const jobs: Jobs = await startJobs(40, async ({ wait }) => {
     running += 1;
@@ -116,7 +122,7 @@ test('a burst that exhausts the memory only together finishes', async () => {
   expect(jobs.seen).toMatchObject({ done: 40, halted: [] });
 });
 
-test('from the third crash, the longest pause doubles from one minute to fifteen', async () => {
+test('from the third crash, the maximum backoff of interrupted steps doubles from one minute up to fifteen', async () => {
   const { crashRepeatedly, pauses } = await startJobs(60, endless);
   await crashRepeatedly(8, 16 * MINUTE_MS);
   const longest = (number: number) =>
@@ -125,7 +131,7 @@ test('from the third crash, the longest pause doubles from one minute to fifteen
   expect(minutes).toEqual([0, 0, 1, 2, 4, 8, 15, 15]);
 });
 
-test('an entity answers during the pause, and hides the count', async () => {
+test('the snapshot of an entity in its backoff after crashes shows the step as paused, without the count of crashes', async () => {
   const { sim, crashRepeatedly, pauses, videos } = await startJobs(2, endless);
   await crashRepeatedly(3, 6_000);
   const shown = JSON.stringify(await sim.settle(videos().get('v0').snapshot()));
@@ -134,13 +140,13 @@ test('an entity answers during the pause, and hides the count', async () => {
   expect(shown).not.toContain('crashes');
 });
 
-test('the only suspect of a node never pauses', async () => {
+test('an interrupted step gets no backoff if no other step was running on its node', async () => {
   const { crashRepeatedly, pauses } = await startJobs(1, endless);
   await crashRepeatedly(6);
   expect(pauses).toEqual([]);
 });
 
-test('crashes that isolation notices cause no pause', async () => {
+test('crashes that come early enough for crash-loop isolation cause no backoff', async () => {
   const jobs: Jobs = await startJobs(4, ({ id, wait }) =>
     id === 3 ? wait(500).then(() => jobs.crash()) : wait(2_000),
   );

@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
-test('events that block for half a second are written before further ones run', {
+test('an event that blocks the event loop for half a second is stored before the next event runs', {
   tags: 'slow',
 }, async () => {
   const log: string[] = [];

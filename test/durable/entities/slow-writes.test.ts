@@ -4,7 +4,7 @@ import type { StatementFate } from '../../../src/durable/store/memory/memory-ses
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
 
-test('no acknowledged event is lost', async () => {
+test('no acknowledged event is lost if the entity is reloaded while its last write is still in flight', async () => {
   const fates: Record<string, StatementFate[]> = { read: [], write: [] };
   const service = await Service.start({
     nodes: ['n1'],
@@ -29,7 +29,7 @@ test('no acknowledged event is lost', async () => {
   expect(state).toMatchObject({ context: { numbers: [1, 2, 3] } });
 });
 
-test('a write that arrives after the node has given it up changes nothing', async () => {
+test('a write that reaches the store after the node has timed it out changes nothing', async () => {
   const writes: StatementFate[] = [];
   const service = await Service.start({
     nodes: ['n1'],
@@ -40,7 +40,8 @@ test('a write that arrives after the node has given it up changes nothing', asyn
   const order = service.of<typeof counter>('counters').get('a');
   await simulation.settle(order.ask({ type: 'add', number: 1 }));
 
-  // The statement times out after a second. Its caller has left by then, so there is no retry.
+  // The statement times out after a second. The ask has timed out by then, so the write is not
+  // retried.
   writes.push({ delayMs: 2_000, lost: 'reply' });
   const late = order.ask({ type: 'add', number: 2 }, { timeoutMs: 500 });
   await expect(simulation.settle(late)).rejects.toMatchObject({ delivered: 'maybe' });

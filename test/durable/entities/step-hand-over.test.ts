@@ -51,7 +51,7 @@ describe('a stopping node', () => {
     expect([attempts.length, (await stateOf('a'))?.value]).toEqual([1, 'done']);
   });
 
-  test('uses up no retry', async () => {
+  test("does not count the attempts that it aborts against a step's `retries`", async () => {
     const { sim, attempts, create, redeploy, stateOf } = await startJobs(
       async ({ takes }) => {
         await takes(10_000);
@@ -67,7 +67,7 @@ describe('a stopping node', () => {
   });
 });
 
-test('a stopping kind starts no attempt', async () => {
+test('a kind that is being stopped starts no new attempt', async () => {
   const { sim, attempts, create, jobs } = await startJobs(({ takes }) => takes(1_000), {
     concurrency: 1,
   });
@@ -76,10 +76,12 @@ test('a stopping kind starts no attempt', async () => {
   expect(attempts.map(({ signal }) => signal.aborted)).toEqual([false]);
 });
 
-describe('a node that joins', () => {
+describe('when a node joins', () => {
   const joining = { nodes: 2, running: ['n1'] };
 
-  test('waits for running attempts, while their entities answer', { tags: 'slow' }, async () => {
+  test('shards move only after their running attempts have ended, and their entities keep answering meanwhile', {
+    tags: 'slow',
+  }, async () => {
     const { sim, attempts, create, jobs } = await startJobs(({ takes }) => takes(20_000), joining);
     await create(...keysUpTo(10));
     sim.start('n2');
@@ -90,7 +92,7 @@ describe('a node that joins', () => {
     expect([attempts.length, await sim.settle(jobs().count({ in: 'done' }))]).toEqual([10, 10]);
   });
 
-  test('gets its share within twice the timeout, although attempts always overlap', {
+  test('it gets its share of the shards within twice the step timeout, although some attempt is always running', {
     tags: 'slow',
   }, async () => {
     const { sim, attempts, jobs } = await startJobs(({ takes }) => takes(7_000), {
@@ -113,7 +115,9 @@ describe('a node that joins', () => {
     expect(repeated(attempts)).toEqual([]);
   });
 
-  test('and dies leaves no attempt waiting', { tags: 'slow' }, async () => {
+  test('and then dies, the steps that were held back for the move still start', {
+    tags: 'slow',
+  }, async () => {
     const { sim, attempts, create } = await startJobs(
       ({ takes, input }) => takes(input.startsWith('j') ? 3_000 : 40_000),
       joining,
@@ -138,7 +142,7 @@ describe('while writes fail', () => {
     ['unanswered', (sim) => sim.store.loseReply()],
     ['slow', (sim) => sim.store.degrade({ latencyMs: { min: 440, max: 440 } })],
   ] satisfies [string, (sim: Awaited<ReturnType<typeof startJobs>>['sim']) => void][])(
-    'a result is kept until it is stored: %s',
+    'the result of a step is kept in memory until it is stored, and the step is not repeated (writes: %s)',
     async (_, fault) => {
       const { sim, attempts, create, stateOf } = await startJobs(({ takes }) => takes(1_000));
       await create('a');
@@ -177,7 +181,8 @@ test('a queued step is not suspected of causing a crash', async () => {
   await create('b');
   statements.length = 0;
   await crash();
-  // The count of suspected crashes is a write of its own, before the write of the restored state.
+  // An entity that is suspected of a crash stores its count of crashes in a separate write, before
+  // it stores the restored state.
   const writes = (key: string) => statements.filter((each) => each === `write ${key}`).length;
   expect([writes('a'), writes('b')]).toEqual([2, 1]);
   expect((await stateOf('b'))?.halted).toBeUndefined();

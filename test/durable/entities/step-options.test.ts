@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { type Attempt, startJobs } from './jobs.ts';
 
-describe('progress', () => {
+describe('the progress that a step reports', () => {
   /** Imports a page each 100 ms, from its last checkpoint. */
   const importing = (pages: number) => async (attempt: Attempt) => {
     for (let page = Number(attempt.progress ?? 0); page < pages; page += 1) {
@@ -33,7 +33,9 @@ describe('progress', () => {
     ]);
   });
 
-  test('lets a step that advances outlast many crashes', { tags: 'slow' }, async () => {
+  test('keeps crashes from using up the attempts of a step, as long as it advances', {
+    tags: 'slow',
+  }, async () => {
     const { sim, attempts, create, crash, stateOf } = await startJobs(importing(700), {
       retries: 0,
     });
@@ -43,7 +45,9 @@ describe('progress', () => {
     expect([attempts.length, (await stateOf('a'))?.value]).toEqual([13, 'done']);
   });
 
-  test('that stays the same does not let a step outlast crashes', { tags: 'slow' }, async () => {
+  test('does not keep crashes from using up the attempts of a step if it stays the same', {
+    tags: 'slow',
+  }, async () => {
     const { attempts, create, crash, stateOf } = await startJobs(
       ({ progress, report, takes }) => {
         report(progress ?? { page: 1 });
@@ -56,7 +60,7 @@ describe('progress', () => {
     expect([attempts.length, (await stateOf('a'))?.value]).toEqual([11, 'failed']);
   });
 
-  test('is kept when the attempt throws right after reporting it, and the attempt counts', async () => {
+  test('is kept if the attempt throws right after reporting it, and that attempt still counts against `retries`', async () => {
     const { sim, attempts, create, stateOf } = await startJobs(
       ({ report, attempt }) => {
         report({ page: attempt });
@@ -85,7 +89,7 @@ describe('progress', () => {
     expect(attempts[1]?.progress).toBe('last');
   });
 
-  test('of an attempt that has timed out does not replace that of its successor', async () => {
+  test('is ignored if it comes from an attempt that has timed out and been replaced', async () => {
     const { sim, attempts, create, stateOf } = await startJobs(() => new Promise(() => {}), {
       timeoutMs: 5_000,
     });
@@ -115,18 +119,21 @@ test.each([
   [15_000, 15_000],
   [10, 1_000],
   [Number.NaN, 1_000],
-])('after retryAfterMs %d the retry waits for %d ms, also through a crash', async (given, ms) => {
-  const { sim, attempts, create, crash } = await startJobs(({ attempt }) => {
-    if (attempt === 1) throw Object.assign(new Error('429'), { retryAfterMs: given });
-  });
-  await create('a');
-  await sim.advance(10);
-  if (ms > 5_000) await crash();
-  await sim.advance(ms);
-  expect((attempts[1]?.at ?? 0) - (attempts[0]?.at ?? 0)).toBeCloseTo(ms, -2);
-});
+])(
+  'after an error with `retryAfterMs: %d`, the retry waits for %d ms, even across a crash',
+  async (given, ms) => {
+    const { sim, attempts, create, crash } = await startJobs(({ attempt }) => {
+      if (attempt === 1) throw Object.assign(new Error('429'), { retryAfterMs: given });
+    });
+    await create('a');
+    await sim.advance(10);
+    if (ms > 5_000) await crash();
+    await sim.advance(ms);
+    expect((attempts[1]?.at ?? 0) - (attempts[0]?.at ?? 0)).toBeCloseTo(ms, -2);
+  },
+);
 
-describe('the option key', () => {
+describe('the `key` option of a step', () => {
   test('gives the same key when the machine enters the state again', async () => {
     const { sim, attempts, create, jobs } = await startJobs(({ takes }) => takes(50_000), {
       key: ({ input }) => `charge-${input}`,

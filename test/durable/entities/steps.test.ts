@@ -5,7 +5,9 @@ import { invocationKey } from '../../../src/durable/index.ts';
 import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
 import { fail, keepError, keepOutput, Site, upTo } from './site.ts';
 
-/** Invokes its logic at `go`, and keeps the result. */
+/**
+ * A machine that invokes `work` on the event `go`, and keeps its output or error in the context.
+ */
 function jobOf(work: AnyActorLogic, handlesErrors = true) {
   return setup({ actors: { work } }).createMachine({
     context: ({ input }) => ({ ...(input as { key: string }), result: undefined as unknown }),
@@ -32,7 +34,10 @@ interface Call extends StepArgs<string> {
   reject(error: unknown): void;
 }
 
-/** `begin` may settle a call; the test settles the others. */
+/**
+ * `begin` gets each call of the step when it starts, and may settle it. The test settles the other
+ * calls.
+ */
 async function startJobs(
   options: StepOptions,
   begin: (call: Call) => void = () => {},
@@ -130,7 +135,7 @@ test('a backoff is shown in the snapshot, and survives a crash of all nodes', {
   expect(site.told).toEqual([]);
 });
 
-test('during a backoff the entity sleeps to make room, and is not suspected of crashes', {
+test('an entity whose step is in a backoff frees its `maxAwake` slot, and is not blamed for crashes', {
   tags: 'slow',
 }, async () => {
   const hours = { minDelayMs: 3_600_000 };
@@ -166,7 +171,7 @@ test('leaving the state aborts the attempt, and cancels a backoff', async () => 
   expect(calls.length).toBe(2);
 });
 
-test('permits are FIFO; a backoff holds none, an aborted attempt one until it settles', async () => {
+test('permits are granted first in, first out; a step in a backoff holds none, and an aborted attempt holds its permit until it settles', async () => {
   const options = { concurrency: 2, minDelayMs: 20_000 };
   const { site, calls, tell, state, inputs } = await startJobs(options);
   await tell('go', 'a', 'b', 'c', 'd', 'e', 'f');
@@ -188,7 +193,7 @@ test('permits are FIFO; a backoff holds none, an aborted attempt one until it se
   expect(inputs()).toBe('a b d e f b');
 });
 
-test('each node has its own permits', { tags: 'slow' }, async () => {
+test('the `concurrency` of a step applies to each node separately', { tags: 'slow' }, async () => {
   const { calls, tell } = await startJobs({ concurrency: 2 }, undefined, { nodes: 3 });
   await tell('go', ...upTo(40).map(String));
   expect(calls.length).toBe(6);
@@ -242,7 +247,7 @@ test('an attempt that ignores its signal and blocks others is reported once', as
   expect(site.told).toEqual([expect.stringMatching(/^entity.troubled jobs\/a: .* holds a permit/)]);
 });
 
-test('a crash counts as an attempt, which is repeated even without retries', async () => {
+test('an attempt that a crash interrupts is repeated under the next attempt number, even with `retries: 0`', async () => {
   const { site, calls, tell, state } = await startJobs({ retries: 0 });
   await tell('go', 'a');
   await site.crash();
@@ -299,7 +304,7 @@ test('without onError the entity halts, and each retry makes one more attempt', 
   expect([calls.length, new Set(calls.map(({ key }) => key)).size]).toEqual([13, 1]);
 });
 
-test('a running promise resumes as a step under its key, and a paused step as a promise', async () => {
+test('a deploy may replace a running promise with a step, or a step in its backoff with a promise, and the idempotency key stays the same', async () => {
   const keys: unknown[] = [];
   const promise = fromPromise(({ self }) => new Promise(() => keys.push(invocationKey(self))));
   const stepped = step(
@@ -319,7 +324,7 @@ test('a running promise resumes as a step under its key, and a paused step as a 
   expect(await site.sim.settle(site.get('jobs', 'a').snapshot())).not.toHaveProperty('steps');
 });
 
-test('a migration renames a paused step and rewrites its input; key, attempt and backoff stay', async () => {
+test('a migration renames a step in its backoff and rewrites its input, but keeps its key, its attempt number and its backoff', async () => {
   const calls: unknown[][] = [];
   const work = step(
     async ({ input, attempt, key }) => {

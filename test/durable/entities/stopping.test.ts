@@ -96,37 +96,41 @@ test('the only node stops a kind at once, and may serve it again', async () => {
 test.each([
   ['when the kind has stopped', true],
   ['while the kind stops', false],
-])('it may serve it again through another connection, %s', { tags: 'slow' }, async (_, waits) => {
-  const tables = new MemoryTables();
-  const connect = () => {
-    const fate = () => ({ delayMs: 1, replyMs: 1 });
-    return memoryStore({ createTables: () => tables, fate });
-  };
-  const options = { name: 'tickers', machine: ticker, keepAwake: ['only'] };
-  const store = connect();
-  const service = await Service.start({
-    nodes: ['n1'],
-    kinds: () => [
-      { ...options, store },
-      { name: 'counters', machine: counter, store },
-    ],
-  });
-  const { simulation } = service;
-  const tickers = service.of('tickers', 'n1');
-  const ticks = async () => {
-    const state = await simulation.settle(tickers.get('only').snapshot());
-    return Object(state).context.ticks;
-  };
-  const before = await ticks();
-  const stopped = tickers.stop();
-  if (waits) await simulation.settle(stopped);
-  entities(simulation.node('n1').cluster, { ...options, store: connect() });
-  // The entity resumes by itself, without a request that would load it.
-  await simulation.advance(10_000);
-  expect(await ticks()).toBeGreaterThan(before + 6);
-  const counters = service.of<typeof counter>('counters');
-  expect(await simulation.settle(counters.get('a').ask({ type: 'add', number: 1 }))).toBe(1);
-});
+])(
+  'a node can serve a stopped kind again through another connection to the same store, starting %s',
+  { tags: 'slow' },
+  async (_, waits) => {
+    const tables = new MemoryTables();
+    const connect = () => {
+      const fate = () => ({ delayMs: 1, replyMs: 1 });
+      return memoryStore({ createTables: () => tables, fate });
+    };
+    const options = { name: 'tickers', machine: ticker, keepAwake: ['only'] };
+    const store = connect();
+    const service = await Service.start({
+      nodes: ['n1'],
+      kinds: () => [
+        { ...options, store },
+        { name: 'counters', machine: counter, store },
+      ],
+    });
+    const { simulation } = service;
+    const tickers = service.of('tickers', 'n1');
+    const ticks = async () => {
+      const state = await simulation.settle(tickers.get('only').snapshot());
+      return Object(state).context.ticks;
+    };
+    const before = await ticks();
+    const stopped = tickers.stop();
+    if (waits) await simulation.settle(stopped);
+    entities(simulation.node('n1').cluster, { ...options, store: connect() });
+    // The entity resumes by itself, without a request that would load it.
+    await simulation.advance(10_000);
+    expect(await ticks()).toBeGreaterThan(before + 6);
+    const counters = service.of<typeof counter>('counters');
+    expect(await simulation.settle(counters.get('a').ask({ type: 'add', number: 1 }))).toBe(1);
+  },
+);
 
 test('a kind that is restarted with a new store while its stop is pending keeps that store', async () => {
   const service = await Service.start({

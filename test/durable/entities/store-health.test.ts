@@ -1,5 +1,6 @@
 /**
- * A store whose renewals work may still fail its writes, lose commits, or fall behind on cleanup.
+ * A store in which leases are renewed normally may still fail writes, lose commits, or fall behind
+ * on cleanup.
  */
 import { afterEach, expect, test, vi } from 'vitest';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
@@ -78,7 +79,7 @@ test('a long failure of all writes is not reported per entity', { tags: 'slow' }
   expect(site.told).toEqual(['store.failed']);
 });
 
-test('a store that returns an earlier renewal count is reported once as rewound', async () => {
+test('a store whose count of lease renewals goes backwards is reported once with `store.rewound`', async () => {
   const site = await Site.start(lists);
   const { renew } = MemorySession.prototype;
   await site.sim.advance(10_000);

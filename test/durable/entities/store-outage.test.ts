@@ -10,7 +10,7 @@ import { describePostgres, PostgresServer } from '../../support/postgres-server.
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 const PATIENCE = { timeoutMs: 60_000 };
 
-/** Counts events, and rings a while after the first one. */
+/** Counts events, and moves to the state `rung` 1.5 s after the first one. */
 const counter = setup({
   types: {} as { context: { readonly count: number }; events: { readonly type: 'add' } },
   delays: { wait: 1_500 },
@@ -29,14 +29,14 @@ const counter = setup({
 });
 
 describePostgres('while PostgreSQL is unavailable', () => {
-  test('nodes report it, keep their entities, and recover by themselves', async () => {
+  test('nodes report the outage, keep their shards, and recover by themselves', async () => {
     const server = await PostgresServer.start();
     const pool = new Pool(server.options);
     // Its idle connections end with the server.
     pool.on('error', () => {});
     const [one, two] = [await freePort(), await freePort()];
     const clusters: LocalCluster[] = [];
-    /** The last report on the store, by port. */
+    /** The type of each node's last `store.*` event, by the node's port. */
     const told = new Map<number, string>();
     try {
       for (const port of [one, two]) {

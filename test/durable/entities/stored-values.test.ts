@@ -55,7 +55,7 @@ test('an error keeps its plain fields and its built-in class', async () => {
   expect(troubles).toEqual([]);
 });
 
-test('an error with a field that is not plain data is stored, and reading it is reported', async () => {
+test('an error is stored without a field that is not plain data, and a later read of that field is reported', async () => {
   const make = () => Object.assign(new Error('bad'), { status: 503, price: new Money() });
   const machine = keeping(make, ({ status, price }) => [status, price]);
   const { entity, troubles } = await bothAfter(machine, [GO, { type: 'touch' }, LOOK]);
@@ -135,7 +135,7 @@ test.each([
   ['a child', ['touch', 'touch']],
   ['a removed child', ['touch', 'drop', 'touch']],
 ])(
-  'the unstorable result of %s stops nothing, and is reported when it is read',
+  'the unstorable output of %s does not halt the entity, and is reported when it is read after a sleep',
   async (_, types) => {
     const price = fromPromise(async () => new Money());
     const machine = parentOf(price, (kid) => kid.getSnapshot().output);
@@ -151,7 +151,7 @@ test.each([
   },
 );
 
-test('an action gets an unstorable value intact, and a rerun without it is reported', async () => {
+test('an action gets its unstorable parameter intact, and a repeat after a crash, which lacks that value, is reported', async () => {
   const seen: unknown[] = [];
   const note = (_: unknown, price: Money) => void seen.push(price instanceof Money);
   const machine = setup({ actions: { note } }).createMachine({

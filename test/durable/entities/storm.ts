@@ -7,7 +7,7 @@ import { Service } from './service.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
-/** Longer than all faults together: each event has to arrive. */
+/** This timeout is longer than all faults together, because every event must arrive. */
 const PATIENCE = { timeoutMs: 120_000 };
 
 interface Told {

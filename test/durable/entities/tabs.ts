@@ -18,7 +18,7 @@ const tab = setup({
 
 export const tabKind = defineKind({ name: 'tabs', machine: tab, history: { keepMs: 86_400_000 } });
 
-/** A node of the store, which stops after the test. */
+/** Starts a node with the store. The node stops after the test. */
 export async function nodeOf(store: EntityStore) {
   const cluster = createCluster();
   const port = await freePort();
@@ -27,7 +27,7 @@ export async function nodeOf(store: EntityStore) {
   return { cluster, seed: `127.0.0.1:${port}` };
 }
 
-/** The same, once it serves the tabs. */
+/** Starts a node like `nodeOf`, and waits until it serves the kind `tabs`. */
 export async function serveTabs(store: EntityStore) {
   const node = await nodeOf(store);
   const tabs = entities(node.cluster, tabKind);
@@ -37,8 +37,9 @@ export async function serveTabs(store: EntityStore) {
 }
 
 /**
- * A feed copies each waiter to a tab. Its first attempt throws after the posts, and its second one
- * does not await the last of them.
+ * Checks that a feed handler can create entities and post to them in its transaction. The handler
+ * creates a tab for each waiter. Its first attempt throws after posting, and its second does not
+ * await its last posts.
  */
 export async function expectPostsOfFeed({
   cluster,

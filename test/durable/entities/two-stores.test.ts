@@ -1,6 +1,4 @@
-/**
- * Nodes whose kinds of entities have a store each, or a connection pool each to the same tables.
- */
+/** Nodes on which each kind has its own store, or its own connection pool to the same tables. */
 import { describe, expect, test } from 'vitest';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
@@ -59,7 +57,9 @@ describe.each([
     expect(statements.filter((statement) => statement === 'end')).toEqual([]);
   });
 
-  test('a node that leaves hands all over, and no ask waits long', { tags: 'slow' }, async () => {
+  test('a stopping node hands over the shards of both kinds, and no ask waits long', {
+    tags: 'slow',
+  }, async () => {
     const { simulation, slowest } = await started();
     await slowest();
     const { cluster } = simulation.node('n2');
@@ -123,7 +123,7 @@ test('a new node does not mistake one that cannot reach the store for one with a
   expect(site.told).toEqual(['store.failed']);
 });
 
-test('a batch that is stranded when its kind moves to the sending store is reported', {
+test("messages on their way to another store are reported as waiting if their kind moves to the sender's store", {
   tags: 'slow',
 }, async () => {
   let isRefusing = true;
@@ -170,8 +170,11 @@ test('a node with a copy of the store is reported once it reaches that copy agai
   expect(told()).toHaveLength(1);
 });
 
-describe('a kind that has left the store of a posting node', () => {
-  /** n3 only posts. n2 has served the kind from the store of all, and now serves it from another. */
+describe('a kind that has moved from the store of a posting node to another store', () => {
+  /**
+   * n3 only posts. n2 used to serve the kind from the shared store, and now serves it from another
+   * one.
+   */
   async function moved() {
     const far = memoryStore();
     const site = await Site.start((life) => {
@@ -205,7 +208,7 @@ describe('a kind that has left the store of a posting node', () => {
     expect(told()).toEqual([]);
   });
 
-  test('has no post stored in its former store, where no node may be left', {
+  test('has its posts refused while no node serves it, instead of stored in its former store', {
     tags: 'slow',
   }, async () => {
     const { site, post } = await moved();

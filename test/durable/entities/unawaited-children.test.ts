@@ -1,4 +1,4 @@
-/** Child entities whose result no transition takes. */
+/** Child entities whose result no transition of the parent handles. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, spawnChild } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
@@ -35,20 +35,23 @@ test.for<[string, object, boolean]>([
   ],
   ['awaited by a wildcard', { entry: spawn('hook'), on: { 'xstate.done.actor.*': {} } }, true],
   ['invoked', { invoke: { src: 'hook', input: { key: 'a' } } }, true],
-])('deleting a child that is %s', async ([, config, halts]) => {
-  const orders = ordersWith(config);
-  const site = await KindSite.start([orders, hooks]);
-  await site.create(orders, 'o');
-  await site.run(site.of(hooks).forget('a'));
-  await site.crash();
-  const { halted, questions = [] } = await site.snapshot(orders, 'o');
-  expect([halted !== undefined, questions.length]).toEqual([halts, Number(halts)]);
-  expect(site.troubles).toEqual(
-    halts
-      ? []
-      : [expect.stringContaining('hooks/a, which the entity does not wait for, was deleted')],
-  );
-});
+])(
+  "deleting a child halts its parent only if the parent depends on the child's result (the child is %s)",
+  async ([, config, halts]) => {
+    const orders = ordersWith(config);
+    const site = await KindSite.start([orders, hooks]);
+    await site.create(orders, 'o');
+    await site.run(site.of(hooks).forget('a'));
+    await site.crash();
+    const { halted, questions = [] } = await site.snapshot(orders, 'o');
+    expect([halted !== undefined, questions.length]).toEqual([halts, Number(halts)]);
+    expect(site.troubles).toEqual(
+      halts
+        ? []
+        : [expect.stringContaining('hooks/a, which the entity does not wait for, was deleted')],
+    );
+  },
+);
 
 async function finishing(src: string, initial: string, taken: readonly string[] = []) {
   const sent = { type: 'final', entry: ['a', 'b', 'c'].map((key) => spawn(src, key)) };
@@ -65,23 +68,26 @@ async function finishing(src: string, initial: string, taken: readonly string[] 
 }
 
 test.for(['open', 'sent'])(
-  'the children of a finishing machine need no output (from %s)',
+  'a finishing machine can spawn children whose kind has no output (initial state: %s)',
   async (initial) => {
     const site = await finishing('vote', initial);
     expect([await site.run(site.of(votes).count()), await site.letters()]).toEqual([3, []]);
   },
 );
 
-test.for(['open', 'sent'])('each of their refusals is a dead letter (from %s)', async (initial) => {
-  const site = await finishing('hook', initial, ['a', 'b', 'c']);
-  expect([...(await site.letters())].sort()).toEqual([
-    'hooks/a exists',
-    'hooks/b exists',
-    'hooks/c exists',
-  ]);
-});
+test.for(['open', 'sent'])(
+  'each child that a finishing machine fails to create becomes a dead letter (initial state: %s)',
+  async (initial) => {
+    const site = await finishing('hook', initial, ['a', 'b', 'c']);
+    expect([...(await site.letters())].sort()).toEqual([
+      'hooks/a exists',
+      'hooks/b exists',
+      'hooks/c exists',
+    ]);
+  },
+);
 
-test('those with a cancel event that XState does not stop are created, and cancelled', async () => {
+test('children with a cancel event that a final state spawns are created and then cancelled, unless XState itself stops them', async () => {
   const site = await finishing('tied', 'open');
   expect(await site.run(site.of(hooks).list())).toMatchObject([
     { value: 'lost' },
@@ -92,24 +98,27 @@ test('those with a cancel event that XState does not stop are created, and cance
 test.for([
   [true, 7],
   [false, expect.objectContaining({ reason: 'unreadable' })],
-])('after the rename of a child that has ended: %s', async ([hasEnded, answer]) => {
-  const named = (name: string) =>
-    ordersWith(
-      {
-        entry: assign(({ spawn }) => ({ child: spawn(name, { input: { key: 'a' } }) })),
-        on: {
-          get: { actions: reply(({ context }) => Object(context).child.getSnapshot().output) },
+])(
+  'after a deploy renames the actor of a spawned child, the parent is readable only if that child has ended (ended: %s)',
+  async ([hasEnded, answer]) => {
+    const named = (name: string) =>
+      ordersWith(
+        {
+          entry: assign(({ spawn }) => ({ child: spawn(name, { input: { key: 'a' } }) })),
+          on: {
+            get: { actions: reply(({ context }) => Object(context).child.getSnapshot().output) },
+          },
         },
-      },
-      { [name]: actors.hook },
-    );
-  const orders = named('hook');
-  const site = await KindSite.start([orders, hooks]);
-  await site.create(orders, 'o');
-  if (hasEnded) await site.ask(hooks, 'a', 'win');
-  site.kinds = [named('webhook'), hooks];
-  for (const _ of ['migrated', 'stored again']) {
-    await site.crash();
-    expect(await site.ask(orders, 'o', 'get')).toEqual(answer);
-  }
-});
+        { [name]: actors.hook },
+      );
+    const orders = named('hook');
+    const site = await KindSite.start([orders, hooks]);
+    await site.create(orders, 'o');
+    if (hasEnded) await site.ask(hooks, 'a', 'win');
+    site.kinds = [named('webhook'), hooks];
+    for (const _ of ['migrated', 'stored again']) {
+      await site.crash();
+      expect(await site.ask(orders, 'o', 'get')).toEqual(answer);
+    }
+  },
+);

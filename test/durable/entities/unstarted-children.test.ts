@@ -32,7 +32,10 @@ const actors = {
 };
 const input = { key: 'r' };
 const spawn = (src: string, more = {}) => spawnChild(src, { id: 'it', input, ...more });
-/** A state that is never entered. Its `invoke` must not be taken for the spawned child. */
+/**
+ * A state that is never entered. Its `invoke` has the same id as the spawned child, and must not be
+ * confused with it.
+ */
 const other = { invoke: { id: 'it', src: 'detached', input } };
 const final = { type: 'final' };
 
@@ -47,47 +50,51 @@ async function entered(last: object, initial = 'open') {
   return { site, orders, children: await site.run(site.of(receipts).list()) };
 }
 
-describe.each(['open', 'last'])('from the initial state %s', { tags: 'slow' }, (initial) => {
-  test.each([
-    ['spawned by a final state', { ...final, entry: spawn('detached') }],
-    ['spawned without an id', { ...final, entry: spawn('detached', { id: undefined }) }],
-    ['spawned with a systemId', { ...final, entry: spawn('detached', { systemId: 'r' }) }],
-    ['spawned before an `always`', { entry: spawn('detached'), always: 'over' }],
-    [
-      'spawned in an assign',
-      { ...final, entry: assign(({ spawn }) => ({ it: spawn('detached', { input }) })) },
-    ],
-    ['spawned and stopped', { entry: [spawn('detached'), stopChild('it')] }],
-    ['invoked by a final state', { ...final, invoke: { src: 'detached', input } }],
-    ['invoked by a transient state', { invoke: { src: 'detached', input }, always: 'idle' }],
-  ])('a child with `cancel: null` is created if it is %s', async (_, last) => {
-    const { site, children } = await entered(last, initial);
-    expect(children).toMatchObject([{ key: 'r', value: 'new' }]);
-    expect([site.troubles, await site.letters()]).toEqual([[], []]);
-  });
+describe.each(['open', 'last'])(
+  'for actors that one transition both starts and stops (initial state: %s)',
+  { tags: 'slow' },
+  (initial) => {
+    test.each([
+      ['spawned by a final state', { ...final, entry: spawn('detached') }],
+      ['spawned without an id', { ...final, entry: spawn('detached', { id: undefined }) }],
+      ['spawned with a systemId', { ...final, entry: spawn('detached', { systemId: 'r' }) }],
+      ['spawned before an `always`', { entry: spawn('detached'), always: 'over' }],
+      [
+        'spawned in an assign',
+        { ...final, entry: assign(({ spawn }) => ({ it: spawn('detached', { input }) })) },
+      ],
+      ['spawned and stopped', { entry: [spawn('detached'), stopChild('it')] }],
+      ['invoked by a final state', { ...final, invoke: { src: 'detached', input } }],
+      ['invoked by a transient state', { invoke: { src: 'detached', input }, always: 'idle' }],
+    ])('a child with `cancel: null` is created if it is %s', async (_, last) => {
+      const { site, children } = await entered(last, initial);
+      expect(children).toMatchObject([{ key: 'r', value: 'new' }]);
+      expect([site.troubles, await site.letters()]).toEqual([[], []]);
+    });
 
-  test('a guarded `always` skips a child entity, which is reported', async () => {
-    const always = { guard: () => true, target: 'over' };
-    const last = { invoke: { src: 'detached', input }, always };
-    const { site, children } = await entered(last, initial);
-    expect(children).toEqual([]);
-    expect(site.troubles).toEqual([expect.stringContaining('that child entity is not created')]);
-  });
-
-  test.each(['attached', 'ask', 'promise', 'nested', 'mail'])(
-    'the spawned actor %s is reported, and leaves no work',
-    async (src) => {
-      const { site, orders, children } = await entered({ ...final, entry: spawn(src) }, initial);
+    test('a guarded `always` skips a child entity, which is reported', async () => {
+      const always = { guard: () => true, target: 'over' };
+      const last = { invoke: { src: 'detached', input }, always };
+      const { site, children } = await entered(last, initial);
       expect(children).toEqual([]);
-      expect(site.troubles).toEqual([
-        expect.stringContaining(`'orders' starts '${src}' and stops it in the same transition`),
-      ]);
-      expect((await site.snapshot(orders, 'o')).steps).toBe(undefined);
-    },
-  );
-});
+      expect(site.troubles).toEqual([expect.stringContaining('that child entity is not created')]);
+    });
 
-describe('in the last transition', { tags: 'slow' }, () => {
+    test.each(['attached', 'ask', 'promise', 'nested', 'mail'])(
+      'the spawned actor %s is reported, and leaves no work',
+      async (src) => {
+        const { site, orders, children } = await entered({ ...final, entry: spawn(src) }, initial);
+        expect(children).toEqual([]);
+        expect(site.troubles).toEqual([
+          expect.stringContaining(`'orders' starts '${src}' and stops it in the same transition`),
+        ]);
+        expect((await site.snapshot(orders, 'o')).steps).toBe(undefined);
+      },
+    );
+  },
+);
+
+describe('in the transition to a final state', { tags: 'slow' }, () => {
   test('a detached child gets the events that are sent to it', async () => {
     const entry = [spawn('detached'), sendTo('it', { type: 'sign' })];
     expect((await entered({ ...final, entry })).children).toMatchObject([{ value: 'signed' }]);

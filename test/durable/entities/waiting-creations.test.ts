@@ -1,4 +1,6 @@
-/** Equal creations that have waited for a worker start a job once, however many they are. */
+/**
+ * Identical creations that have waited for a worker start a job only once, however many there are.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
@@ -60,7 +62,7 @@ test.for([
   [700, 0],
   [150, 20_000],
 ] as const)(
-  '%i creations with %i bytes of padding run a new job once, and a finished one once more',
+  '%i identical waiting creations with %i bytes of padding run the job once, whether it is new or replaces a finished one',
   { tags: 'slow' },
   async ([count, bytes]) => {
     const { runs, add, work, troubles } = await withJob();
@@ -73,7 +75,9 @@ test.for([
   },
 );
 
-test('a creation with another input behind them still runs', { tags: 'slow' }, async () => {
+test('a creation with a different input still runs if it waits behind 600 identical ones', {
+  tags: 'slow',
+}, async () => {
   const { runs, add, work } = await withJob();
   await add(600, { path: '/a' });
   await add(1, { path: '/b' });
@@ -81,7 +85,9 @@ test('a creation with another input behind them still runs', { tags: 'slow' }, a
   expect(runs).toEqual(['/a', '/b']);
 });
 
-test('a machine that finishes as it starts runs for each creation', { tags: 'slow' }, async () => {
+test('a machine that finishes as soon as it starts runs once for each waiting creation', {
+  tags: 'slow',
+}, async () => {
   let runs = 0;
   const entry = () => {
     runs += 1;
@@ -94,7 +100,9 @@ test('a machine that finishes as it starts runs for each creation', { tags: 'slo
   expect(runs).toBe(270);
 });
 
-test('a crash while they are deleted does not lose the run', { tags: 'slow' }, async () => {
+test("a crash while duplicate creations are being deleted does not lose the job's run", {
+  tags: 'slow',
+}, async () => {
   const { sim, runs, keys, add, work } = await withJob();
   await add(1, { path: '/a' });
   await work();

@@ -1,4 +1,7 @@
-/** The recent transitions that are shown for an entity that sleeps, moves, fails and halts. */
+/**
+ * The recent transitions that the inventory shows for an entity that sleeps, moves, fails and
+ * halts.
+ */
 import { expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
@@ -79,11 +82,11 @@ test('the list of transitions is complete until the entity sleeps, then marked i
   expect(await way()).toMatchObject(asleep);
   await tell('again');
   expect(await way()).toMatchObject({ way: [': declined', 'again: open'], hasAllSteps: false });
-  // Its age includes the time asleep.
+  // The time that the child has spent in its state includes the time for which the entity slept.
   expect(await boxAgeMs()).toBeGreaterThan(ASLEEP_MS / 2);
 });
 
-test('after a move, an error and a halt, earlier transitions are unknown, too', {
+test('the list of transitions starts again, and is marked incomplete, after a move, an event that throws, or a halt', {
   tags: 'slow',
 }, async () => {
   const { simulation, orders, tell, way, addPaper } = await shop();

@@ -64,13 +64,13 @@ test('jobs of a new kind are stored and counted, and run on its first worker', a
   expect(await outcome(serviceOf(cluster).unserved())).toEqual([]);
 });
 
-test('a count has all creations of an inbox of several pages', async () => {
+test('`count` includes all waiting creations, even if they fill several pages of the inbox', async () => {
   const { mails, outcome, add } = await apiAlone();
   await add(...Array.from({ length: 5_001 }, (_, n) => `m${n}`));
   expect(await outcome(mails.count({ status: 'queued' }))).toBe(5_001);
 });
 
-test('a name without a store is still refused, and the error names the option', async () => {
+test('a post to an unserved kind is refused if no store is given, and the error suggests `{ store }`', async () => {
   const { cluster, outcome } = await apiAlone();
   const post = entities(cluster, { name: 'mials' }).get('a').post({ type: 'cancel' });
   expect(await outcome(post)).toMatchObject({
@@ -112,7 +112,7 @@ test('the queue of a dead worker is counted, paused and resumed', async () => {
   expect(await outcome(mails.count({ status: 'done' }))).toBe(4);
 });
 
-test('the store that a worker announces overrides the stated one, also after its death', async () => {
+test('the store that a worker announces takes precedence over the `store` option of another node, even after the worker has died', async () => {
   const { sim, mails, outcome, add, startWorker } = await apiAlone(() => memoryStore());
   await startWorker();
   await add('a');
@@ -148,7 +148,7 @@ test('a count retries a failing store until its timeout or its signal', async ()
   expect(await outcome(count)).toBe(0);
 });
 
-test('a pause reaches an unserved store, although another store serves that limit', async () => {
+test('pausing a limit also reaches a store whose kinds no node serves, even if a kind in another store uses that limit', async () => {
   const { sim, cluster, worker, outcome, add, startWorker } = await apiAlone();
   await add('a');
   await startWorker();

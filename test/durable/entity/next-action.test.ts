@@ -111,6 +111,6 @@ test.each<[string, object, string]>([
     { ...unstored({ hasActed: false }), ...first({ command: RETRY, hasWaited: true }) },
     'flush',
   ],
-])('%s', (_, changes, action) => {
+])('`nextAction` chooses what an entity does next: %s', (_, changes, action) => {
   expect(nextAction({ ...FACTS, ...changes })).toBe(action);
 });

@@ -96,7 +96,7 @@ test('a request runs once, however often and wherever it is retried', async () =
   expect(await openShop(counter, memory).ask({ type: 'ADD' }, same)).toBe(1);
 });
 
-test('a stored reply is returned only while its record is the latest one', async () => {
+test('a repeated request gets no stored reply from a node that has lost the shard', async () => {
   const memory = new MemoryStore();
   const { ask } = openShop(counter, memory);
   expect(await ask({ type: 'ADD' }, { id: 'same' })).toBe(1);
@@ -154,7 +154,7 @@ test('an event resolves when its actions have run, without a further write', asy
   expect([seen, memory.writes]).toEqual([['ran'], 1]);
 });
 
-test('an action may reply', async () => {
+test('an action can answer an ask by calling `event.replyTo.send`', async () => {
   const machine = createMachine({
     on: { GO: { actions: ({ event }) => event.replyTo.send('by hand') } },
   });
@@ -175,7 +175,7 @@ test('a request that the context holds is answered later, even by another proces
   await openShop(patient, memory).ask({ type: 'ANSWER' });
 });
 
-test('the input of a promise keeps a request pending', async () => {
+test('an ask stays pending while its `replyTo` is in the input of an invoked promise', async () => {
   const work = fromPromise(async ({ input }: { input: ReplyTo }) => input.send('done'));
   const machine = setup({ actors: { work } }).createMachine({
     initial: 'idle',
@@ -201,7 +201,7 @@ test('a pending request fails at its timeout, and the entity may then sleep', as
   expect(shop.isGone).toBe(true);
 });
 
-test('a pending request also times out in a new process, which may have nothing to write', async () => {
+test('a pending request also times out after a restart, even if the new process has nothing to write', async () => {
   const memory = new MemoryStore();
   const first = openShop(patient, memory);
   settled(first.ask({ type: 'ASK' }, { id: 'kept' }));
@@ -355,7 +355,7 @@ test('background work that leads to an unstorable state halts the entity as if i
   expect(halts).toMatchObject([{ path: 'context.f' }]);
 });
 
-test('a request that a message holds stays pending after an action that also held it', async () => {
+test('an ask stays pending if a message to another entity contains its `replyTo`, even after an action for the event has run', async () => {
   const machine = createMachine({
     on: {
       GO: {
@@ -372,7 +372,7 @@ test('a request that a message holds stays pending after an action that also hel
   expect(answer).toEqual([]);
 });
 
-test('a request that the context holds stays pending after an action that also held it', async () => {
+test('an ask stays pending if the context contains its `replyTo`, even after an action for the event has run', async () => {
   const machine = createMachine({
     context: (): MachineContext => ({ asker: null }),
     on: {

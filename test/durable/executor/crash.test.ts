@@ -8,16 +8,19 @@ import { MemoryStore, never, openShop, type Shop } from './process.ts';
 import { dice, type Step, script } from './script.ts';
 import { type Entry, muteWarnings, tick, World } from './world.ts';
 
-/** `CHARTMESH_CRASHES=all` ends the process at each point of more scripts. */
+/**
+ * With `CHARTMESH_CRASHES=all`, the test runs more scripts, and crashes the process at every
+ * possible point of each.
+ */
 const IS_LONG = process.env.CHARTMESH_CRASHES === 'all';
 const SCRIPTS = IS_LONG ? 3 : 1;
 const STEPS = IS_LONG ? 10 : 7;
 const RUNS = IS_LONG ? Number.POSITIVE_INFINITY : 10;
 
 /**
- * At the n-th write or effect. An `unsure` write is stored and a `lost` one is not, and neither
- * gets a reply. After a write that is `refused` or `lost`, the same process resumes from the
- * record.
+ * The kind of fault that strikes at the n-th write or effect. An `unsure` write is stored and a
+ * `lost` one is not, and neither gets a reply. After a `refused` or `lost` write, the same process
+ * resumes from the record.
  */
 type Kind =
   | 'before write'
@@ -32,7 +35,7 @@ type Crash = readonly [kind: Kind, at: number];
 /** Limit of process instances in one run with up to three crashes. */
 const MAX_LIVES = 10;
 
-/** Marks, among the lines of a process, that its machine restarts. */
+/** A marker in the log of a process, where its machine is restored from the record. */
 const RESTART = 'restart';
 
 const untimed = (line: string) => line.slice(0, line.lastIndexOf('@'));
@@ -60,7 +63,7 @@ class Life {
       },
     });
     const write = (store: () => boolean) => {
-      // No backoff has followed a write that was stored after all.
+      // If a write failed but turned out to be stored, no backoff has followed it.
       if (!this.shop.entity.isHeldUp) pauses = 0;
       return run.write(world, store).catch((error) => {
         pauses += 1;
@@ -78,7 +81,7 @@ class Run {
   writes = 0;
   effects = 0;
   #questions = 0;
-  /** Effects of states that are not stored. */
+  /** The effects that ran before their state was stored. There must be none. */
   readonly early: string[] = [];
   readonly #entry: Entry;
   readonly #crashes: readonly Crash[];
@@ -208,8 +211,9 @@ async function run(entry: Entry, steps: readonly Step[], crashes: readonly Crash
 }
 
 /**
- * Each process instance resumes the complete run where the previous one ended, or earlier. It may
- * begin with code that runs again. A repeated line may have a later time than its original.
+ * Whether the logs of the successive processes (`lives`) add up to the log of the run without
+ * crashes (`whole`). Each process must continue where the previous one ended, or earlier, and may
+ * first restart its running invocations. A repeated line may have a later time than its original.
  */
 function isWhole(
   whole: readonly string[],
@@ -251,17 +255,21 @@ const restartable = Object.entries(machines).filter(
   ([, { sources, beginsAnew }]) => sources === undefined && !beginsAnew,
 );
 
-test.each(restartable)('%s', { tags: 'slow' }, async (name, entry) => {
-  for (let seed = 1; seed <= SCRIPTS; seed += 1) {
-    const steps = script(entry, seed * 104_729 + name.length, STEPS);
-    const whole = await run(entry, steps, []);
-    expect(whole.lives).toHaveLength(1);
-    for (const crashes of crashesOf(whole, seed)) {
-      const crashed = await run(entry, steps, crashes);
-      const [lines = []] = whole.lines;
-      const about = JSON.stringify({ crashes, steps });
-      if (!isWhole(lines, crashed.lines)) expect(crashed.lines, about).toEqual([lines]);
-      expect(crashed.state, about).toEqual(whole.state);
+test.each(restartable)(
+  'a machine has the same effects and final state whichever write or effect a crash strikes: %s',
+  { tags: 'slow' },
+  async (name, entry) => {
+    for (let seed = 1; seed <= SCRIPTS; seed += 1) {
+      const steps = script(entry, seed * 104_729 + name.length, STEPS);
+      const whole = await run(entry, steps, []);
+      expect(whole.lives).toHaveLength(1);
+      for (const crashes of crashesOf(whole, seed)) {
+        const crashed = await run(entry, steps, crashes);
+        const [lines = []] = whole.lines;
+        const about = JSON.stringify({ crashes, steps });
+        if (!isWhole(lines, crashed.lines)) expect(crashed.lines, about).toEqual([lines]);
+        expect(crashed.state, about).toEqual(whole.state);
+      }
     }
-  }
-});
+  },
+);

@@ -39,7 +39,7 @@ async function both(make: (see: See) => AnyStateMachine, ...events: readonly str
   return seen;
 }
 
-test('in an action, `self` has the new state', async () => {
+test("in an entity's action, `self` already has the new state, unlike in a plain actor", async () => {
   const make = (see: See) =>
     createMachine({
       initial: 'a',
@@ -53,7 +53,7 @@ test('in an action, `self` has the new state', async () => {
   expect(await both(make, 'GO')).toEqual({ plain: ['a'], entity: ['b'] });
 });
 
-test('when an action throws, messages to other actors have arrived', async () => {
+test('in an entity, a message to a child arrives even if a later action of the same transition throws, unlike in a plain actor', async () => {
   const make = (see: See) => {
     const kid = createMachine({ on: { HI: { actions: () => see('kid hears') } } });
     return setup({ actors: { kid } }).createMachine({
@@ -64,7 +64,7 @@ test('when an action throws, messages to other actors have arrived', async () =>
   expect(await both(make, 'GO')).toEqual({ plain: [], entity: ['kid hears'] });
 });
 
-test('an event that a starting callback sends arrives after those of sibling machines', async () => {
+test('in an entity, the event of a starting callback arrives after those of sibling machines, unlike in a plain actor', async () => {
   const make = (see: See) =>
     setup({
       actors: {
@@ -80,7 +80,7 @@ test('an event that a starting callback sends arrives after those of sibling mac
   });
 });
 
-test('events that arrive together are processed before the first effect', async () => {
+test('in an entity, events that arrive together are all processed before the first action runs, unlike in a plain actor', async () => {
   const make = (see: See) =>
     createMachine({
       context: (): MachineContext => ({ n: 0 }),
@@ -98,7 +98,7 @@ test('events that arrive together are processed before the first effect', async 
   });
 });
 
-test('a promise that is cancelled before its start was stored never starts', async () => {
+test('in an entity, a promise that is cancelled before its start was stored never starts, unlike in a plain actor', async () => {
   const make = (see: See) =>
     createMachine({
       initial: 'a',
@@ -110,7 +110,7 @@ test('a promise that is cancelled before its start was stored never starts', asy
   expect(await both(make, 'GO', 'GO')).toEqual({ plain: ['starts'], entity: [] });
 });
 
-test('`cancel` stops all delayed events with the id', async () => {
+test('in an entity, `cancel` stops all delayed events with the id, unlike in a plain actor', async () => {
   const make = (see: See) =>
     createMachine({
       on: {

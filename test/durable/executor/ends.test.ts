@@ -23,7 +23,7 @@ function running(seen: string[], began: (sendBack: (event: { type: string }) => 
   });
 }
 
-test('on leaving, an entity marks its effects as run, and stops running code', async () => {
+test('an entity that leaves its node records that its actions have run, and stops its invocations', async () => {
   const seen: string[] = [];
   const memory = new MemoryStore();
   const machine = running(seen, () => {});
@@ -40,7 +40,7 @@ test('on leaving, an entity marks its effects as run, and stops running code', a
   expect(seen).toEqual(['begins', 'noted', 'ends', 'begins', 'ends']);
 });
 
-test('an entity leaves although its code is never idle', async () => {
+test('an entity can leave its node although its invoked callback sends events continuously', async () => {
   let isOver = false;
   const machine = running([], (sendBack) => {
     const again = () => {
@@ -95,7 +95,7 @@ test('an entity that is dropped during a write runs no effects, and stops its co
   expect(seen).toEqual(['aborted']);
 });
 
-test('code stops when the machine around it has thrown', async () => {
+test('an invoked callback is stopped when an action of its machine throws', async () => {
   const seen: string[] = [];
   const { ask } = openShop(running(seen, () => {}));
   await tick();
@@ -135,7 +135,7 @@ test.each([
   expect(seen).toEqual(['went']);
 });
 
-test('an event that throws is not blamed when another process has changed the state', async () => {
+test('an event that throws fails as moved, not with `threw`, if another node has taken over the shard', async () => {
   const fail = assign(() => {
     throw new Error('a bad event');
   });

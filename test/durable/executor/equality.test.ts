@@ -73,9 +73,14 @@ function comparable(snapshot: object): unknown {
 
 muteWarnings();
 
-test.each(Object.entries(machines))('%s', async (name, entry) => {
-  for (let seed = 1; seed <= SCRIPTS; seed += 1) {
-    const steps = script(entry, seed * 7_919 + name.length, STEPS);
-    expect(await run(entry, steps, durable(entry))).toEqual(await run(entry, steps, plain(entry)));
-  }
-});
+test.each(Object.entries(machines))(
+  'an entity and a plain actor have the same states and effects under random scripts: %s',
+  async (name, entry) => {
+    for (let seed = 1; seed <= SCRIPTS; seed += 1) {
+      const steps = script(entry, seed * 7_919 + name.length, STEPS);
+      expect(await run(entry, steps, durable(entry))).toEqual(
+        await run(entry, steps, plain(entry)),
+      );
+    }
+  },
+);

@@ -40,7 +40,9 @@ class Asker {
   }
 }
 
-test('messages arrive once and in order, whatever dies in between', { tags: 'slow' }, async () => {
+test('messages between two entities arrive once and in order, whenever the sender or the receiver crashes', {
+  tags: 'slow',
+}, async () => {
   for (let seed = 1; seed <= EXCHANGES; seed += 1) {
     const roll = dice(seed);
     const memory = new MemoryStore();

@@ -79,7 +79,7 @@ test('a repeated action gets its original context, event and parameters', async 
   expect(seen).toEqual([[1, 'bob', 'ann']]);
 });
 
-test('an action of a child that has ended is repeated, though another child has its id', async () => {
+test("after a crash, the exit action of an ended child runs with that child's context, although a new child has the same id", async () => {
   const seen: string[] = [];
   const kid = createMachine({
     context: ({ input }) => ({ n: input }),
@@ -161,7 +161,7 @@ test('a wall-clock correction moves no delay of a running entity', async () => {
   expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
-test('actors in a context survive, and one that has ended accepts events as before', async () => {
+test('actor references in a context survive a restart, and sending to one that has ended causes no error', async () => {
   const seen: string[] = [];
   const kid = createMachine({
     context: ({ input }) => Object(input),
@@ -250,7 +250,7 @@ test('children without explicit ids keep their ids, and new ones get different i
   expect(Object.keys(children)).toEqual(['actor-1', 'actor-2', 'actor-3', 'actor-4', 'actor-5']);
 });
 
-test('a context may hold what a message may', async () => {
+test('dates, sets, maps, bigints and undefined in a context survive a restart', async () => {
   const values = {
     at: new Date(5),
     names: new Set(['ann']),

@@ -31,7 +31,7 @@ export function script(entry: Entry, seed: number, length: number): readonly Ste
   });
 }
 
-/** Plays everything except events. */
+/** Performs a step of a script, unless it is a `send`, which the caller performs. */
 export async function play(step: Step, entry: Entry, world: World): Promise<void> {
   if (step.type === 'wait') await world.clock.advance(step.ms);
   if (step.type === 'job') world.settleJob(step.isGood);

@@ -119,7 +119,7 @@ test('an external actor may answer a forwarded request', async () => {
   expect(isClosed).toBe(true);
 });
 
-test('a child has no external address', async () => {
+test('a message to another entity is refused if it contains a reference to a child actor', async () => {
   const kid = fromTransition((state: number) => state, 0);
   const machine = setup({ actors: { kid } }).createMachine({
     context: ({ spawn }): MachineContext => ({ kid: spawn('kid') }),

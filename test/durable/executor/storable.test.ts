@@ -39,7 +39,7 @@ test.each(STRANGE)('%s is refused in a context, with its path', async (_, value)
 });
 
 test.each(STRANGE)(
-  '%s may come in an event, and is left out if an action repeats',
+  'an event may contain %s, but an action that is repeated after a crash gets it without its unstorable parts',
   async (_, value, stored) => {
     const seen: unknown[] = [];
     const machine = createMachine({

@@ -27,7 +27,7 @@ const { fields } = fc.letrec((tie) => ({
   fields: fc.dictionary(name, fc.oneof({ maxDepth: 3 }, leaf, leaf, tie('fields')), { maxKeys: 3 }),
 }));
 
-test('an event that skips the redacting copy has the same bytes in the history', () => {
+test('the history stores the same bytes for an event whether or not it takes the fast path that skips redaction', () => {
   const numRuns = inGate(20_000, 2_000);
   let skipped = 0;
   const isSame = fc.property(fields, (given) => {
@@ -42,7 +42,7 @@ test('an event that skips the redacting copy has the same bytes in the history',
 });
 
 const error = new Error('no token=abc for ann@example.com');
-// The function makes a feed copy the event, as a history always does.
+// Because the event contains a function, a feed has to copy it, as a history always does.
 const event = { type: 'failed', error, lastError: 'bad pin: 1234', note: 'otp=77', run: () => {} };
 const textOf = ({ bytes }: { readonly bytes: Uint8Array }) => Buffer.from(bytes).toString();
 

@@ -40,16 +40,19 @@ test.each([
     }),
     "the machine has no action 'shop:note' any more",
   ],
-])('a machine without %s of the record is refused', async (_, machine, message) => {
-  const memory = new MemoryStore();
-  memory.diesAfterWrite = true;
-  openShop(old, memory);
-  await tick();
-  await expect(openShop(machine, memory).ask({ type: 'GO' })).rejects.toMatchObject({
-    reason: 'unreadable',
-    cause: { message: expect.stringContaining(message) },
-  });
-});
+])(
+  'a record is unreadable if it refers to %s that the new machine lacks',
+  async (_, machine, message) => {
+    const memory = new MemoryStore();
+    memory.diesAfterWrite = true;
+    openShop(old, memory);
+    await tick();
+    await expect(openShop(machine, memory).ask({ type: 'GO' })).rejects.toMatchObject({
+      reason: 'unreadable',
+      cause: { message: expect.stringContaining(message) },
+    });
+  },
+);
 
 const into = (value: StateValue): Migrations => ({ 1: ({ context }) => ({ value, context }) });
 
@@ -78,7 +81,7 @@ test.each([
     patient.createMachine({ initial: 'new', states: { new: {}, late: {} } }),
     'new',
   ],
-])('a delay %s', async (_, machine, value) => {
+])('after a migration, a running delay %s', async (_, machine, value) => {
   const memory = new MemoryStore();
   const before = patient.createMachine({
     initial: 'old',

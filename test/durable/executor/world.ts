@@ -106,8 +106,9 @@ export class World {
   }
 
   /**
-   * A line with `+` says that code has begun, which it does again after a crash. A line with `-` is
-   * not repeated: code has ended, or an effect that no record can hold.
+   * Logs an effect. A line that begins with `+` means that an invocation has started, which happens
+   * again after a crash. A line that begins with `-` is not repeated after a crash: an invocation
+   * has ended, or the effect cannot be stored in a record.
    */
   readonly log = (line: string, key?: string): void => {
     if (this.isAlive) this.watch(line, key);
@@ -161,9 +162,12 @@ export interface Entry {
   readonly make: (world: World) => AnyStateMachine;
   readonly events: readonly string[];
   readonly input?: unknown;
-  /** The machine has promises of `World.job`. */
+  /** The machine invokes promises that are made by `World.job`. */
   readonly hasJobs?: boolean;
-  /** The machine has sources: of values, or of events of this type. */
+  /**
+   * The machine subscribes to `World.source`, which emits plain values (`'values'`) or events of
+   * this type.
+   */
   readonly sources?: 'values' | string;
   /** Its code restarts after a crash, and so emits different values. */
   readonly beginsAnew?: boolean;

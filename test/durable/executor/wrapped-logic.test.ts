@@ -1,4 +1,4 @@
-/** What the wrapped logic asks of its host. */
+/** The calls that the wrapped logic of an entity makes to its `EffectHost`. */
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -29,7 +29,7 @@ import { VirtualClock } from './world.ts';
 
 const GO = { type: 'go' };
 
-/** A started root whose host refuses every event that it may, and records all other calls. */
+/** Starts a root actor whose host agrees to refuse any event that throws, and records all calls. */
 function hosted(machine: AnyActorLogic, watchesContext = false) {
   const calls: string[] = [];
   const effects: Effect[] = [];
@@ -94,7 +94,7 @@ const fail = assign(() => {
   throw new Error('bad event');
 });
 
-describe('a root that throws', () => {
+describe('a root machine whose transition throws', () => {
   const actors = { work: fromPromise(() => new Promise(() => {})), kid: createMachine({}) };
   const throwingAfter = (actions: readonly unknown[]) =>
     setup({ actors }).createMachine({
@@ -126,14 +126,17 @@ describe('a root that throws', () => {
     ['has made an actor', spawnChild('kid')],
     ['has unregistered an actor', stopChild('kid')],
     ['has sent an event at once', assign(({ system }) => system.get('kid').send(GO) ?? {})],
-  ])('fails when the event %s', (_, action) => {
-    const { root, calls } = hosted(throwingAfter([action]));
-    root.send(GO);
-    expect(root.getSnapshot().status).toBe('error');
-    expect(calls).not.toContain('refuses');
-  });
+  ])(
+    'goes into the error state, because the event cannot be undone, if the event %s',
+    (_, action) => {
+      const { root, calls } = hosted(throwingAfter([action]));
+      root.send(GO);
+      expect(root.getSnapshot().status).toBe('error');
+      expect(calls).not.toContain('refuses');
+    },
+  );
 
-  test('fails for an event that another event has caused', () => {
+  test('goes into the error state if the machine had sent the event to itself', () => {
     const { root, calls } = hosted(
       createMachine({
         on: { first: { actions: sendTo('#_internal', GO) }, go: { actions: fail } },
@@ -186,7 +189,7 @@ test.each([
   [0, 999, 1],
   [0, 1_000, 0],
 ])(
-  'after %i clean runs and %i other event types, a node reports %i mutations',
+  'after %i clean runs of an event and %i other event types, a mutation of the context is reported %i times',
   (runs, types, count) => {
     const machine = setup({}).createMachine({
       context: { lines: [] as number[] },
@@ -199,7 +202,7 @@ test.each([
   },
 );
 
-test('a stored action is found by each path to its machine', () => {
+test('a stored action of a child machine is found under every name by which that machine is registered or invoked', () => {
   const ran: string[] = [];
   const kid = setup({ actions: { mail: () => void ran.push('mail') } }).createMachine({});
   const machine = setup({ actors: { one: kid, two: kid } }).createMachine({

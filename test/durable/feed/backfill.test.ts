@@ -1,4 +1,7 @@
-/** `backfill` on simulated nodes. test/processes/entities/backfill.test.ts has the databases. */
+/**
+ * `backfill` on simulated nodes. test/processes/entities/backfill.test.ts tests it with real
+ * databases.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
@@ -71,7 +74,7 @@ async function shop(
   return { sim, carts, run, deploy, seen, snapshots, troubled, interrupt, session };
 }
 
-test('each stored entity gets one entry with its state, and a deleted one gets none', async () => {
+test('`backfill` writes one entry with the state of each stored entity, and none for a deleted one', async () => {
   const { sim, carts, run, deploy, seen } = await shop(['a', 'b', 'c']);
   await run(carts().get('a').ask({ type: 'add' }));
   await run(carts().get('b').ask({ type: 'close' }));
@@ -90,7 +93,7 @@ test('each stored entity gets one entry with its state, and a deleted one gets n
   ]);
 });
 
-test('the history, the age and the delay of an entity stay as they are', async () => {
+test('`backfill` changes neither the history, nor the age, nor the timers of an entity', async () => {
   const { sim, carts, run, deploy, seen } = await shop(['a']);
   await deploy(
     defineKind({ ...cartOptions(), feeds: ['report'], history: { keepMs: 86_400_000 } }),
@@ -108,7 +111,7 @@ test('the history, the age and the delay of an entity stay as they are', async (
   ]);
 });
 
-test('an old record is migrated, and one that cannot be is reported', async () => {
+test('`backfill` migrates an old record, and reports one whose migration throws', async () => {
   const { carts, run, deploy, seen, troubled } = await shop(['a', 'b']);
   await run(carts().get('b').ask({ type: 'add' }));
   const machine = createMachine({
@@ -133,7 +136,7 @@ test('an old record is migrated, and one that cannot be is reported', async () =
   expect(troubled).toEqual(['carts/b']);
 });
 
-test('bad arguments are refused at once', async () => {
+test('`backfill` refuses invalid arguments immediately', async () => {
   const { carts, run, deploy } = await shop([]);
   await deploy(WITH_FEED);
   const messageOf = async (feed: string, options?: object) =>
@@ -144,7 +147,7 @@ test('bad arguments are refused at once', async () => {
   expect(await messageOf('report', { resume: true })).toContain('resume');
 });
 
-test('it waits until every node declares the feed', { tags: 'slow' }, async () => {
+test('`backfill` waits until every node declares the feed', { tags: 'slow' }, async () => {
   const { carts, run, deploy, snapshots } = await shop(['a'], { nodes: 2 });
   await deploy(WITH_FEED);
   expect(await run(carts().backfill('report', { timeoutMs: 2_000 }))).toMatchObject({
@@ -158,7 +161,7 @@ test('it waits until every node declares the feed', { tags: 'slow' }, async () =
   expect(await run(waiting)).toMatchObject({ entries: 1 });
 });
 
-test('without a consumer it stops at the limit of the backlog, and continues later', {
+test('without a consumer, `backfill` stops at a backlog of 2,000 entries, and a later call continues from there', {
   tags: 'slow',
 }, async () => {
   const keys = keysUpTo(2_100);
@@ -176,7 +179,9 @@ test('without a consumer it stops at the limit of the backlog, and continues lat
   expect(snapshots().sort()).toEqual(keys.sort());
 });
 
-test('`restart`, or a call after the end, starts over', { tags: 'slow' }, async () => {
+test('`backfill` starts over with `restart: true`, or when the previous backfill has completed', {
+  tags: 'slow',
+}, async () => {
   const { carts, run, deploy, snapshots, interrupt } = await shop(keysUpTo(260));
   await deploy(WITH_FEED);
   expect(await interrupt()).toMatchObject({ reason: 'cancelled' });
@@ -200,7 +205,9 @@ test('a feed that was dropped and added again is filled from the start', {
   expect(snapshots()).toHaveLength(260);
 });
 
-test('lost replies and concurrent calls repeat no entry', { tags: 'slow' }, async () => {
+test('`backfill` writes no entry twice, despite lost replies and concurrent calls', {
+  tags: 'slow',
+}, async () => {
   const keys = keysUpTo(600);
   let losses = 0;
   const fate = (name: string) =>

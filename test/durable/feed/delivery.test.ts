@@ -51,7 +51,7 @@ test('a failed transaction ends the delivery, so no transition overtakes an earl
   expect(handled).toEqual(['a 0']);
 });
 
-test('a batch ends once it has 8 MiB', async () => {
+test('a batch for a feed handler ends once it contains 8 MiB', async () => {
   const context = writeContext(new Uint8Array(3 * 2 ** 20));
   const batches: number[][] = [];
   await deliver('aaaab', async ({ id }) => writeEntry({ ...entry, context, seq: id }), {

@@ -62,11 +62,11 @@ async function shop(handle: Handle | null, { nodes = 1, seed = 1, on = /./, batc
     unwatch,
     tills,
     session,
-    /** As `entity reason`. */
+    /** The reported errors, each as `entity reason`. */
     told: () => told.map(({ entity, error }) => `${entity} ${FeedError.is(error) && error.reason}`),
     error: () => told[0]?.error,
     lag: () => sim.settle(session.feedLag()),
-    /** One sale for each letter. */
+    /** Makes one sale for each of the keys. A string stands for its letters. */
     sell: async (keys: Iterable<string>) => {
       await sim.settle(Promise.all([...keys].map((key) => tills().get(key).ask(sell(5)))));
     },
@@ -107,7 +107,7 @@ test.each([
   [2, 0],
   [3, 4],
 ])(
-  'competing consumers write each transition once and in order, with faults %i and batch %i',
+  'competing consumers write each transition once and in order despite faults (seed %i, batch size %i)',
   { tags: 'slow' },
   async (seed, batch) => {
     const site = await shop(
@@ -167,7 +167,7 @@ describe('a transition whose handler throws', () => {
     expect(await lag()).toEqual([]);
   });
 
-  test('for all entities is reported ten times a minute, and counted for each', {
+  test('is reported at most ten times a minute if all entities are affected, and each of them counts as held up', {
     tags: 'slow',
   }, async () => {
     const { sim, sell, told, lag } = await shop(() => Promise.reject(new Error('no table')));
@@ -265,8 +265,8 @@ describe('a batch handler', () => {
   });
 });
 
-describe('tx', () => {
-  test('that is used after the handler has ended runs nothing, and is reported', async () => {
+describe('the `tx` of a feed handler', () => {
+  test('runs no query after the handler has returned, and such a query is reported', async () => {
     let kept: Transaction | undefined;
     const { sim, sell, written, told } = await shop((_, tx) => {
       kept ??= tx;
@@ -278,7 +278,7 @@ describe('tx', () => {
     expect([written, told()]).toEqual([[], ['tills/a late_query']]);
   });
 
-  test('keeps the statements that the handler did not await', async () => {
+  test('commits the statements that the handler did not await', async () => {
     const { sim, sell, written } = await shop(({ seq }, tx) => {
       for (const n of upTo(2)) void tx.query('insert', [`${seq}.${n}`]);
     });
@@ -296,7 +296,7 @@ describe('tx', () => {
   });
 });
 
-describe('a consumer', () => {
+describe('a feed consumer', () => {
   test('stops after its running handler, and another one resumes from there', async () => {
     const site = await shop(async (entry, tx, node) => {
       await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 1_000));
@@ -314,7 +314,9 @@ describe('a consumer', () => {
     expect(written).toEqual(['a1', 'a2']);
   });
 
-  test('follows the stop and the start of its kind', { tags: 'slow' }, async () => {
+  test('pauses while its kind is stopped on the node, and resumes when the kind is served again', {
+    tags: 'slow',
+  }, async () => {
     const { sim, sell, of } = await shop(record, { nodes: 2, on: /n2/ });
     const serve = () => entities(sim.node('n2').cluster, tillKind());
     await sim.settle(serve().stop());
@@ -366,7 +368,7 @@ describe('a feed', () => {
     expect(told()).toEqual(['tills unconsumed']);
   });
 
-  test('is not dropped through a node without it while another declares it', {
+  test('cannot be dropped while any node still declares it, even through a node that does not', {
     tags: 'slow',
   }, async () => {
     const { sim, program, tills, sell, lag } = await shop(null, { nodes: 2 });

@@ -7,7 +7,7 @@ function gateAt() {
   return { time, gate: new AttemptGate(clock) };
 }
 
-test('a draining gate admits any attempt while one from before the drain runs', () => {
+test('a draining `AttemptGate` admits any attempt as long as one that began before the drain is running', () => {
   const { gate } = gateAt();
   const leave = gate.enter(1_000);
   gate.drain();
@@ -16,7 +16,7 @@ test('a draining gate admits any attempt while one from before the drain runs', 
   expect([gate.admits(1), gate.isBusy]).toEqual([false, false]);
 });
 
-test('after that it admits only attempts that time out before an admitted one', () => {
+test('once the attempts from before the drain have ended, a gate admits only attempts that would time out before one that is running', () => {
   const { time, gate } = gateAt();
   gate.drain();
   gate.enter(10_000);

@@ -22,23 +22,27 @@ function timesOf(pattern: string, zone: string, from: string): string {
 
 test.each([
   ['0 3 * * *', PRAGUE, '2027-03-27T00:00Z', '03-27T02:00 03-28T01:00 03-29T01:00'],
-  // A skipped time runs right after the gap, and a repeated one once.
+  // A time that daylight saving skips runs right after the gap, and a time that occurs twice runs
+  // once.
   ['30 2 * * *', PRAGUE, '2027-03-27T00:00Z', '03-27T01:30 03-28T01:00 03-29T00:30'],
   ['30 2 * * *', PRAGUE, '2027-10-31T00:00Z', '10-31T00:30 11-01T01:30 11-02T01:30'],
   ['30 2 * * *', PRAGUE, '2027-10-31T01:10Z', '11-01T01:30 11-02T01:30 11-03T01:30'],
   ['30 2,14 * * *', PRAGUE, '2027-03-27T20:00Z', '03-28T01:00 03-28T12:30 03-29T00:30'],
   ['30 2,14 * * *', PRAGUE, '2027-10-31T00:00Z', '10-31T00:30 10-31T13:30 11-01T01:30'],
-  // A frequent schedule runs in both hours.
+  // A frequent schedule runs in both occurrences of the repeated hour.
   ['*/30 * * * *', PRAGUE, '2027-10-31T00:10Z', '10-31T00:30 10-31T01:00 10-31T01:30'],
   ['0 15 8 * * 1', 'UTC', '2027-01-01T00:00Z', '01-04T08:15 01-11T08:15 01-18T08:15'],
   [' 00  */20 * * * *', 'UTC', '2027-01-01T00:00Z', '01-01T00:20 01-01T00:40 01-01T01:00'],
   ['@daily', 'UTC', '2027-01-01T00:00Z', '01-02T00:00 01-03T00:00 01-04T00:00'],
-  // Chile skips midnight, and Lord Howe half an hour.
+  // Daylight saving skips midnight in Chile, and only half an hour on Lord Howe Island.
   ['0 0 * * *', 'America/Santiago', '2027-09-03T12:00Z', '09-04T04:00 09-05T04:00 09-06T03:00'],
   ['15 2 * * *', 'Australia/Lord_Howe', '2027-10-01T00:00Z', '10-01T15:45 10-02T15:30 10-03T15:15'],
-])('%s in %s from %s', (pattern, zone, from, times) => {
-  expect(timesOf(pattern, zone, from)).toBe(times);
-});
+])(
+  '`cron` computes the next three times of %s in the zone %s, starting from %s',
+  (pattern, zone, from, times) => {
+    expect(timesOf(pattern, zone, from)).toBe(times);
+  },
+);
 
 test.each([
   ['0 3 * * *', 'Europe/Prag', 'timeZone'],
@@ -48,7 +52,7 @@ test.each([
   ['0 25 * * *', 'UTC', 'pattern'],
   ['2027-01-01T03:00:00', 'UTC', 'pattern'],
   [3, 'UTC', 'pattern'],
-])('refuses %j in %j at once', (pattern, zone, path) => {
+])('`cron` throws immediately for the pattern %j in the zone %j', (pattern, zone, path) => {
   const wrong = expect.objectContaining({ name: 'InvalidArgumentError', path });
   expect(() => cron(pattern as string, zone as string)).toThrow(wrong);
 });
@@ -60,7 +64,7 @@ test.each([
   ['0 0 18 * * * 2030', 'the year'],
   ['CRON_TZ=UTC 0 3 * * *', 'the second argument'],
   ['', 'must have five fields'],
-])('the refusal of %j has its remedy', (pattern, remedy) => {
+])('the error for the cron pattern %j says how to correct it', (pattern, remedy) => {
   expect(() => cron(pattern, 'UTC')).toThrow(remedy);
 });
 
@@ -87,7 +91,10 @@ const report = setup({ delays: { night: cron('0 3 * * *', PRAGUE) } }).createMac
   },
 });
 
-/** Two seconds before the first night, with the entity awake. */
+/**
+ * Starts the report entity, and returns two seconds before its first scheduled time, while it is
+ * awake.
+ */
 async function startReport() {
   const site = await Site.start(() => [{ name: 'reports', machine: report }]);
   const skipTo = (date: string) => site.sim.skip(Date.parse(date) - site.sim.clock.wallNow());
@@ -98,7 +105,7 @@ async function startReport() {
   return { site, skipTo, nights };
 }
 
-test('an entity follows the date of the simulation, and a missed time fires once', async () => {
+test('a `cron` delay follows the simulated date, and fires only once for the times that it missed during downtime', async () => {
   const { site, skipTo, nights } = await startReport();
   expect(await nights()).toBe(0);
   await site.sim.advance(4_000);
@@ -122,17 +129,20 @@ test.each([
   ['while the delay runs', 0, jump],
   ['after the delay', 2_500, jump],
   ['for the next process', 2_500, restart],
-])('a wall clock that is set back %s fires no time twice', async (_, afterMs, setBack) => {
-  const { site, nights } = await startReport();
-  await site.sim.advance(afterMs);
-  setBack(site);
-  await site.sim.advance(20_000);
-  expect(await nights()).toBe(1);
-  await site.sim.skip(DAY_MS);
-  expect(await nights()).toBe(2);
-});
+])(
+  'a `cron` time does not fire twice if the wall clock is set back %s',
+  async (_, afterMs, setBack) => {
+    const { site, nights } = await startReport();
+    await site.sim.advance(afterMs);
+    setBack(site);
+    await site.sim.advance(20_000);
+    expect(await nights()).toBe(1);
+    await site.sim.skip(DAY_MS);
+    expect(await nights()).toBe(2);
+  },
+);
 
-test('after a move to a clock that is behind, re-entering the state fires no time twice', async () => {
+test('a `cron` time does not fire twice if its state is re-entered after a restart on a clock that is behind', async () => {
   const machine = setup({ delays: { night: cron('0 3 * * *', PRAGUE) } }).createMachine({
     initial: 'waiting',
     states: { waiting: { after: { night: 'sent' } }, sent: { on: { again: 'waiting' } } },
@@ -147,7 +157,7 @@ test('after a move to a clock that is behind, re-entering the state fires no tim
   expect(state).toMatchObject({ value: 'waiting' });
 });
 
-test('a wall clock that was a month ahead does not stall the schedule', async () => {
+test('a `cron` schedule does not stall when a wall clock that was a month ahead is corrected', async () => {
   const { site, nights } = await startReport();
   site.sim.jumpWall('n1', -30.5 * DAY_MS);
   await site.sim.advance(5_000);

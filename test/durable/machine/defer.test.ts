@@ -31,13 +31,13 @@ function logAfter(logic: AnyStateMachine, ...events: { type: string; n?: number 
   return actor.getSnapshot().context.log;
 }
 
-test('events wait until the state is left, and then run in order', () => {
+test('with `withDeferred`, deferred events wait until the state is left, and then run in order', () => {
   const notes = [1, 2].map((n) => ({ type: 'note', n }));
   expect(logAfter(withDeferred(machine), ...notes)).toEqual([]);
   expect(logAfter(withDeferred(machine), ...notes, { type: 'go' })).toEqual([1, 2]);
 });
 
-test('an enabled transition of the state itself takes the event, also after `provide`', () => {
+test('with `withDeferred`, an enabled transition of the deferring state takes the event immediately, also after `provide`', () => {
   const urgent = withDeferred(machine).provide({
     guards: { isUrgent: ({ event }) => event.n === 2 },
   });
@@ -45,18 +45,20 @@ test('an enabled transition of the state itself takes the event, also after `pro
   expect(logAfter(urgent, ...events)).toEqual([2, 1]);
 });
 
-test('at most 100 events wait', () => {
+test('`withDeferred` keeps at most 100 deferred events', () => {
   const notes = Array.from({ length: 101 }, (_, n) => ({ type: 'note', n }));
   expect(logAfter(withDeferred(machine), ...notes, { type: 'go' })).toHaveLength(100);
 });
 
-test('defineKind requires the unwrapped machine', () => {
+test('`defineKind` refuses a machine that is wrapped in `withDeferred`', () => {
   expect(() => defineKind({ name: 'k', machine: withDeferred(machine) })).toThrow(
     'pass the machine itself',
   );
 });
 
-test('random parallel charts behave as in an entity', { tags: 'slow' }, async () => {
+test('random parallel machines defer events in the same way under `withDeferred` as in an entity', {
+  tags: 'slow',
+}, async () => {
   let seed = 1;
   const pick = (count: number) => {
     seed = (seed * 48_271) % 2_147_483_647;

@@ -14,6 +14,9 @@ test.each([
   ['a receiver that is away', new EntityError('a/b', 'not_served', 'no'), false],
   ['progress that cannot be stored', new NotStorableError('the value', 'is a function'), false],
   ['a thrown undefined', undefined, false],
-])('classifies %s', (_, error, isDefinite) => {
-  expect(isDefiniteFailure({ event: { error } })).toBe(isDefinite);
-});
+])(
+  '`isDefiniteFailure` is true only for a permanent refusal that had no effect (case: %s)',
+  (_, error, isDefinite) => {
+    expect(isDefiniteFailure({ event: { error } })).toBe(isDefinite);
+  },
+);

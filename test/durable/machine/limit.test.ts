@@ -77,7 +77,7 @@ async function startsOf(options: StepOptions<string>, inputs: readonly string[],
 }
 
 test.each([{ perNode: 2 }, { perNode: 2, concurrency: 3 }, { perNode: 3, concurrency: 2 }])(
-  'a process runs two steps under %j',
+  'in plain XState, only two steps run at the same time under the limit %j',
   async (options) => {
     const [clock, shared] = [new SimulatedClock(), limit('cpu', options)];
     const ends: (() => void)[] = [];
@@ -91,7 +91,7 @@ test.each([{ perNode: 2 }, { perNode: 2, concurrency: 3 }, { perNode: 3, concurr
   },
 );
 
-test('the highest priority goes first', async () => {
+test('of the steps that wait for a permit, the one with the highest priority starts first', async () => {
   const options = { concurrency: 1, priority: ({ input }: { input: string }) => Number(input) };
   expect(await startsOf(options, ['0', '1', '9', '5'])).toEqual(['0@0', '9@0', '5@0', '1@0']);
 });
@@ -119,7 +119,7 @@ test('each group has its own rate', async () => {
   ]);
 });
 
-test('a retryAfterMs pauses the limit only on request', async () => {
+test("an error's `retryAfterMs` pauses the whole limit only with `pauseOnRetryAfter: true`", async () => {
   const run = (pauseOnRetryAfter: boolean) =>
     startsOf({ limit: limit('a', { concurrency: 1, pauseOnRetryAfter }) }, [...'ab'], {
       retryAfterMs: 3_000,
@@ -128,7 +128,7 @@ test('a retryAfterMs pauses the limit only on request', async () => {
   expect(await run(true)).toEqual(['a@0', 'b@3000', 'a@3000']);
 });
 
-test('a group at `perGroup` lets the others pass', async () => {
+test('a group that has reached `perGroup` does not block the steps of other groups', async () => {
   const begun: string[] = [];
   const logic = step<unknown, string>(async ({ input }) => begun.push(input), {
     limit: limit('mail', { perGroup: 1 }),
@@ -140,7 +140,7 @@ test('a group at `perGroup` lets the others pass', async () => {
   expect(begun).toEqual(['a1', 'b1', 'a2']);
 });
 
-test('the queue returns the oldest first, whatever was removed from it', () => {
+test('`TicketQueue` returns the oldest item first, even after arbitrary items were removed', () => {
   const items = Array.from({ length: 101 }, (_, n) => {
     return { group: '', priority: 0, queuedAt: (n * 37) % 101, arrival: 0, index: -1 };
   });
@@ -151,7 +151,7 @@ test('the queue returns the oldest first, whatever was removed from it', () => {
   expect(taken).toEqual(Array.from({ length: 51 }, (_, n) => 2 * n));
 });
 
-test('in plain XState, a function that creates its limits holds each name to its own', async () => {
+test('in plain XState, a `limit` function that creates a new object each time still enforces one limit for each name', async () => {
   const started: string[] = [];
   const call = step<void, string>(({ input }) => new Promise(() => started.push(input)), {
     limit: ({ input }) => limit(input, { concurrency: 1 }),
@@ -162,7 +162,7 @@ test('in plain XState, a function that creates its limits holds each name to its
   for (const actor of actors) actor.stop();
 });
 
-test('the function limit is typed', () => {
+test('a `limit` function that may return undefined is a type error', () => {
   const known = new Map([['a', limit('a', { concurrency: 1 })]]);
   expect(
     // @ts-expect-error The map may lack the input.

@@ -28,7 +28,7 @@ function mailWith(send: AnyActorLogic, guard: unknown = hasNoAttempt('send')) {
 
 const kindWith = (send: AnyActorLogic) => defineKind({ name: 'mails', machine: mailWith(send) });
 
-describe('in an entity', { tags: 'slow' }, () => {
+describe('`hasNoAttempt` in an entity', { tags: 'slow' }, () => {
   async function cancelled(site: KindSite, kind: ReturnType<typeof kindWith>, key: string) {
     await site.run(site.of(kind).get(key).post({ type: 'cancel' }));
     await site.sim.advance(2_000);
@@ -36,7 +36,7 @@ describe('in an entity', { tags: 'slow' }, () => {
   }
   const hourly = () => ({ limit: limit('mail', { rate: { count: 1, perMs: 3_600_000 } }) });
 
-  test('it passes for a queued step, also after a crash, and not for one that has run', async () => {
+  test('is true for a queued step, also after a crash, and false for a step that has started', async () => {
     const kind = kindWith(step(forever, hourly()));
     const site = await KindSite.start([kind]);
     for (const key of ['run', 'queued', 'restored']) await site.create(kind, key);
@@ -46,14 +46,14 @@ describe('in an entity', { tags: 'slow' }, () => {
     expect(await cancelled(site, kind, 'run')).toBe('sending');
   });
 
-  test('it does not pass during a backoff', async () => {
+  test("is false during a step's backoff", async () => {
     const kind = kindWith(step(() => Promise.reject(new Error('504')), { minDelayMs: 60_000 }));
     const site = await KindSite.start([kind]);
     await site.create(kind, 'a');
     expect(await cancelled(site, kind, 'a')).toBe('sending');
   });
 
-  test('it does not pass for a promise, nor for a queued step that was one', async () => {
+  test('is false for a promise, and for a queued step that was a running promise before a deploy', async () => {
     const [old, next] = [kindWith(fromPromise(forever)), kindWith(step(forever, hourly()))];
     const site = await KindSite.start([old]);
     for (const key of ['a', 'b', 'c']) await site.create(old, key);
@@ -68,35 +68,35 @@ describe('in an entity', { tags: 'slow' }, () => {
   });
 });
 
-describe('in plain XState', () => {
+describe('`hasNoAttempt` in plain XState', () => {
   const cancelled = (machine: ReturnType<typeof mailWith>, options = {}) => {
     const actor = createActor(withDeferred(machine), options).start();
     actor.send({ type: 'cancel' });
     return actor.getSnapshot().value;
   };
 
-  test('it passes only for a queued step that was not restored', () => {
+  test('is true only for a queued step that was not restored from a snapshot', () => {
     const machine = mailWith(step(forever, { concurrency: 1 }));
     expect([cancelled(machine), cancelled(machine)]).toEqual(['sending', 'cancelled']);
     const snapshot = createActor(machine).start().getPersistedSnapshot();
     expect(cancelled(machine, { snapshot })).toBe('sending');
   });
 
-  test.each(['sned', 'constructor'])('it is false for the unknown id %s', (id) => {
+  test.each(['sned', 'constructor'])('is false for the unknown id %s', (id) => {
     expect(cancelled(mailWith(step(forever), not(hasNoAttempt(id))))).toBe('cancelled');
   });
 
-  test('a call from another guard says how to combine it', () => {
+  test('throws a hint if it is called as a plain function, and refuses an empty id', () => {
     expect(hasNoAttempt('send')).toThrow('use it as a guard, or in and(), or() or not()');
     expect(() => hasNoAttempt('')).toThrow('hasNoAttempt takes the id of a step');
   });
 });
 
-describe('check', () => {
+describe('`check` of a machine that uses `hasNoAttempt`', () => {
   const notesOf = async (machine: ReturnType<typeof mailWith>) =>
     (await check(defineKind({ name: 'mails', machine }), { store: memoryStore() })).notes ?? [];
 
-  test('names an id that no step has', async () => {
+  test('reports an id that belongs to no step', async () => {
     expect(await notesOf(mailWith(step(forever), and([hasNoAttempt('sned')])))).toEqual([
       expect.stringMatching(/hasNoAttempt\("sned"\), which never passes .*send/),
     ]);

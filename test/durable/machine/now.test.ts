@@ -7,13 +7,13 @@ import { KindSite } from '../entities/kind-site.ts';
 
 const machine = createMachine({ context: ({ self }) => ({ begun: now(self) }) });
 
-test('a plain actor gets the date of the process', () => {
+test('`now` returns the system time in a plain actor', () => {
   vi.useFakeTimers({ now: 1_234, toFake: ['Date'] });
   onTestFinished(() => void vi.useRealTimers());
   expect(createActor(machine).getSnapshot().context.begun).toBe(1_234);
 });
 
-test('an entity gets the date of the simulation', async () => {
+test('`now` returns the simulated time in a simulated entity', async () => {
   const sim = createSimulation({ nodes: 1 });
   onTestFinished(() => sim.dispose());
   sim.start();
@@ -25,7 +25,7 @@ test('an entity gets the date of the simulation', async () => {
   expect(new Date(begun).toISOString().slice(0, 16)).toBe('2031-05-06T12:00');
 });
 
-test('a guard of an entity gets the date of the simulation without `self`', async () => {
+test('`now()` without `self` returns the simulated time in a guard of an entity', async () => {
   const guard = () => now() > Date.parse('2100-01-01');
   const kind = defineKind({
     name: 'sales',
@@ -38,7 +38,9 @@ test('a guard of an entity gets the date of the simulation without `self`', asyn
   expect(await site.ask(kind, 'a', 'return')).toBe(undefined);
 });
 
-test('scheduledAt gives a late run the date of its deadline', { tags: 'slow' }, async () => {
+test('`scheduledAt()` returns the time at which a timer was due, even if it fires late', {
+  tags: 'slow',
+}, async () => {
   const kind = defineKind({
     name: 'reports',
     machine: createMachine({

@@ -23,7 +23,7 @@ async function started() {
   return { site, keys, start: (starts: unknown) => site.ask(orders, 'o', 'start', { starts }) };
 }
 
-test('each start without a key creates an entity, also after a crash', async () => {
+test('each `startEntity` without a key creates a new entity, also after a crash', async () => {
   const { site, keys, start } = await started();
   await start([{ input: 1 }, { input: 1 }]);
   await site.crash();
@@ -33,7 +33,7 @@ test('each start without a key creates an entity, also after a crash', async () 
   );
 });
 
-test('an existing key is ignored with the same input, and is a dead letter with another', async () => {
+test('`startEntity` for an existing key does nothing with the same input, and becomes a dead letter with a different one', async () => {
   const { site, start } = await started();
   await site.create(mails, 'm', 1);
   await start([
@@ -45,7 +45,7 @@ test('an existing key is ignored with the same input, and is a dead letter with 
 });
 
 test.for([{ key: '' }, { key: 7 }, { key: 'a\0' }, { to: 'ada' }, { ifExists: 'replace' }, null])(
-  'the start %j refuses its whole event',
+  'an invalid `startEntity` argument %j fails the whole event, and starts no entity',
   async (wrong) => {
     const { keys, start } = await started();
     expect(await start([{}, wrong])).toMatchObject({
@@ -56,7 +56,7 @@ test.for([{ key: '' }, { key: 7 }, { key: 'a\0' }, { to: 'ada' }, { ifExists: 'r
   },
 );
 
-test('a sequence starts entities, and finishes without them', async () => {
+test('a sequence starts entities with `start`, and finishes without waiting for them', async () => {
   const parts = sequence<{ to: string[] }>().start('tell', mails, ({ to }) =>
     to.map((key) => ({ key, input: key })),
   );
@@ -69,7 +69,7 @@ test('a sequence starts entities, and finishes without them', async () => {
   ]).toEqual(['done', { input: 'ada' }]);
 });
 
-test('in plain XState, the machine continues', () => {
+test('in plain XState, a `startEntity` action does not fail the machine', () => {
   const actor = createActor(machine).start();
   actor.send({ type: 'start', starts: {} });
   expect(actor.getSnapshot().status).toBe('active');
@@ -79,18 +79,21 @@ test.for([
   ['keep', 'finished', 1],
   ['replaceFinished', 'running', 1],
   ['replaceFinished', 'finished', 2],
-] as const)('ifExists %s leaves a %s entity with the input %i', async ([ifExists, phase, n]) => {
-  const machine = sequence<{ n: number }>().sleep('rest', 60_000).done();
-  const jobs = defineKind({ name: 'mails', machine });
-  const site = await KindSite.start([orders, jobs]);
-  await site.create(jobs, 'm', { n: 1 });
-  if (phase === 'finished') await site.sim.advance(61_000);
-  await site.ask(orders, 'o', 'start', { starts: { key: 'm', input: { n: 2 }, ifExists } });
-  expect((await site.snapshot(jobs, 'm')).context).toMatchObject({ input: { n } });
-  expect(await site.letters()).toEqual([]);
-});
+] as const)(
+  "`startEntity` with `ifExists: '%s'` and the input 2 leaves a %s entity with the input %i",
+  async ([ifExists, phase, n]) => {
+    const machine = sequence<{ n: number }>().sleep('rest', 60_000).done();
+    const jobs = defineKind({ name: 'mails', machine });
+    const site = await KindSite.start([orders, jobs]);
+    await site.create(jobs, 'm', { n: 1 });
+    if (phase === 'finished') await site.sim.advance(61_000);
+    await site.ask(orders, 'o', 'start', { starts: { key: 'm', input: { n: 2 }, ifExists } });
+    expect((await site.snapshot(jobs, 'm')).context).toMatchObject({ input: { n } });
+    expect(await site.letters()).toEqual([]);
+  },
+);
 
-test('explore runs the replacement that a sequence starts', async () => {
+test("`explore` runs the entity that a sequence starts with `ifExists: 'replaceFinished'`", async () => {
   const job = sequence<{ n: number }>().step('run', ({ input }) => input.n);
   const jobs = defineKind({ name: 'jobs', machine: job.done() });
   const chain = sequence()

@@ -21,7 +21,7 @@ function started(logic: AnyActorLogic, options: object) {
   return actor.start();
 }
 
-test('a step retries under one key, by the clock of its actor', async () => {
+test('in plain XState, a step retries with the same idempotency key, timed by the clock of its actor', async () => {
   const clock = new SimulatedClock();
   const calls: string[] = [];
   const keys = new Set<string>();
@@ -65,7 +65,7 @@ test('a key that is not a function is refused when the step is defined', () => {
   );
 });
 
-test('a restored step keeps its key, and another one has its own', () => {
+test('a step that is restored from a snapshot keeps its idempotency key, and a new actor gets a different one', () => {
   const keys: string[] = [];
   const logic = step(({ key }) => new Promise(() => keys.push(key)));
   const clock = new SimulatedClock();
@@ -75,7 +75,7 @@ test('a restored step keeps its key, and another one has its own', () => {
   expect(keys.map((key) => key === keys[0])).toEqual([true, true, false]);
 });
 
-test('actors share the permits of a step, and one that stops starts nothing more', async () => {
+test('actors of one step share its `concurrency`, and an actor that stops while queued never starts its call', async () => {
   const clock = new SimulatedClock();
   const begun: unknown[] = [];
   const logic = step(
@@ -108,14 +108,14 @@ test.each([
   expect(() => step(async () => {}, options as object)).toThrow(text);
 });
 
-test('wrong names and keys are refused at once', () => {
+test('`step`, `entity` and `askEntity` refuse invalid arguments immediately', () => {
   expect(() => step('charge' as never)).toThrow('step takes a function');
   expect(() => at('shows', undefined)).toThrow('must be a string, got undefined');
   expect(() => at('shows/gig', 'a')).toThrow('without a slash');
   expect(() => ask('shows', 'xstate.init')).toThrow('an event of your own');
 });
 
-test('askEntity fails, and says how to replace it', async () => {
+test('in plain XState, `askEntity` fails and suggests replacing it with `machine.provide`', async () => {
   const actor = started(ask('shows', 'hold'), { input: { key: 'gig' } });
   await tick();
   expect(actor.getSnapshot().error).toMatchObject({
@@ -124,7 +124,7 @@ test('askEntity fails, and says how to replace it', async () => {
   });
 });
 
-test('xstate/graph walks a machine with all of them, and runs no step', () => {
+test('xstate/graph can traverse a machine that uses `step`, `askEntity`, `entity` and `cron`, and runs no step', () => {
   let runs = 0;
   const machine = setup({
     actors: { hold: ask('shows', 'hold'), charge: step(async () => runs++) },

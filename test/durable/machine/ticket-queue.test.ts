@@ -9,7 +9,7 @@ function queueOf(...lanes: (readonly [group: string, priority: number, times: nu
   return queue;
 }
 
-test('the head has the oldest items of each group, by priority', () => {
+test('`TicketQueue.head` lists the highest priority first, and then the oldest items of each group', () => {
   const queue = queueOf(['a', 0, [5]], ['b', 0, [7, 3, 9, 1, 8, 2, 6, 4]], ['c', 2, [9]]);
   const head = (count: number) =>
     queue
@@ -21,7 +21,7 @@ test('the head has the oldest items of each group, by priority', () => {
   expect(head(64)).toBe('c9 a5 b1 b2 b3 b4 b6 b7 b8 b9');
 });
 
-test('a new item is behind higher priorities, but not behind the backlog of another group', () => {
+test('`TicketQueue.countAhead` counts higher priorities, but not the whole backlog of another group', () => {
   const queue = queueOf(['big', 0, [1, 2, 3, 4, 5]], ['urgent', 5, [6, 7]]);
   const ahead = (group: string, priority: number) =>
     queue.countAhead({ group, priority, queuedAt: 8 });

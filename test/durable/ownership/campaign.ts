@@ -25,7 +25,10 @@ export class Ledger {
     this.#lists.set(key, list.add(added));
   }
 
-  /** A reply contains each number acknowledged before its request, once, and in order of epochs. */
+  /**
+   * Checks that a reply contains each number that was acknowledged before its request, exactly
+   * once, and in the order of the epochs.
+   */
   check(key: string, list: readonly Added[], promised: ReadonlySet<number>, when: string): void {
     const found = new Set(list.map(([number]) => number));
     const missing = [...promised].filter((number) => !found.has(number));
@@ -36,7 +39,10 @@ export class Ledger {
   }
 }
 
-/** A caller of a key adds numbers and reads, one request at a time, through any node. */
+/**
+ * Simulates one caller, which adds numbers to a key's list or reads it, one request at a time,
+ * through a random node.
+ */
 export async function call(world: World, ledger: Ledger, caller: number, untilMs: number) {
   const random = world.random.fork(`caller ${caller}`);
   const pause = (ms: number) => new Promise<void>((resolve) => world.clock.setTimeout(resolve, ms));
@@ -114,7 +120,7 @@ const FAULTS: Record<string, Fault> = {
       node.fate = null;
     }, random.float() * 6_000);
   },
-  /** From here on hand-overs of a node wait for promises. */
+  /** From now on, the hand-overs of one node have to wait for running promises. */
   promise(world, random) {
     const node = pick(random, world.running);
     if (node) node.keys.promiseMs = random.float() * 7_000;
@@ -141,7 +147,10 @@ export interface Outcome {
   readonly shares: readonly number[];
 }
 
-/** Runs a cluster under faults for a while; then they end, and it must converge. */
+/**
+ * Runs a cluster under random faults for `forMs`. After the faults have ended, the cluster must
+ * converge.
+ */
 export async function campaign(options: WorldOptions, forMs = 30_000): Promise<Outcome> {
   const world = new World({ messageLoss: 0.02, ...options });
   const random = world.random.fork('faults');
@@ -159,7 +168,8 @@ export async function campaign(options: WorldOptions, forMs = 30_000): Promise<O
     void fault?.(world, random);
     await world.run(random.float() * 3_000);
   }
-  // The last faults end by themselves within 8 s; a lost message may have to wait for the next map.
+  // The last faults end by themselves within 8 s. A lost message may be made up for only when the
+  // shard table is next read.
   await world.run(8_000);
   const isEven = await world.run(36_000, () => world.isEven());
   let areDone = false;

@@ -16,7 +16,10 @@ export type KeyMistake =
   | 'answers reads under a lease that a pause prolongs'
   | 'answers reads when the store confirms the owner, whatever the tag';
 
-/** Adds a number to the list of a key, once; or reads the list. */
+/**
+ * A request that adds a number to the list of a key, at most once. If `add` is null, it only reads
+ * the list.
+ */
 export interface KeyRequest {
   readonly key: string;
   readonly shard: number;
@@ -70,7 +73,7 @@ const LEASE_MS = 4_000;
  */
 export class KeyServer implements ShardHost {
   ownership: KeyServerOwnership | null = null;
-  /** The ms for which promises run in each shard that is about to go. */
+  /** How long promises keep running in a shard that is about to be handed over. */
   promiseMs = 0;
   readonly told: string[] = [];
   /** The epochs of the shards that are served here. */
@@ -79,7 +82,10 @@ export class KeyServer implements ShardHost {
   /** When the last reply to a renewal arrived, by the wall clock and by the monotonic clock. */
   leaseWallMs = 0;
   leaseMs = 0;
-  /** When this renewal was sent, and the total time of all pauses. */
+  /**
+   * When the last confirmed renewal was sent, and the total time for which the process has been
+   * paused.
+   */
   leaseSentMs = 0;
   pausedMs = 0;
   readonly #kind: string;
@@ -88,7 +94,10 @@ export class KeyServer implements ShardHost {
   readonly #random: Random;
   readonly #mistake: KeyMistake | null;
   readonly #activations = new Map<string, Activation>();
-  /** By kind and shard: when it was first asked whether promises run there. */
+  /**
+   * By kind and shard, the time of the first call of `isQuiet`, which asks whether promises are
+   * still running there.
+   */
   readonly #askedAtMs = new Map<string, number>();
 
   constructor(

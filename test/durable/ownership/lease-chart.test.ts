@@ -56,13 +56,13 @@ describe('the lease state of a node', () => {
     ['leaves', [joined, leave], ['handOver'], 7],
     ['has no shard left', [joined, leave, { type: 'emptied' }], ['drop', 'endLife'], 7],
     ['is ended while it leaves', [joined, leave, { type: 'ended' }], ['drop', 'rest'], null],
-  ] as const)('runs the expected actions when it %s', (_, events, names, life) => {
+  ] as const)('runs the expected actions when the node %s', (_, events, names, life) => {
     const reached = reach(events);
     expect(reached.names).toEqual(names);
     expect(reached.snapshot.context.life).toBe(life);
   });
 
-  it('leaves within its timeout', () => {
+  it('ends within the time limit of `leave`, even if the hand-over and the store never finish', () => {
     const clock = new TestClock();
     const done: string[] = [];
     const note = (name: string) => () => done.push(`${clock.now()} ${name}`);
@@ -91,7 +91,7 @@ describe('the lease state of a node', () => {
     expect(actor.getSnapshot().status).toBe('done');
   });
 
-  it('fails loudly without its effects', () => {
+  it('throws an error that names the missing action if no actions are provided', () => {
     const errors: unknown[] = [];
     const actor = createActor(leaseMachine);
     actor.subscribe({ error: (error) => errors.push(error) });

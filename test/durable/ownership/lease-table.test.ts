@@ -10,7 +10,10 @@ function row(life: LeaseId, beat: number, version = 1) {
   return { life, name: `n${life}`, beat, serves: [{ kind: 'orders', version }] };
 }
 
-/** Renewals at these times; the renewal count of the other lease grows where `isMoved` is set. */
+/**
+ * A lease table that has read the leases at these times. The renewal count of the other lease grows
+ * where `isMoved` is set.
+ */
 function watched(...renewals: readonly (readonly [atMs: number, isMoved: boolean])[]) {
   const table = new LeaseTable(OWNERSHIP_TIMING);
   table.own = OWN;
@@ -36,7 +39,7 @@ describe('the leases of other nodes', () => {
     expect(table.nextExpiryAtMs).toBe(6_000);
   });
 
-  it('get a new window after a gap in the renewals of this node', () => {
+  it("get a full lease time again after a gap in this node's own renewals", () => {
     const table = watched([0, true], [1_000, false], [2_000, false], [3_600, false]);
     expect(table.expired(4_000)).toEqual([]);
     expect(table.nextExpiryAtMs).toBe(7_600);
@@ -63,7 +66,7 @@ describe('the leases of other nodes', () => {
     expect(table.rows).toEqual([row(OWN, 1)]);
   });
 
-  it('take no shards once they leave', () => {
+  it('are no candidates for shards once their node has announced that it is leaving', () => {
     const table = watched([0, true]);
     table.leave(OTHER);
     table.read([row(OWN, 1), row(OTHER, 7)], 1_000);

@@ -48,18 +48,21 @@ async function startHolder() {
 test.for([
   [false, 'reachable'],
   [true, 'away'],
-] as const)('a holder relies only on its stored lease: refused %s', async ([isRefused, state]) => {
-  const { sim, session, holder, faults } = await startHolder();
-  faults.refusesJoins = isRefused;
-  const serves = [{ kind: 'other', version: 1, leaseMs: 30_000, neededLeaseMs: 30_000 }];
-  await sim.settle(session.join(7, 'blocked', serves, 1));
-  await sim.advance(3_000);
-  faults.isSilent = true;
-  await sim.advance(4_000);
-  expect(holder.reach.state).toBe(state);
-});
+] as const)(
+  'a node relies on a longer lease time only once it has stored it (write refused: %s)',
+  async ([isRefused, state]) => {
+    const { sim, session, holder, faults } = await startHolder();
+    faults.refusesJoins = isRefused;
+    const serves = [{ kind: 'other', version: 1, leaseMs: 30_000, neededLeaseMs: 30_000 }];
+    await sim.settle(session.join(7, 'blocked', serves, 1));
+    await sim.advance(3_000);
+    faults.isSilent = true;
+    await sim.advance(4_000);
+    expect(holder.reach.state).toBe(state);
+  },
+);
 
-test('an overdue lease is not written, which could revive it', async () => {
+test('a node whose lease is overdue does not rewrite its lease row, because that could revive the lease', async () => {
   const { sim, holder, faults } = await startHolder();
   faults.isSilent = true;
   await sim.advance(5_000);

@@ -24,7 +24,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-describe('an old owner does not answer from memory', () => {
+describe('a former owner gives no stale answer, and a planted bug that would is detected,', () => {
   it.each([
     ['alone', alone, 'answers reads from memory'],
     ['alone, with a date in the past', aloneInThePast, 'answers reads under a lease by the date'],
@@ -34,13 +34,13 @@ describe('an old owner does not answer from memory', () => {
       'answers reads under a lease from the reply on',
     ],
     ['paused', paused, 'answers reads under a lease that a pause prolongs'],
-  ] as const)('when it is %s', async (_, parting, mistake) => {
+  ] as const)('when the owner is %s', async (_, parting, mistake) => {
     expect(await takenOver(parting, {})).toBeNull();
     expect(await takenOver(parting, { mistake })).toBe('an answer from old state');
   });
 });
 
-test('a new owner does not answer from before the last write of the old one', async () => {
+test("a new owner's answers include a write of the old owner that commits after the takeover", async () => {
   const clock = new TestClock();
   judgeOwnersEarly(clock);
   expect(await overtaken({ clock })).toBeNull();
@@ -48,7 +48,7 @@ test('a new owner does not answer from before the last write of the old one', as
   expect(await overtaken({ clock, mistake })).toBe('an answer from old state');
 });
 
-describe('no live lease is ended', () => {
+describe('the lease of a live node is not ended, and a planted bug that would end it is detected,', () => {
   const WRONG = 'a life was ended that goes on';
 
   it('after an outage of the store', async () => {
@@ -65,10 +65,10 @@ describe('no live lease is ended', () => {
   });
 });
 
-/** The rarest bug shows in one of twenty seeds. */
+/** The rarest bug appears in about one of twenty seeds. */
 const SEEDS = 100;
 
-describe('the campaign finds', () => {
+describe('the random fault campaign detects a planted bug:', () => {
   const mistakes: readonly [string, string, () => WorldOptions][] = [
     ['writes that are stored whatever the tag', 'lacks', ignoreTags],
     ['a store that does not look at the owner', 'in turn', ignoreOwners],
@@ -144,8 +144,8 @@ function endLivesByDate(clock: TestClock): void {
 }
 
 /**
- * As PostgreSQL does: a write reads the owner when it begins, without a lock, and may then wait for
- * the row of its record.
+ * Makes the store behave like PostgreSQL, where a write reads the shard's owner without a lock when
+ * it begins, and may then wait for the row of its record.
  */
 function judgeOwnersEarly(clock: TestClock): void {
   const former = new Map<string, { readonly life: LeaseId | null; readonly untilMs: number }>();

@@ -3,7 +3,7 @@ import { inGate } from '../../support/gate.ts';
 import { call, campaign, Ledger } from './campaign.ts';
 import { KIND, World, type WorldNode, type WorldOptions } from './world.ts';
 
-/** Nodes named by one letter each, in a steady state. */
+/** Starts one node for each letter of `names`, and waits until the cluster is in a steady state. */
 async function started(names: string, options: WorldOptions = {}): Promise<World> {
   const world = new World(options);
   for (const name of names) await world.add(name);
@@ -28,12 +28,12 @@ function servedIn({ shards, nodes }: World): number {
 const SEEDS = inGate([1, 2, 3, 4, 5, 6, 7, 8], [1, 2]);
 
 describe('a cluster in a steady state', () => {
-  it('has each shard on one node, evenly', async () => {
+  it('assigns each shard to exactly one node, and spreads them evenly', async () => {
     const world = await started('abc', { shards: 25 });
     expect(world.shares()).toEqual([9, 8, 8]);
   });
 
-  it('costs the store one statement per node and second, and one more in 30 s', async () => {
+  it('sends one lease renewal per node and second, and reads the shards once per node in 30 s', async () => {
     const world = await started('abc', { shards: 256 });
     const before = world.statements.length;
     await world.run(30_000);
@@ -43,8 +43,8 @@ describe('a cluster in a steady state', () => {
   });
 });
 
-describe('the shards of', () => {
-  it.each(SEEDS)('a killed process are served again within 500 ms (%i)', async (seed) => {
+describe('failover: the shards of', () => {
+  it.each(SEEDS)('a killed process are served again within 500 ms (seed %i)', async (seed) => {
     const world = await started(seed % 2 ? 'ab' : 'abcd', { seed });
     world.kill(nodeOf(world, 'b'));
     expect(world.isSettled()).toBe(false);
@@ -52,7 +52,7 @@ describe('the shards of', () => {
     expect(await world.run(500, () => world.isEven())).toBe(true);
   });
 
-  it.each(SEEDS)('a silent machine are served again within 6 s (%i)', async (seed) => {
+  it.each(SEEDS)('a frozen host are served again within 6 s (seed %i)', async (seed) => {
     const world = await started(seed % 2 ? 'ab' : 'abcd', { seed });
     const silent = nodeOf(world, 'b');
     world.freeze(silent);
@@ -75,8 +75,8 @@ describe('the shards of', () => {
   });
 });
 
-describe('joining and leaving', () => {
-  it('moves to a newcomer no more than its share', async () => {
+describe('when nodes join and leave', () => {
+  it("only the new node's share of the shards moves", async () => {
     const world = await started('abc');
     const before = world.running.map((node) => new Set(node.mine()));
     await world.add('d');
@@ -90,7 +90,7 @@ describe('joining and leaving', () => {
 
   // Each node decides from its own view, and the others give shards away at the same time.
   it.each([3, 12, 25])(
-    'ends evenly when the nodes finish one after the other (%i)',
+    'the shards end up evenly spread, even if the nodes finish their hand-overs at different times (seed %i)',
     async (seed) => {
       const world = new World({ seed, shards: 32 });
       const add = async (name: string) => {
@@ -105,7 +105,7 @@ describe('joining and leaving', () => {
     },
   );
 
-  it('gives a newcomer one shard from each node, and more after a warm-up', async () => {
+  it('a new node first gets one shard from each node, and the rest of its share after a warm-up', async () => {
     const world = await started('abc');
     const d = await world.add('d');
     await world.run(100);
@@ -116,7 +116,7 @@ describe('joining and leaving', () => {
     expect(d.mine()).toHaveLength(6);
   });
 
-  it('serves most shards at any time while a newcomer gets its share', async () => {
+  it('most shards are served at any time while a new node gets its share', async () => {
     const world = await started('a');
     await world.add('b');
     let fewest = 24;
@@ -128,7 +128,7 @@ describe('joining and leaving', () => {
     expect(fewest).toBe(20);
   });
 
-  it('serves most shards at any time while a node leaves', async () => {
+  it('most shards are served at any time while a node leaves', async () => {
     const world = await started('abc');
     const b = nodeOf(world, 'b');
     void world.leave(b);
@@ -141,7 +141,7 @@ describe('joining and leaving', () => {
     expect(fewest).toBe(20);
   });
 
-  it('causes no extra liveness checks after a node has left', async () => {
+  it('a node that has left gracefully causes no extra lease renewals', async () => {
     const world = await started('abc');
     const b = nodeOf(world, 'b');
     void world.leave(b);
@@ -152,7 +152,7 @@ describe('joining and leaving', () => {
     expect(renewals.length).toBeLessThanOrEqual(14);
   });
 
-  it('leaves in time when the store is slow', async () => {
+  it('a node hands over all its shards in time, even if the store is slow', async () => {
     const world = await started('ab', { shards: 256 });
     const a = nodeOf(world, 'a');
     a.fate = () => ({ delayMs: 100, replyMs: 100 });
@@ -164,7 +164,7 @@ describe('joining and leaving', () => {
     expect(await world.run(100, () => nodeOf(world, 'b').mine().length === 256)).toBe(true);
   });
 
-  it('answers every request while all nodes restart in turn, none late', {
+  it('every request is answered within 250 ms during a rolling restart', {
     tags: 'slow',
   }, async () => {
     const world = await started('abcde');
@@ -188,7 +188,7 @@ describe('joining and leaving', () => {
     expect(world.isEven()).toBe(true);
   });
 
-  it('waits for promises, but not forever', async () => {
+  it('a hand-over waits for running promises, but only for a limited time', async () => {
     const world = await started('ab');
     const [a, b] = [nodeOf(world, 'a'), nodeOf(world, 'b')];
     a.keys.promiseMs = 700;
@@ -211,7 +211,7 @@ describe('joining and leaving', () => {
     expect(await world.run(100, () => b.hasLeft)).toBe(true);
   });
 
-  it('ends in time although the store is unavailable', async () => {
+  it('a node leaves within its time limit although the store is unavailable', async () => {
     const world = await started('ab');
     const a = nodeOf(world, 'a');
     a.fate = () => ({ lost: 'request' });
@@ -220,7 +220,7 @@ describe('joining and leaving', () => {
     expect(await world.run(6_000, () => world.isEven())).toBe(true);
   });
 
-  it('ends at once before it has begun', async () => {
+  it('a node that leaves right after its start leaves immediately', async () => {
     const world = await started('a');
     const b = await world.add('b');
     void world.leave(b);
@@ -230,8 +230,8 @@ describe('joining and leaving', () => {
   });
 });
 
-describe('kinds and versions', () => {
-  it('takes shards of a kind that is registered later', async () => {
+describe('with several kinds and versions', () => {
+  it('a node takes the shards of a kind that it registers after its start', async () => {
     const world = await started('ab');
     const [a, b] = [nodeOf(world, 'a'), nodeOf(world, 'b')];
     const ownersOf = (kind: string) =>
@@ -245,7 +245,7 @@ describe('kinds and versions', () => {
     expect(world.isEven()).toBe(true);
   });
 
-  it('has shards only where the newest version is', async () => {
+  it('only the nodes with the newest version own shards', async () => {
     const world = await started('ab');
     const c = await world.add('c', { version: 2 });
     expect(await world.run(1_000, () => c.mine().length === 24)).toBe(true);
@@ -258,8 +258,8 @@ describe('kinds and versions', () => {
   });
 });
 
-describe('without the store', () => {
-  it('keeps everything, reports the outage, and recovers by itself', async () => {
+describe('when the store is unavailable', () => {
+  it('all nodes keep their shards, report the outage, and recover by themselves', async () => {
     const world = await started('abc');
     const [a] = world.running;
     const told = world.running.map(({ keys }) => keys.told.length);
@@ -283,7 +283,7 @@ describe('without the store', () => {
     expect(world.isEven()).toBe(true);
   });
 
-  it('starts when the store becomes available', async () => {
+  it('a starting node gets its lease and shards once the store is available', async () => {
     const world = new World();
     const node = await world.add('a', { fate: () => ({ lost: 'refused' }) });
     await world.run(5_000);
@@ -292,7 +292,7 @@ describe('without the store', () => {
     expect(await world.run(1_000, () => world.isEven())).toBe(true);
   });
 
-  it('one node alone loses its shards to the others, and joins again', async () => {
+  it('to only one node, that node loses its shards to the others, and later joins with a new lease', async () => {
     const world = await started('abc');
     const a = nodeOf(world, 'a');
     const { leaseId: life } = a.ownership;
@@ -335,7 +335,7 @@ describe('a message from another node', () => {
     expect(a?.ownership.ownerOf(KIND, 24)).toEqual({ node: null, epoch: 0 });
   });
 
-  it('does not make a node give away what it has lost', async () => {
+  it('that reports a new owner for a shard keeps this node from handing over that shard', async () => {
     const world = await started('ab');
     const a = nodeOf(world, 'a');
     a.keys.promiseMs = 1_000;
@@ -353,7 +353,7 @@ describe('a message from another node', () => {
   });
 });
 
-describe('a session that only one side has lost', () => {
+describe('a session whose loss only one of its two nodes has noticed', () => {
   it('ends no lease, since other nodes forward the suspicion', async () => {
     const world = await started('abc');
     const [a, b] = [nodeOf(world, 'a'), nodeOf(world, 'b')];
@@ -365,7 +365,7 @@ describe('a session that only one side has lost', () => {
   });
 });
 
-it('a node that has left does nothing more', async () => {
+it('a node that has left sends no more statements and keeps no timer', async () => {
   const world = await started('ab');
   const a = nodeOf(world, 'a');
   void a.ownership.leave(1_000);
@@ -380,10 +380,14 @@ it('a node that has left does nothing more', async () => {
   expect(a.ownership.ownerOf(KIND, 1).node).toBe('b');
 });
 
-describe('under all faults at once', () => {
-  it.each(SEEDS.slice(0, 5))('keeps every invariant (%i)', { tags: 'slow' }, async (seed) => {
-    const { broken, acknowledged } = await campaign({ seed });
-    expect(broken).toEqual([]);
-    expect(acknowledged).toBeGreaterThan(200);
-  });
+describe('under a random mix of all faults', () => {
+  it.each(SEEDS.slice(0, 5))(
+    'shard ownership keeps every invariant (seed %i)',
+    { tags: 'slow' },
+    async (seed) => {
+      const { broken, acknowledged } = await campaign({ seed });
+      expect(broken).toEqual([]);
+      expect(acknowledged).toBeGreaterThan(200);
+    },
+  );
 });

@@ -21,7 +21,7 @@ describe('candidates for the shards of a kind', () => {
     ['nobody', [], []],
     ['those that serve it', [row(1, [KIND, 1]), row(2, ['x', 1]), row(3, [KIND, 1])], [1, 3]],
     ['those with its newest version', [row(1, [KIND, 2]), row(2, [KIND, 3], ['x', 9])], [2]],
-  ])('are %s', (_, lives, expected) => {
+  ])('among the leases, are: %s', (_, lives, expected) => {
     expect(candidatesFor(KIND, lives)).toEqual(expected);
   });
 
@@ -32,7 +32,7 @@ describe('candidates for the shards of a kind', () => {
     ['all of format 2, when one has raised its rank', [old, low, raised], false, [2, 3]],
     ['those of format 2, when a shard is marked', [old, low], true, [2]],
     ['never of format 1, when a shard is marked', [old], true, []],
-  ])('are %s', (_, lives, isMarked, expected) => {
+  ])('during an upgrade of the record format, are: %s', (_, lives, isMarked, expected) => {
     expect(candidatesFor(KIND, lives, isMarked)).toEqual(expected);
   });
 });
@@ -74,7 +74,7 @@ describe('the successor for a free shard', () => {
     );
   });
 
-  it('is each lease about equally often', () => {
+  it('is spread about evenly over the leases', () => {
     const counts = new Map<LeaseId | null, number>();
     const some = [11, 2 ** 40 + 3, 2 ** 52 + 9, 77];
     for (let shard = 0; shard < 1_000; shard += 1) {
@@ -98,7 +98,7 @@ describe('rebalancing', () => {
     ['gives away everything of a life that is no candidate', [1, 1, 2, 2], [2], [2, 2, 2, 2]],
     ['finds an owner for what has none', [null, 1, null, 1], [1, 2], [2, 1, 2, 1]],
     ['has no answer without candidates', [1, 1], [], []],
-  ])('%s', (_, owners, candidates, targets) => {
+  ])('`evenOut` %s', (_, owners, candidates, targets) => {
     expect(evenOut(KIND, owners, candidates)).toEqual(targets);
   });
 

@@ -65,7 +65,8 @@ describePostgres('ownership on PostgreSQL', () => {
       shards: SHARDS,
     });
     ownership.serve(KIND, 1);
-    // Before the start: messages that the others send meanwhile must not be lost.
+    // The member is registered before it starts, so that messages that the others send meanwhile
+    // are not lost.
     members.set(node, { ownership, store });
     await ownership.start();
     for (const [name, member] of members) {
@@ -75,7 +76,7 @@ describePostgres('ownership on PostgreSQL', () => {
     }
   }
 
-  /** How many shards each node has; null while they do not agree. */
+  /** How many shards each node owns, or null while these do not add up to all shards. */
   function shares(): readonly number[] | null {
     const all = [...members.values()].map(({ ownership }) => {
       const shards = Array.from({ length: SHARDS }, (_, shard) => shard);
@@ -84,7 +85,7 @@ describePostgres('ownership on PostgreSQL', () => {
     return all.reduce((sum, count) => sum + count, 0) === SHARDS ? all : null;
   }
 
-  it('nodes join, leave and die', async () => {
+  it('the shards are spread evenly again after nodes join, leave and die', async () => {
     for (const node of 'abcd') await join(node);
     await vi.waitFor(() => expect(shares()).toEqual([16, 16, 16, 16]), 60_000);
 

@@ -7,7 +7,10 @@ const SHARDS = 256;
 /** A node gives at most 52 shards away, and its next process gets as many. */
 const MOVES_FOR_A_RESTART = 104;
 
-/** Many steps of a hand-over are under way at once, promises run, and processes wait for a core. */
+/**
+ * A world under load: many statements of a hand-over are in flight at once, promises are running,
+ * and processes stall as if they waited for a core.
+ */
 function busyWorld(seed: number) {
   const world = new World({ seed, shards: SHARDS });
   const { clock, random } = world;
@@ -37,7 +40,7 @@ async function movesIn(world: World): Promise<number> {
 }
 
 it.each(inGate([2, 5, 6, 9, 10, 20], [2, 6]))(
-  'restarts on a busy machine move only the shares of the nodes (%i)',
+  'a rolling restart on a busy host moves no shards beyond those of each restarting node (seed %i)',
   { tags: 'slow' },
   async (seed) => {
     const { world, add } = busyWorld(seed);

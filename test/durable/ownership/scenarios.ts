@@ -16,7 +16,7 @@ async function threeNodes(options: WorldOptions): Promise<World> {
   return world;
 }
 
-/** The way in which the cluster loses the old owner. */
+/** A way of separating the old owner from the rest of the cluster. */
 export type Parting = (world: World, owner: WorldNode) => Promise<void>;
 
 /** The owner reaches neither nodes nor store, and still gets requests. */
@@ -25,13 +25,13 @@ export const alone: Parting = async (world, owner) => {
   world.cut(owner);
 };
 
-/** The same, and its wall clock goes back. */
+/** Like `alone`, and the owner's wall clock is also set back. */
 export const aloneInThePast: Parting = async (world, owner) => {
   await alone(world, owner);
   owner.clock.jumpWall(-10_000);
 };
 
-/** The same, after a renewal whose reply came late. */
+/** Like `alone`, right after a lease renewal whose reply came late. */
 export const aloneAfterLateReply: Parting = async (world, owner) => {
   owner.fate = (statement) => (statement === 'renew' ? { replyMs: 990 } : null);
   const { renewedAtMs } = owner;
@@ -39,7 +39,7 @@ export const aloneAfterLateReply: Parting = async (world, owner) => {
   await alone(world, owner);
 };
 
-/** Its machine is paused until the others have its shards. */
+/** The owner's host is paused until the other nodes have taken its shards. */
 export const paused: Parting = async (world, owner) => {
   world.freeze(owner);
 };

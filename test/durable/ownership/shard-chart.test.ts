@@ -28,12 +28,15 @@ const EFFECTS: Record<string, readonly string[]> = {
   'handing owned': ['retain'],
 };
 
-it.each(moves)('a shard that is $from: $event leads to $to', ({ from, event, to }) => {
-  const expected = { state: to ?? from, effects: EFFECTS[`${from} ${to}`] ?? [] };
-  expect(moveShard(from as ShardState, event as ShardEvent)).toEqual(expected);
-});
+it.each(moves)(
+  'the state machine of a shard, in the state $from, responds to $event by going to $to',
+  ({ from, event, to }) => {
+    const expected = { state: to ?? from, effects: EFFECTS[`${from} ${to}`] ?? [] };
+    expect(moveShard(from as ShardState, event as ShardEvent)).toEqual(expected);
+  },
+);
 
-it('has no other states and no context', () => {
+it('the state machine of a shard has only these five states, and no context', () => {
   expect(Object.keys(shardMachine.states)).toEqual([
     'remote',
     'claiming',

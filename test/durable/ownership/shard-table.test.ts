@@ -33,8 +33,8 @@ function table() {
   return { told, shards, read, learn, known };
 }
 
-describe('what a node knows of a shard', () => {
-  it('comes from the map', () => {
+describe("a node's knowledge of a shard's owner", () => {
+  it("comes from reading the store's shard table", () => {
     const { told, read, known } = table();
     read(OWN, 4);
     read(OWN, 4);
@@ -43,7 +43,7 @@ describe('what a node knows of a shard', () => {
     expect(known()).toMatchObject({ leaseId: OTHER, epoch: 5, state: 'remote' });
   });
 
-  it('comes from messages, of which the highest epoch counts', () => {
+  it('also comes from messages, where the highest epoch wins', () => {
     const { told, learn, known } = table();
     expect(learn(OTHER, 5)).toBe(true);
     expect(learn(OWN, 4)).toBe(false);
@@ -51,7 +51,7 @@ describe('what a node knows of a shard', () => {
     expect(told).toEqual([]);
   });
 
-  it('is not undone by a map that was requested earlier', () => {
+  it('is not overwritten by the result of an earlier read of the store', () => {
     const { told, shards, read, learn } = table();
     const askedAt = shards.nextSequence();
     learn(OWN, 5);
@@ -79,7 +79,7 @@ describe('what a node knows of a shard', () => {
     expect(told).toEqual(['gained 3 at 4', 'lost 3', 'gained 3 at 6']);
   });
 
-  it('is in doubt until the next map', () => {
+  it('is withdrawn by `doubt`, until a read of the store that began afterwards confirms it', () => {
     const { told, shards, read, known } = table();
     read(OWN, 4);
     const askedAt = shards.nextSequence();
@@ -107,7 +107,7 @@ describe('what a node knows of a shard', () => {
   });
 });
 
-it('requests wait while a shard is being claimed, whatever the outcome', async () => {
+it('`settled` waits while a shard is being claimed, and resolves even if another node gets it', async () => {
   const { shards, learn } = table();
   await shards.settled(KIND, 3);
   shards.send(KIND, 3, 'claim');

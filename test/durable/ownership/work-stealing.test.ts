@@ -1,4 +1,7 @@
-/** Steps that wait under `perNode` move to a node with room, and nothing else is disturbed. */
+/**
+ * The shards of steps that wait under `perNode` move to a node with a free slot, and no other work
+ * is disturbed.
+ */
 // @module-tag slow
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { fromCallback, fromPromise, setup } from 'xstate';
@@ -80,18 +83,21 @@ test.each([
   ['a loaded entity', cpu, 60_000],
   ['a sleeping entity', cpu, 10],
   ['a limit that the free node has never chosen', () => cpu, 10],
-])('one shard moves and one returns for %s', async (_, limit, idleMs) => {
-  const { sim, starts, start, moves, own } = await busyCluster(() => ({ limit }), { idleMs });
-  for (const n of upTo(3)) await start('job', own.at(-1 - n), `job${n}`);
-  await sim.advance(150);
-  expect(starts).toEqual([]);
-  await sim.advance(500);
-  expect(starts).toEqual(['job0@n2']);
-  await sim.advance(20_000);
-  expect(await moves()).toBe(2);
-});
+])(
+  'for a queued step, one shard moves to the free node and one moves back in exchange (case: %s)',
+  async (_, limit, idleMs) => {
+    const { sim, starts, start, moves, own } = await busyCluster(() => ({ limit }), { idleMs });
+    for (const n of upTo(3)) await start('job', own.at(-1 - n), `job${n}`);
+    await sim.advance(150);
+    expect(starts).toEqual([]);
+    await sim.advance(500);
+    expect(starts).toEqual(['job0@n2']);
+    await sim.advance(20_000);
+    expect(await moves()).toBe(2);
+  },
+);
 
-test('the step with the highest priority moves first, and alone', async () => {
+test('only the shard of the queued step with the highest priority moves to the free node', async () => {
   const { sim, starts, start, moves, own } = await busyCluster(() => ({
     limit: cpu,
     priority: ({ input }) => (input === 'urgent' ? 9 : 0),
@@ -107,7 +113,7 @@ test('the step with the highest priority moves first, and alone', async () => {
 });
 
 test.each(['step', 'promise', 'callback'])(
-  'a running %s keeps its shard in place',
+  'a running %s keeps its shard from moving to a free node',
   async (type) => {
     const { sim, starts, start, own } = await busyCluster();
     await start(type, own[0]);
@@ -117,13 +123,13 @@ test.each(['step', 'promise', 'callback'])(
   },
 );
 
-test('a call that may succeed after its timeout keeps its shard in place', async () => {
+test('a call that may still succeed after its timeout keeps its shard from moving to a free node', async () => {
   const { sim, starts } = await busyCluster();
   await sim.advance(CALL_MS + 5_000);
   expect(starts).toEqual([]);
 });
 
-test('a promise that is requested during the move runs once, on the new owner', async () => {
+test('a promise that is invoked while its shard moves runs once, on the new owner', async () => {
   const { site, sim, starts, start, keyIn, own } = await busyCluster();
   const { receive } = WorkStealing.prototype;
   const spy = vi.spyOn(WorkStealing.prototype, 'receive');
@@ -137,7 +143,7 @@ test('a promise that is requested during the move runs once, on the new owner', 
   expect(starts.sort()).toEqual(['job@n2', 'promise@n2']);
 });
 
-test('the shard that returns is one without running code', async () => {
+test('the shard that the free node gives back in exchange has no running invocation', async () => {
   const { sim, starts, start, moves, own, others } = await busyCluster();
   for (const shard of others.slice(1)) await start('promise', shard);
   await start('job', own[0]);
@@ -146,7 +152,7 @@ test('the shard that returns is one without running code', async () => {
   expect(await moves()).toBe(2);
 });
 
-test('the shard that has just arrived does not return, although it looks emptiest', async () => {
+test('the shard that has just arrived is not given back in exchange, although it has the fewest loaded entities', async () => {
   const { sim, starts, start, moves, own, others } = await busyCluster(undefined, {
     idleMs: 60_000,
   });
@@ -157,7 +163,7 @@ test('the shard that has just arrived does not return, although it looks empties
   expect([starts, await moves()]).toEqual([['job@n2'], 2]);
 });
 
-test('parallel steps move together, also from behind many that cannot move', async () => {
+test('the parallel steps of an entity move to a free node, even if they wait behind many steps that cannot move', async () => {
   const { sim, starts, start, first, own } = await busyCluster();
   await start('many', first, 'stranded');
   await start('many', own[0]);
@@ -168,7 +174,7 @@ test('parallel steps move together, also from behind many that cannot move', asy
 test.each<[string, StepOptions<string>]>([
   ['a plain concurrency', { concurrency: 1 }],
   ['the limit without perNode', { limit: limit('cpu', { concurrency: 9 }) }],
-])('a node whose step has %s takes nothing', async (_, options) => {
+])('a node whose step has %s takes over no queued steps', async (_, options) => {
   const { sim, start, moves, own } = await busyCluster((node) =>
     node === 'n1' ? { limit: cpu } : options,
   );
@@ -177,7 +183,7 @@ test.each<[string, StepOptions<string>]>([
   expect(await moves()).toBe(0);
 });
 
-test('a node that cannot load more entities takes nothing', async () => {
+test('a node that has reached `maxAwake` takes over no queued steps', async () => {
   const { site, sim, start, keyIn, moves, own, others } = await busyCluster(undefined, {
     maxAwake: 2,
   });

@@ -91,7 +91,8 @@ export class World {
   readonly statements: { readonly atMs: number; readonly node: string; readonly name: string }[] =
     [];
   /**
-   * Leases ended soon after a renewal, and shards given away by a node that did not own the shard.
+   * The violations found: a lease that was ended soon after its renewal, or a shard that was given
+   * away by a node that did not own it.
    */
   readonly wrongs: string[] = [];
   readonly store;
@@ -137,7 +138,7 @@ export class World {
     for (const other of this.nodes.values()) this.part(node, other, 1);
   }
 
-  /** Pauses the machine; the others drop their sessions with it after a while. */
+  /** Pauses the node's host. The other nodes drop their sessions with it after 3 s. */
   freeze(node: WorldNode): void {
     if (node.clock.frozen) return;
     node.clock.freeze();
@@ -190,7 +191,10 @@ export class World {
     b.clock.deliver(() => b.ownership.peerGone(a.name), delayMs);
   }
 
-  /** The session ends, the other node's address refuses, and only one of the two notices. */
+  /**
+   * Ends the session between two nodes so that only `noticing` is informed, and makes the address
+   * of `other` refuse connections.
+   */
   partUnnoticed(noticing: WorldNode, other: WorldNode): void {
     this.#sessions.delete(idOf(noticing, other));
     other.isCut = true;

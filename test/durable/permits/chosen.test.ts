@@ -9,7 +9,10 @@ import { keysOf, startProvider, tenantOf } from './provider.ts';
 
 type Args = { readonly input: string };
 
-/** A new object on each call: `a` runs one call at once, and the others three. */
+/**
+ * Returns a new limit object on each call. The tenant `a` may run one call at a time, and each
+ * other tenant three.
+ */
 const byTenant = (args: Args) =>
   limit(tenantOf(args), { concurrency: tenantOf(args) === 'a' ? 1 : 3 });
 
@@ -21,7 +24,7 @@ async function started(optionsOf: () => StepOptions<string>, nodes = 1, callMs =
   return { ...provider, all, listed };
 }
 
-test('each provider of one kind has its own limit on all nodes', async () => {
+test('a `limit` function gives each tenant its own limit, which holds across all nodes', async () => {
   const provider = await started(() => ({ limit: byTenant }), 2);
   expect(await provider.listed()).toEqual([]);
   await provider.send('go', [...keysOf('a', 6), ...keysOf('b', 12)]);
@@ -30,7 +33,7 @@ test('each provider of one kind has its own limit on all nodes', async () => {
   expect(provider.site.told).toEqual([]);
 });
 
-test('a pause holds on nodes that have never seen the limit, and stays listed', async () => {
+test('a pause of a limit that a function chose applies on nodes that have never used it, and is still listed after restarts', async () => {
   const { sim, site, all, listed, send, keys } = await started(() => ({ limit: byTenant }), 2);
   await expect(sim.settle(all().pause('a'))).rejects.toThrow(
     'no served kind lists the limit "a"; there are none; the steps of jobs choose their limits',
@@ -53,7 +56,7 @@ test('a pause holds on nodes that have never seen the limit, and stays listed', 
   expect(keys()).toHaveLength(6);
 });
 
-test('after a deploy, queued steps follow the new choice in their order, unloaded', async () => {
+test('after a deploy changes the `limit` function, queued steps move to the new limit in their order, without being loaded', async () => {
   let name = 'old';
   const provider = await started(
     () => {
@@ -72,7 +75,7 @@ test('after a deploy, queued steps follow the new choice in their order, unloade
   expect(provider.keys().filter((key) => key !== 'a-0')).toEqual(keysOf('a', 6).slice(1));
 });
 
-test('of two definitions with one name the strictest applies, with a warning', async () => {
+test('if a `limit` function returns different options under one name, the strictest apply, with a warning', async () => {
   const provider = await started(() => ({
     limit: (args) => limit('api', { concurrency: tenantOf(args) === 'a' ? 1 : 3 }),
   }));
@@ -82,7 +85,7 @@ test('of two definitions with one name the strictest applies, with a warning', a
   expect(provider.site.told).toEqual([expect.stringContaining("'api' with different options")]);
 });
 
-test('more limits than a list has are enforced, can be paused, and cause a warning', async () => {
+test('limits beyond the 200 that are listed are still enforced and can be paused, and cause a warning', async () => {
   const provider = await started(() => ({
     limit: ({ input }) => limit(input, { concurrency: 1 }),
   }));
@@ -119,7 +122,7 @@ const WRONG: readonly [() => unknown, string][] = [
 ];
 
 test.for(WRONG)(
-  'a wrong choice halts without a call, until a deploy (%#)',
+  'a `limit` function that throws or returns an invalid limit halts the entity without a call, until a deploy fixes it (case %#)',
   async ([wrong, text]) => {
     let choose: typeof byTenant = wrong as never;
     const { sim, site, keys } = await started(() => ({ limit: choose }));
@@ -145,7 +148,7 @@ function paymentsWith(options: StepOptions<string>, name = 'payments') {
   return defineKind({ name, machine });
 }
 
-/** Each option is valid until some attempt has been made. */
+/** In each case, the options are valid until the first attempt has been made. */
 test.for<[string, (isValid: () => boolean) => StepOptions<string>, string]>([
   [
     'throws',
@@ -162,22 +165,25 @@ test.for<[string, (isValid: () => boolean) => StepOptions<string>, string]>([
     (isValid) => ({ limit: byTenant, priority: () => (isValid() ? 0 : -1) }),
     'refused',
   ],
-])('a choice that %s is no definite failure after an attempt', async ([, optionsOf, ifFresh]) => {
-  let attempts = 0;
-  const kind = paymentsWith(optionsOf(() => attempts === 0));
-  const call = () => Promise.reject(new Error(`attempt ${++attempts} has no response`));
-  const { of, skip, dispose } = await testEntities({ kinds: [kind], steps: { call } });
-  const attempted = await of(kind).create('attempted');
-  const fresh = await of(kind).create('fresh');
-  await skip(5_000);
-  expect([(await attempted.snapshot())?.value, (await fresh.snapshot())?.value]).toEqual([
-    'unknown',
-    ifFresh,
-  ]);
-  await dispose();
-});
+])(
+  'a step whose choice of a limit %s does not count as a definite failure if it has already made an attempt',
+  async ([, optionsOf, ifFresh]) => {
+    let attempts = 0;
+    const kind = paymentsWith(optionsOf(() => attempts === 0));
+    const call = () => Promise.reject(new Error(`attempt ${++attempts} has no response`));
+    const { of, skip, dispose } = await testEntities({ kinds: [kind], steps: { call } });
+    const attempted = await of(kind).create('attempted');
+    const fresh = await of(kind).create('fresh');
+    await skip(5_000);
+    expect([(await attempted.snapshot())?.value, (await fresh.snapshot())?.value]).toEqual([
+      'unknown',
+      ifFresh,
+    ]);
+    await dispose();
+  },
+);
 
-test('check finds the stored steps for which the new function has no limit', async () => {
+test('`check` finds the stored steps for which the new `limit` function throws', async () => {
   const { sim, send } = await started(() => ({ limit: byTenant }), 1, 60_000);
   await send('go', [...keysOf('a', 3), 'b-0']);
   const choose = (args: Args) => (tenantOf(args) === 'a' ? broken() : byTenant(args));
@@ -188,7 +194,7 @@ test('check finds the stored steps for which the new function has no limit', asy
   );
 });
 
-test('check finds such a step also if it is written inline', async () => {
+test('`check` finds a throwing `limit` function also in a step that is invoked inline in a child machine', async () => {
   const kindWith = (choose: typeof byTenant) => {
     const src = step<void, string>(() => new Promise(() => {}), { limit: choose });
     const inner = createMachine({ invoke: { id: 'call', src, input: 'a' } });
@@ -202,7 +208,7 @@ test('check finds such a step also if it is written inline', async () => {
   expect(findings).toMatchObject([{ reason: 'threw', name: 'call', count: 1 }]);
 });
 
-test('a node does not ask for groups that its own permits saturate', async () => {
+test('a node requests no permits for groups in which it already holds all that `perGroup` allows', async () => {
   const serial = limit('api', { perGroup: 1 });
   const provider = await started(() => ({ limit: serial, group: tenantOf }), 1, 5_000);
   const { sim } = provider;

@@ -41,14 +41,14 @@ describe.each([
     expect(await startedAfter(1_000)).toBe(2);
   });
 
-  test('loses it at the same time if its entity is deleted', async () => {
+  test('also loses its permit after `releaseAfterMs` if its entity is deleted', async () => {
     const { sim, jobs, startedAfter } = await threeJobs({ ...limited, ...TIMES });
     await sim.advance(500);
     await sim.settle(jobs.forget('a'));
     expect([await startedAfter(4_000), await startedAfter(1_000)]).toEqual([1, 2]);
   });
 
-  test('loses it in plain XState, after a timeout and after a stop', async () => {
+  test('also loses its permit in plain XState, both after a timeout and after its actor stops', async () => {
     const { calls, run } = hanging({});
     const logic = step(run, { ...limited, ...TIMES });
     const clock = new SimulatedClock();
@@ -131,7 +131,9 @@ test('no timer of releaseAfterMs outlives its attempt or its node', async () => 
   expect(pending()).toBe(0);
 });
 
-test('result() of testEntities waits for the release', { tags: 'slow' }, async () => {
+test('`result()` in `testEntities` waits until `releaseAfterMs` has freed the permit of a hung attempt', {
+  tags: 'slow',
+}, async () => {
   const { kind, run } = hanging({ concurrency: 1, timeoutMs: 1_000, releaseAfterMs: 300_000 });
   const resize = ({ attempt }: { attempt: number }) => (attempt === 1 ? run() : undefined);
   const { of, dispose } = await testEntities({ kinds: [kind], steps: { resize } });

@@ -1,4 +1,7 @@
-/** The rules of a limit's ledger, without nodes. */
+/**
+ * The rules of a limit's ledger, the shared row in which nodes record their permits. These tests
+ * run no nodes.
+ */
 
 import { expect, test } from 'vitest';
 import { updateLedger } from '../../../src/durable/permits/ledger.ts';
@@ -10,7 +13,10 @@ import {
 } from '../../../src/durable/permits/ledger-state.ts';
 import { logStarts, rateRoom } from '../../../src/durable/permits/rate-log.ts';
 
-/** Returns a function by which a node reports at a time, and gets the number of its new permits. */
+/**
+ * Returns a function that applies the report of the node `id` at the time `at`, and returns how
+ * many new permits that node gets.
+ */
 function ledgerWith(rules: Rules) {
   let ledger = EMPTY_LEDGER;
   return (id: number, at: number, changes: Partial<Report> = {}) => {
@@ -28,19 +34,19 @@ test('a silent node loses its permits after its grace period', () => {
   expect([1_000, 2_000, 2_999, 3_000].map((at) => write(2, at))).toEqual([0, 0, 0, 2]);
 });
 
-test('time in which no node could write does not count as silence', () => {
+test("time in which no node could write to the ledger does not count towards a node's grace period", () => {
   const write = ledgerWith({ concurrency: 2, graceMs: 3_000 });
   expect(write(1, 0)).toBe(2);
   expect([60_000, 61_000, 62_000].map((at) => write(2, at))).toEqual([0, 0, 2]);
 });
 
-test('the permits of a node that has died count as starts', () => {
+test('the permits of a node that has died count against the rate as if they had been used', () => {
   const write = ledgerWith({ rate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
   expect(write(1, 0)).toBe(2);
   expect([1_500, 3_000, 3_999, 4_000].map((at) => write(2, at))).toEqual([0, 0, 0, 2]);
 });
 
-test('a repeated report counts its starts once', () => {
+test('a repeated report counts its started calls against the rate only once', () => {
   const write = ledgerWith({ rate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
   expect(write(1, 0, { wants: [['', 1]] })).toBe(1);
   expect([write(1, 100, { starts: 1 }), write(1, 100, { starts: 1 })]).toEqual([1, 1]);
@@ -52,7 +58,7 @@ test('a clock that is set back blocks the rate for one window only', () => {
   expect([900_000, 0, 1_000].map((at) => write(1, at, { starts: 2 }))).toEqual([0, 0, 2]);
 });
 
-test('the log of two windows stays small, and never counts fewer starts than there were', () => {
+test('the log of starts for two rate windows stays small, and never counts fewer starts than there were', () => {
   const [second, hour] = [
     { count: 1e6, perMs: 1_000 },
     { count: 1e6, perMs: 3_600_000 },
@@ -75,14 +81,14 @@ test('the log of two windows stays small, and never counts fewer starts than the
   expect(longest).toBeLessThan(500);
 });
 
-test('a permit of a group counts as a start once its node no longer reports it', () => {
+test('a permit counts against `groupRate` from the time when its node no longer reports holding it', () => {
   const write = ledgerWith({ groupRate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
   expect(write(1, 0)).toBe(2);
   // The reply of that write was lost, so the node knows nothing of its permits.
   expect([500, 1_499, 1_500].map((at) => write(1, at))).toEqual([0, 0, 2]);
 });
 
-test('a group gets its turn although 256 others keep starting within their window', () => {
+test('under `groupRate`, a new group eventually gets a permit although 256 other groups keep starting calls', () => {
   const rules = [{ groupRate: { count: 100, perMs: 1_000 }, graceMs: 3_000 }];
   const busy = Array.from({ length: 256 }, (_, n) => `busy-${n}`);
   let ledger = EMPTY_LEDGER;

@@ -19,7 +19,7 @@ describe.each([
   ['concurrency', { concurrency: 2 }],
   ['a rate', { rate: { count: 2, perMs: 500 } }],
 ])('a Retry-After under %s', slow, (_, options) => {
-  test('stops all nodes, also through a crash, and all jobs finish afterwards', async () => {
+  test('pauses the limit on all nodes, even across a crash, and all jobs finish afterwards', async () => {
     let opensAt = Number.POSITIVE_INFINITY;
     const api = limit('api', { ...options, pauseOnRetryAfter: true });
     const errorOf = ({ at }: { at: number }) =>
@@ -49,7 +49,7 @@ describe('an operator', slow, () => {
     return { ...provider, all: (node = 'n1') => limits(provider.sim.node(node).cluster) };
   }
 
-  test('sees what runs and what waits', async () => {
+  test('sees the running and queued counts of a limit in `list()`', async () => {
     const { sim, all } = await started();
     expect(await sim.settle(all().list())).toEqual([
       {
@@ -66,7 +66,7 @@ describe('an operator', slow, () => {
     ]);
   });
 
-  test('pauses a limit until resume, through crashes, while running attempts finish', async () => {
+  test('can pause a limit until `resume`, even across crashes, while running attempts finish', async () => {
     const { sim, site, all, calls } = await started();
     await sim.settle(all().pause('api', { by: 'ada' }));
     await sim.advance(2_000);
@@ -103,17 +103,21 @@ describe('an operator', slow, () => {
 test.for([
   [900_000, /^info the limit api is paused until \S+, by an error's retryAfterMs$/],
   [901_000, /^warn the limit api is paused until .* not a date.* `chartmesh resume api`/],
-] as const)('a pause of %i ms is logged once', slow, async ([retryAfterMs, line]) => {
-  const api = limit('api', { concurrency: 2, pauseOnRetryAfter: true });
-  // The second error asks for a pause that ends within the first one.
-  let errors = 0;
-  const errorOf = () => ({ retryAfterMs: errors++ === 0 ? retryAfterMs : 5 });
-  const { site, send } = await startProvider(() => ({ limit: api }), { errorOf });
-  const lines: string[] = [];
-  site.sim.node('n1').cluster.events$.subscribe((event) => {
-    if (event.type === 'limit.paused') lines.push(`${levelOf(event)} ${textOf(event)}`);
-  });
-  await send('go', keysOf('a', 2));
-  await site.sim.advance(10_000);
-  expect(lines).toEqual([expect.stringMatching(line)]);
-});
+] as const)(
+  'a limit that `retryAfterMs` pauses for %i ms is logged once',
+  slow,
+  async ([retryAfterMs, line]) => {
+    const api = limit('api', { concurrency: 2, pauseOnRetryAfter: true });
+    // The second error asks for a pause that ends within the first one.
+    let errors = 0;
+    const errorOf = () => ({ retryAfterMs: errors++ === 0 ? retryAfterMs : 5 });
+    const { site, send } = await startProvider(() => ({ limit: api }), { errorOf });
+    const lines: string[] = [];
+    site.sim.node('n1').cluster.events$.subscribe((event) => {
+      if (event.type === 'limit.paused') lines.push(`${levelOf(event)} ${textOf(event)}`);
+    });
+    await send('go', keysOf('a', 2));
+    await site.sim.advance(10_000);
+    expect(lines).toEqual([expect.stringMatching(line)]);
+  },
+);

@@ -22,7 +22,7 @@ async function queuePaused({ sim, send }: Provider, keys: readonly string[]): Pr
   await sim.settle(operator.resume('api'));
 }
 
-test('each node applies its own value, and the limit is listed and paused', async () => {
+test('each node applies its own `perNode` value, and the limit can be listed and paused', async () => {
   const provider = await startProvider(
     (node) => ({ limit: limit('api', { perNode: node === 'n1' ? 1 : 3 }) }),
     { nodes: 2, callMs: 3_000 },
@@ -48,17 +48,20 @@ test.each<[LimitOptions, number]>([
   [{ perGroup: 1 }, 3],
   [{ rate: { count: 3, perMs: 2_000 } }, 3],
   [{ groupRate: { count: 1, perMs: 2_000 } }, 3],
-])('two nodes of two slots with %j run %i at once', async (options, most) => {
-  const api = limit('api', { perNode: 2, ...options });
-  const provider = await startProvider(() => ({ limit: api, group: tenantOf }), {
-    nodes: 2,
-    callMs: 1_000,
-  });
-  await provider.send('go', [...keysOf('a', 8), ...keysOf('b', 8), ...keysOf('c', 8)]);
-  await provider.untilCalled(24, 20_000);
-  expect([provider.calls.length, provider.mostAtOnce()]).toEqual([24, most]);
-  expect(Math.max(peakOn(provider, 'n1'), peakOn(provider, 'n2'))).toBe(2);
-});
+])(
+  'two nodes with `perNode: 2` and %j run at most %i calls at the same time',
+  async (options, most) => {
+    const api = limit('api', { perNode: 2, ...options });
+    const provider = await startProvider(() => ({ limit: api, group: tenantOf }), {
+      nodes: 2,
+      callMs: 1_000,
+    });
+    await provider.send('go', [...keysOf('a', 8), ...keysOf('b', 8), ...keysOf('c', 8)]);
+    await provider.untilCalled(24, 20_000);
+    expect([provider.calls.length, provider.mostAtOnce()]).toEqual([24, most]);
+    expect(Math.max(peakOn(provider, 'n1'), peakOn(provider, 'n2'))).toBe(2);
+  },
+);
 
 test('free slots go to the highest priority, and then evenly to the groups', async () => {
   const provider = await startProvider(() => ({
@@ -76,31 +79,34 @@ test('free slots go to the highest priority, and then evenly to the groups', asy
   ).toEqual([...'aabbuu']);
 });
 
-test.each(['fixed', 'chosen'])('turns keep priorities and groups of a %s limit', async (how) => {
-  const api = limit('api', { perNode: 1 });
-  const provider = await startProvider(
-    () => ({
-      limit: how === 'fixed' ? api : () => api,
-      group: tenantOf,
-      priority: ({ input }) => (input.startsWith('u') ? 9 : 0),
-    }),
-    { callMs: 10, kind: { idleMs: 60_000 } },
-  );
-  await provider.send('go', ['first']);
-  await provider.sim.advance(500);
-  await queuePaused(provider, [...keysOf('a', 30), ...keysOf('b', 30), ...keysOf('u', 3)]);
-  const operations = provider.watchStore();
-  await provider.untilCalled(64);
-  expect(
-    provider
-      .keys()
-      .map(([group]) => group)
-      .join(''),
-  ).toMatch(/^fuuu((ab){30}|(ba){30})$/);
-  expect(operations.filter((name) => name === 'swapLimit').length).toBeLessThan(10);
-});
+test.each(['fixed', 'chosen'])(
+  'under a %s `perNode` limit, permits that are reused without a ledger write still respect priorities and groups',
+  async (how) => {
+    const api = limit('api', { perNode: 1 });
+    const provider = await startProvider(
+      () => ({
+        limit: how === 'fixed' ? api : () => api,
+        group: tenantOf,
+        priority: ({ input }) => (input.startsWith('u') ? 9 : 0),
+      }),
+      { callMs: 10, kind: { idleMs: 60_000 } },
+    );
+    await provider.send('go', ['first']);
+    await provider.sim.advance(500);
+    await queuePaused(provider, [...keysOf('a', 30), ...keysOf('b', 30), ...keysOf('u', 3)]);
+    const operations = provider.watchStore();
+    await provider.untilCalled(64);
+    expect(
+      provider
+        .keys()
+        .map(([group]) => group)
+        .join(''),
+    ).toMatch(/^fuuu((ab){30}|(ba){30})$/);
+    expect(operations.filter((name) => name === 'swapLimit').length).toBeLessThan(10);
+  },
+);
 
-test('kinds share the bound in testEntities', async () => {
+test('in `testEntities`, two kinds that use one `perNode` limit share it', async () => {
   const options = { limit: limit('browsers', { perNode: 2 }) };
   const machine = sequence<object>()
     .step('open', async () => {}, options)

@@ -8,7 +8,7 @@ const slow = { tags: 'slow' };
 const priority = ({ input }: { input: string }) =>
   ({ reset: 9, receipt: 5 })[tenantOf({ input })] ?? 0;
 
-describe('priorities', slow, () => {
+describe('steps with a higher priority', slow, () => {
   const mail = limit('mail', { concurrency: 1 });
   const jobs = [...keysOf('news', 6), ...keysOf('receipt', 3), ...keysOf('reset', 3)];
   const byPriority = [
@@ -20,7 +20,7 @@ describe('priorities', slow, () => {
   test.each([
     ['groups', { group: tenantOf }],
     ['one group', {}],
-  ])('go first across nodes, with %s', async (_, options) => {
+  ])('start first across all nodes, with %s', async (_, options) => {
     const provider = await startProvider(() => ({ limit: mail, priority, ...options }), {
       nodes: 3,
     });
@@ -33,7 +33,7 @@ describe('priorities', slow, () => {
     expect(new Set(provider.calls.map(({ node }) => node)).size).toBe(3);
   });
 
-  test('hold after a crash', async () => {
+  test('still start first after a crash', async () => {
     const provider = await startProvider(() => ({ limit: mail, priority }));
     const all = () => limits(provider.sim.node('n1').cluster);
     await provider.sim.settle(all().pause('mail'));
@@ -44,7 +44,7 @@ describe('priorities', slow, () => {
     expect(provider.keys().map((input) => tenantOf({ input }))).toEqual(byPriority);
   });
 
-  test('pass more waiting groups than a node reports', async () => {
+  test('start first even if more groups are waiting than a node lists in the ledger', async () => {
     const group = ({ input }: { input: string }) => input;
     const provider = await startProvider(() => ({ limit: mail, priority, group }), {
       callMs: 1_000,
@@ -63,7 +63,7 @@ test('a priority that is out of range fails the step', slow, async () => {
 });
 
 test(
-  'a daily quota does not slow a rate for each second, and holds through a crash',
+  'a daily quota does not slow down a per-second rate of the same limit, and still holds after a crash',
   slow,
   async () => {
     const rate = [

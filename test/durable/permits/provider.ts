@@ -1,4 +1,4 @@
-/** Simulated nodes whose jobs call a provider, which keeps the count. */
+/** Simulated nodes whose jobs call a fake provider, which records each call. */
 import { setup } from 'xstate';
 import { ActorsOwner } from '../../../src/actors/actor-owners.ts';
 import type { EntityOptions } from '../../../src/durable/index.ts';
@@ -87,7 +87,7 @@ export async function startProvider(
   const { sim } = site;
   const send = (type: string, keys: readonly string[]) =>
     sim.settle(Promise.all(keys.map((key) => site.get('jobs', key).ask({ type }))));
-  /** The highest count of calls that match at the start of any call. */
+  /** The highest number of calls that satisfy `matches` at the moment when any call starts. */
   const peak = (matches: (call: Call, at: number) => boolean) =>
     Math.max(...calls.map(({ at }) => calls.filter((call) => matches(call, at)).length));
   const inMemory = () =>

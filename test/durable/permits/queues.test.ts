@@ -13,8 +13,8 @@ async function stuckIn(site: Site): Promise<unknown> {
 describe.each<[string, StepOptions<string>]>([
   ['concurrency', { concurrency: 1, group: tenantOf }],
   ['a limit', { limit: limit('mail', { concurrency: 1 }), group: tenantOf }],
-])('with %s', (_, options) => {
-  test('queued entities sleep, and keep their position when an event wakes them', async () => {
+])('entities whose steps are queued under %s', (_, options) => {
+  test('go to sleep, and keep their position when an event wakes them', async () => {
     const jobs = await startProvider(() => options, { callMs: 2_000 });
     await jobs.enqueue([...keysOf('a', 4), 'b-0']);
     await jobs.sim.advance(200);
@@ -28,7 +28,7 @@ describe.each<[string, StepOptions<string>]>([
     expect(jobs.keys()).toEqual(['a-0', 'a-1', 'b-0', 'a-3']);
   });
 
-  test('they run oldest first after a crash, which rewrites none of them', {
+  test('run oldest first after a crash, and their records are not rewritten for it', {
     tags: 'slow',
   }, async () => {
     const jobs = await startProvider(() => options, { callMs: 10_000 });
@@ -44,7 +44,7 @@ describe.each<[string, StepOptions<string>]>([
     expect((await jobs.sim.settle(session.read(name))).columns?.revision).toBe(3);
   });
 
-  test('they queue again after a crash without being loaded', { tags: 'slow' }, async () => {
+  test('are queued again after a crash without being loaded', { tags: 'slow' }, async () => {
     const jobs = await startProvider(() => options, { callMs: 60_000, kind: { idleMs: 600_000 } });
     await jobs.send('go', keysOf('a', 20));
     await jobs.site.crash('n1', 15_000);
@@ -56,7 +56,7 @@ describe.each<[string, StepOptions<string>]>([
     await jobs.sim.advance(60_000);
   });
 
-  test('their delays fire in their sleep, also after a crash', async () => {
+  test('still get their timers while they sleep, also after a crash', async () => {
     const jobs = await startProvider(() => options, { callMs: 22_000, timeoutMs: 20_000 });
     await jobs.enqueue(keysOf('a', 3));
     await jobs.site.crash('n1', 19_000);
@@ -66,7 +66,7 @@ describe.each<[string, StepOptions<string>]>([
     expect(await stateOf()).toMatchObject({ value: 'expired' });
   });
 
-  test('they are not stuck, and the time of a running step counts from its start', {
+  test('do not count as stuck, because `stuckAfterMs` counts from the start of the step', {
     tags: 'slow',
   }, async () => {
     const jobs = await startProvider(() => options, { callMs: 30_000 });
@@ -79,7 +79,7 @@ describe.each<[string, StepOptions<string>]>([
     expect(counts).toEqual([1, 0, 1]);
   });
 
-  test('they move with their shards, and none is called twice', { tags: 'slow' }, async () => {
+  test('move with their shards, and no step is called twice', { tags: 'slow' }, async () => {
     const jobs = await startProvider(() => options, { nodes: 2, callMs: 200 });
     await jobs.send('go', keysOf('a', 80));
     await jobs.sim.settle(jobs.sim.node('n2').cluster.stop());
@@ -90,7 +90,7 @@ describe.each<[string, StepOptions<string>]>([
     expect(jobs.calls.slice(-20).map(({ node }) => node)).toContain('n2');
   });
 
-  test('they stay loaded under maxAwake, and all get a permit', async () => {
+  test('stay loaded if the kind has `maxAwake`, and all get a permit', async () => {
     const jobs = await startProvider(() => options, { callMs: 500, kind: { maxAwake: 2 } });
     const sent = keysOf('a', 4).map((key) => jobs.site.get('jobs', key).ask({ type: 'go' }));
     await jobs.sim.advance(300);
@@ -99,7 +99,7 @@ describe.each<[string, StepOptions<string>]>([
     await jobs.untilCalled(4, 2_000);
   });
 
-  test('they all get a permit under maxAwake after a crash', { tags: 'slow' }, async () => {
+  test('all get a permit after a crash if the kind has `maxAwake`', { tags: 'slow' }, async () => {
     const jobs = await startProvider(() => options, { callMs: 10_000, kind: { maxAwake: 3 } });
     await jobs.enqueue(keysOf('a', 3));
     await jobs.site.crash('n1', 7_000);
@@ -109,7 +109,7 @@ describe.each<[string, StepOptions<string>]>([
   });
 });
 
-test('a group that cannot be computed fails the step', async () => {
+test('a `group` function that returns something other than a string fails the step', async () => {
   const jobs = await startProvider(() => ({ concurrency: 1, group: () => Object(7) }));
   const outcome = await jobs.site.outcome(jobs.site.get('jobs', 'a').ask({ type: 'go' }));
   expect(outcome).toMatchObject({

@@ -71,7 +71,7 @@ async function startServices<TName extends string>(
     /** Stores the jobs at once. */
     add: (kind: TName, count: number) =>
       sim.settle(Promise.all(upTo(count).map(() => create(kind, false)))),
-    /** Creates jobs at a steady rate, and returns the waits of those that have started. */
+    /** Creates jobs at a steady rate, and returns how long each of the started jobs has waited. */
     async feed(kind: TName, perSecond: number, seconds: number) {
       for (const _ of upTo(perSecond * seconds)) {
         void create(kind, true);
@@ -89,7 +89,9 @@ async function startServices<TName extends string>(
   };
 }
 
-describe('a steady service beside a backlog', { tags: 'slow' }, () => {
+describe("a service with a steady load that shares a limit with another service's backlog", {
+  tags: 'slow',
+}, () => {
   const chats = { nodes: [1], callMs: 2_000 };
   const summaries = { nodes: [2, 3, 4], callMs: 400 };
 
@@ -129,7 +131,9 @@ describe('a steady service beside a backlog', { tags: 'slow' }, () => {
   });
 });
 
-describe('short jobs keep their share beside a steady flow of long ones', { tags: 'slow' }, () => {
+describe('short jobs keep their share of a limit while long jobs keep arriving,', {
+  tags: 'slow',
+}, () => {
   const services = {
     mails: { nodes: [1], callMs: 100 },
     exports: {
@@ -159,7 +163,7 @@ describe('short jobs keep their share beside a steady flow of long ones', { tags
 });
 
 describe('a backlog of short jobs keeps its rate', { tags: 'slow' }, () => {
-  test('beside a service that holds more than its share and wants no more', async () => {
+  test('while another service holds more than its share of the permits and wants no more', async () => {
     const { add, rateOf } = await startServices(34, {
       exports: { nodes: [1], callMs: 50_000 },
       mails: { nodes: [2, 3, 4, 5, 6], callMs: 30 },
@@ -169,7 +173,7 @@ describe('a backlog of short jobs keeps its rate', { tags: 'slow' }, () => {
     expect(await rateOf('mails', 1_500, 1_000)).toBeGreaterThan(500);
   });
 
-  test('beside two services that hold one permit each', async () => {
+  test('while two other services hold one permit each', async () => {
     const { add, rateOf } = await startServices(12, {
       mails: { nodes: [1], callMs: 30 },
       exports: { nodes: [2], callMs: 50_000 },
@@ -181,7 +185,7 @@ describe('a backlog of short jobs keeps its rate', { tags: 'slow' }, () => {
     expect(await rateOf('mails', 1_500, 1_500)).toBeGreaterThan(250);
   });
 
-  test('beside a backlog of long jobs', async () => {
+  test('while another service has a backlog of long jobs', async () => {
     const { add, rateOf } = await startServices(12, {
       mails: { nodes: [1], callMs: 100 },
       exports: { nodes: [2], callMs: (call) => 2_000 + ((call * 1_613) % 4_000) },

@@ -1,4 +1,7 @@
-/** A node keeps its share of a limit, and renews it by reading the ledger. */
+/**
+ * A node reuses its share of a limit's permits for further attempts. It renews that share by
+ * reading the ledger, without writing it.
+ */
 import { describe, expect, test } from 'vitest';
 import { Ticket } from '../../../src/durable/machine/permits.ts';
 import {
@@ -15,7 +18,10 @@ import { createSimulation, seededRandom } from '../../../src/testing/index.ts';
 import { upTo } from '../entities/site.ts';
 import { keysOf, startProvider } from './provider.ts';
 
-/** Nodes without entities around one row. Notifications are only listed. */
+/**
+ * Simulates nodes without entities that share one ledger row. Notifications between them are
+ * recorded, but not delivered.
+ */
 function aroundRow(options: LimitOptions) {
   const sim = createSimulation({ seed: 1, nodes: 1 });
   const { clock } = sim;
@@ -77,7 +83,7 @@ describe('a node with a backlog', () => {
   test.each([
     [{ concurrency: 1 }, ['']],
     [{ perNode: 1 }, ['a', 'b', 'c']],
-  ])('writes only its heartbeats under %j', async (options, groups) => {
+  ])('writes the ledger only for its heartbeats under %j', async (options, groups) => {
     const { sim, store, join } = aroundRow(options);
     const node = join();
     for (const group of groups) node.add(50, 310, group);
@@ -96,7 +102,7 @@ describe('a node with a backlog', () => {
     expect(nodes.map(({ running }) => running.size)).toEqual([2, 2, 2]);
   });
 
-  test('yields to a newcomer while long attempts hold the surplus', async () => {
+  test("gives its permit to a new node while another node's long attempts hold all the others", async () => {
     const { sim, join } = aroundRow({ concurrency: 3 });
     const [long, busy, late] = [join(), join(), join()];
     long.add(2, 60_000);
@@ -108,19 +114,22 @@ describe('a node with a backlog', () => {
     expect(late.starts).toHaveLength(1);
   });
 
-  test.each([2, 3])('yields to a node whose %i of 4 permits stay in use', async (count) => {
-    const { sim, join } = aroundRow({ concurrency: 4 });
-    const [stalled, busy] = [join(), join()];
-    stalled.add(count, 600_000);
-    await sim.advance(100);
-    busy.add(200, 400);
-    await sim.advance(1_000);
-    stalled.add(5, 300);
-    await sim.advance(19_000);
-    expect(stalled.starts).toHaveLength(count + 5);
-  });
+  test.each([2, 3])(
+    'gives up a permit to a node with waiting steps whose own %i of the 4 permits are tied up in long attempts',
+    async (count) => {
+      const { sim, join } = aroundRow({ concurrency: 4 });
+      const [stalled, busy] = [join(), join()];
+      stalled.add(count, 600_000);
+      await sim.advance(100);
+      busy.add(200, 400);
+      await sim.advance(1_000);
+      stalled.add(5, 300);
+      await sim.advance(19_000);
+      expect(stalled.starts).toHaveLength(count + 5);
+    },
+  );
 
-  test('leaves its surplus to a newcomer, and is notified when that has finished', async () => {
+  test('leaves its surplus permit to a new node, and is notified when that node has finished', async () => {
     const { sim, join, notified } = aroundRow({ concurrency: 2 });
     const [busy, late] = [join('busy'), join('late')];
     busy.add(1, 400);
@@ -134,7 +143,7 @@ describe('a node with a backlog', () => {
     expect([late.starts.length, notified]).toEqual([1, ['late', 'busy']]);
   });
 
-  test('starts nothing later than 250 ms after a pause that a slow read has missed', async () => {
+  test('starts no attempt more than 250 ms after the limit is paused, even if a slow read has missed the pause', async () => {
     const { sim, store, join, change } = aroundRow({ concurrency: 1 });
     const node = join();
     node.add(100, 10);
@@ -149,7 +158,7 @@ describe('a node with a backlog', () => {
     expect(node.starts).toEqual([]);
   });
 
-  test('reuses nothing while a failed swap may yet return its permit', async () => {
+  test('reuses no permit while a failed ledger write may still turn out to have returned it', async () => {
     const { sim, store, join } = aroundRow({ concurrency: 1 });
     const node = join();
     node.add(1, 50);
@@ -164,7 +173,7 @@ describe('a node with a backlog', () => {
     expect(node.starts).toHaveLength(2);
   });
 
-  test('reuses nothing during a swap that returns a permit', async () => {
+  test('reuses no permit while a ledger write that returns a permit is in flight', async () => {
     const { sim, store, join } = aroundRow({ concurrency: 3 });
     const [node, other] = [join(), join()];
     for (const ms of [20, 60, 70]) node.add(1, ms);
@@ -190,20 +199,23 @@ test.each([
   ['its share if a permit is free for that member', [4, 8, 0], 0, 4],
   ['one more than a member below its share', [4, 8, 1], 0, 2],
   ['nothing while the limit is exceeded', [4, 5, 5], 0, undefined],
-])('of 13 permits, a member keeps %s', (_, counts, granted, kept) => {
-  const members = counts.map(
-    (count, id): Member => ({
-      ...{ id, node: `n${id}`, rules: [{ concurrency: 13, graceMs: 6_000 }], takesTurns: true },
-      ...{ held: [['', count]], wants: [['', 1]], reserved: 0, starts: 0, silentMs: 0 },
-    }),
-  );
-  const sight = {
-    ledger: { ...EMPTY_LEDGER, members },
-    time: { earliest: 0, latest: 2 },
-    sentAt: 0,
-  };
-  expect(turnOf(0, sight, granted)?.permits).toBe(kept);
-});
+])(
+  'under a concurrency of 13, `turnOf` lets a node reuse this many permits: %s',
+  (_, counts, granted, kept) => {
+    const members = counts.map(
+      (count, id): Member => ({
+        ...{ id, node: `n${id}`, rules: [{ concurrency: 13, graceMs: 6_000 }], takesTurns: true },
+        ...{ held: [['', count]], wants: [['', 1]], reserved: 0, starts: 0, silentMs: 0 },
+      }),
+    );
+    const sight = {
+      ledger: { ...EMPTY_LEDGER, members },
+      time: { earliest: 0, latest: 2 },
+      sentAt: 0,
+    };
+    expect(turnOf(0, sight, granted)?.permits).toBe(kept);
+  },
+);
 
 test.each([
   ['gives up its share to a member that holds its own and waits', 41, true, { queued: 5 }, true],
@@ -213,22 +225,25 @@ test.each([
   ['keeps its share if the other member wants no more', 41, true, { wants: [] }, false],
   ['keeps its share if the other member is below its own', 41, true, { held: [['', 4]] }, false],
   ['keeps its share if the other member is silent', 41, true, { silentMs: 2_500 }, false],
-] as const)('under a concurrency of 10, a member %s', (_, queued, isDraining, other, yields) => {
-  const member: Member = {
-    ...{ id: 0, node: 'n', rules: [{ concurrency: 10, graceMs: 6_000 }], takesTurns: true },
-    ...{ held: [['', 5]], wants: [['', 1]], reserved: 0, starts: 0, silentMs: 0, queued: 1 },
-  };
-  const members = [
-    { ...member, queued },
-    { ...member, id: 1, ...other },
-  ];
-  const ledger = { ...EMPTY_LEDGER, members };
-  const turn = turnOf(0, { ledger, time: { earliest: 0, latest: 2 }, sentAt: 0 }, 0, isDraining);
-  expect(turn?.yieldsShare).toBe(yields);
-});
+] as const)(
+  'under a concurrency of 10, a node in the ledger %s',
+  (_, queued, isDraining, other, yields) => {
+    const member: Member = {
+      ...{ id: 0, node: 'n', rules: [{ concurrency: 10, graceMs: 6_000 }], takesTurns: true },
+      ...{ held: [['', 5]], wants: [['', 1]], reserved: 0, starts: 0, silentMs: 0, queued: 1 },
+    };
+    const members = [
+      { ...member, queued },
+      { ...member, id: 1, ...other },
+    ];
+    const ledger = { ...EMPTY_LEDGER, members };
+    const turn = turnOf(0, { ledger, time: { earliest: 0, latest: 2 }, sentAt: 0 }, 0, isDraining);
+    expect(turn?.yieldsShare).toBe(yields);
+  },
+);
 
 test.each([{ perGroup: 1 }, { groupRate: { count: 1, perMs: 10_000 } }])(
-  'steps that %j holds back are no backlog, and take up no room',
+  "steps that %j holds back do not count as a node's backlog, and do not reduce its free slots",
   async (options) => {
     const { sim, join } = aroundRow({ perNode: 1, ...options });
     const [full, idle] = [join(), join()];
@@ -243,7 +258,7 @@ test.each([{ perGroup: 1 }, { groupRate: { count: 1, perMs: 10_000 } }])(
   },
 );
 
-test('the priorities of a group share its room', async () => {
+test("the waiting steps of one group reduce a node's free slots by at most what `perGroup` allows, whatever their priorities", async () => {
   const { sim, join } = aroundRow({ perNode: 5, perGroup: 2 });
   const node = join();
   node.add(1, 60_000, 'big');

@@ -1,4 +1,7 @@
-/** A permit passes from one attempt to the next without a write, where that breaks no rule. */
+/**
+ * A permit passes from one attempt to the next without a write of the ledger, where that breaks no
+ * rule of the limit. The code calls this taking turns.
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { setup } from 'xstate';
 import { limits } from '../../../src/durable/index.ts';
@@ -11,7 +14,10 @@ import { keysOf, startProvider, tenantOf } from './provider.ts';
 
 const api = limit('api', { concurrency: 1 });
 
-/** Queues 100 short jobs under a pause, and returns when the first has started. */
+/**
+ * Queues 100 short jobs while the limit is paused, resumes it, and returns when the first job has
+ * started.
+ */
 async function draining(...[optionsOf, setting]: Parameters<typeof startProvider>) {
   const provider = await startProvider(optionsOf, {
     callMs: 10,
@@ -51,8 +57,8 @@ function loseNotifications() {
   onTestFinished(() => lost.mockRestore());
 }
 
-describe('short jobs', { tags: 'slow' }, () => {
-  test('share the writes of the ledger', async () => {
+describe('short jobs under a limit', { tags: 'slow' }, () => {
+  test('reuse their permits, so that 60 jobs need fewer than ten ledger writes', async () => {
     const others = () => otherKind({ limit: limit('other', { concurrency: 1 }), priority: 9 });
     expect(await writesOf(() => ({ limit: api }), { others })).toBeLessThan(10);
   });
@@ -61,19 +67,22 @@ describe('short jobs', { tags: 'slow' }, () => {
     ['a group', { limit: api, group: tenantOf }],
     ['a priority', { limit: api, priority: () => 0 }],
     ['pauseOnRetryAfter', { limit: limit('api', { concurrency: 1, pauseOnRetryAfter: true }) }],
-  ])('each write the ledger with %s', async (_, options) => {
+  ])('need a ledger write for each job if they have %s', async (_, options) => {
     expect(await writesOf(() => options)).toBeGreaterThanOrEqual(60);
   });
 
   test.each([
     ['has', api],
     ['could choose', () => api],
-  ])('each write the ledger if an idle step with a priority %s their limit', async (_, limit) => {
-    const others = () => otherKind({ limit, priority: 9 });
-    expect(await writesOf(() => ({ limit: api }), { others })).toBeGreaterThanOrEqual(60);
-  });
+  ])(
+    'need a ledger write for each job if an idle step with a priority %s their limit',
+    async (_, limit) => {
+      const others = () => otherKind({ limit, priority: 9 });
+      expect(await writesOf(() => ({ limit: api }), { others })).toBeGreaterThanOrEqual(60);
+    },
+  );
 
-  test('each write the ledger beside an idle node that announces itself as 0.5.0 does', async () => {
+  test('need a ledger write for each job if an idle node announces itself in the format of release 0.5.0', async () => {
     const others = (node: string) => (node === 'n2' ? otherKind({}) : []);
     const writes = () => writesOf(() => ({ limit: api }), { nodes: 2, workers: ['n1'], others });
     expect(await writes()).toBeLessThan(10);
@@ -86,14 +95,14 @@ describe('short jobs', { tags: 'slow' }, () => {
     expect(await writes()).toBeGreaterThanOrEqual(60);
   });
 
-  test('keep a rate, although several would fit into a turn', async () => {
+  test('respect a rate, although a reused permit would allow more of them', async () => {
     const rated = limit('api', { concurrency: 1, rate: { count: 2, perMs: 1_000 } });
     const { untilCalled, mostWithin } = await draining(() => ({ limit: rated }), { callMs: 60 });
     await untilCalled(6);
     expect(mostWithin(1_000)).toBe(2);
   });
 
-  test('run on all nodes by turns, one at a time', async () => {
+  test('alternate between all nodes, and run one at a time', async () => {
     const { sim, calls, untilCalled, mostAtOnce } = await draining(() => ({ limit: api }), {
       nodes: 3,
     });
@@ -129,7 +138,7 @@ describe('short jobs', { tags: 'slow' }, () => {
     expect(startedBefore - before).toBeLessThanOrEqual(2);
   });
 
-  test('stop for the whole of a pause once it resolves, even if no node is notified', async () => {
+  test('do not start from the moment `pause` resolves until the pause ends, even if no node is notified', async () => {
     const { sim, calls, operator, untilCalled } = await draining(() => ({ limit: api }));
     loseNotifications();
     await sim.settle(operator.pause('api', { ms: 1_000 }));
@@ -140,7 +149,7 @@ describe('short jobs', { tags: 'slow' }, () => {
   });
 });
 
-test('a ledger allows turns only if all members take them, and no rule is broken', () => {
+test('a ledger allows the reuse of permits only if all its nodes support that, and the limit is neither exceeded nor paused', () => {
   const released: Member = {
     ...{ id: 1, node: 'n1', rules: [{ concurrency: 2, graceMs: 6_000 }] },
     ...{ held: [['', 1]], reserved: 0, starts: 0, wants: [], silentMs: 0 },

@@ -91,7 +91,9 @@ async function expectLists(store: EntityStore, { run, rows }: Sql): Promise<void
 }
 
 describeSqlite('with SQLite', () => {
-  test('lists find an entity of format 1, or say that they cannot', { tags: 'slow' }, async () => {
+  test('lists find an entity of format 1, and a filter by index fails as outdated until `migrateAll` has run', {
+    tags: 'slow',
+  }, async () => {
     const file = newFile();
     const database = await openDatabase(file);
     onTestFinished(() => void database.close());
@@ -105,7 +107,7 @@ describeSqlite('with SQLite', () => {
 
 // `npm test` starts no PostgreSQL.
 describePostgres('with PostgreSQL', () => {
-  test('lists find an entity of format 1, or say that they cannot', async () => {
+  test('lists find an entity of format 1, and a filter by index fails as outdated until `migrateAll` has run', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
     const pool = new pg.Pool(server.options);

@@ -1,4 +1,4 @@
-/** Finished entities neither slow down nor break what is about the active ones. */
+/** Finished entities neither slow down nor break queries about active entities. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { check, migrateAll } from '../../../src/durable/index.ts';
@@ -30,7 +30,7 @@ test('an old finished record fails only the lists that could match it', async ()
   }
 });
 
-test('finished records are scanned once, and a rollback is still noticed', {
+test('a list does not scan finished records again after a restart, but still notices records that a rollback has written', {
   tags: 'slow',
 }, async () => {
   const shop = await aged(byFunction);
@@ -47,7 +47,7 @@ test('finished records are scanned once, and a rollback is still noticed', {
   expect(await shop.outcome(shop.orders().list({ in: 'open' }))).toMatchObject(OUTDATED);
 });
 
-test('the first list by state scans nothing while tables migrate every version', async () => {
+test('the first list by state scans no records if every migration is a table rather than a function', async () => {
   const migrate = { 1: { states: { open: 'unpaid' } } };
   const shop = await aged(
     kindWith([], { machine: orderWith('unpaid'), version: 2, migrate }),
@@ -90,19 +90,22 @@ test('check says when it has skipped all entities, and still notices a wrong clu
 test.each([
   ['a table', { states: { paid: 'packing' } }],
   ['a function', (old: object) => ({ ...old, value: 'packing' })],
-])('a state that was not final before %s migrated it is not skipped', async (_, migration) => {
-  const machineWith = (paid: { type?: 'final' }) =>
-    createMachine({
-      initial: 'open',
-      states: { open: { on: { pay: 'paid' } }, packing: {}, paid },
-    });
-  const shop = await Shop.start(kindWith([], { machine: machineWith({}) }));
-  await shop.add('old', {}, 'pay');
-  const machine = machineWith({ type: 'final' });
-  await shop.deploy(kindWith([], { machine, version: 2, migrate: Object({ 1: migration }) }));
-  await shop.add('new', {}, 'pay');
-  expect(await shop.keys({ status: 'active' })).toBe('old');
-});
+])(
+  'a list of active entities includes one whose state became final in a version that migrates it by %s',
+  async (_, migration) => {
+    const machineWith = (paid: { type?: 'final' }) =>
+      createMachine({
+        initial: 'open',
+        states: { open: { on: { pay: 'paid' } }, packing: {}, paid },
+      });
+    const shop = await Shop.start(kindWith([], { machine: machineWith({}) }));
+    await shop.add('old', {}, 'pay');
+    const machine = machineWith({ type: 'final' });
+    await shop.deploy(kindWith([], { machine, version: 2, migrate: Object({ 1: migration }) }));
+    await shop.add('new', {}, 'pay');
+    expect(await shop.keys({ status: 'active' })).toBe('old');
+  },
+);
 
 test('an entity stays active in a state that became final without a new version', async () => {
   const machineWith = (paid: { type?: 'final' }) =>
@@ -114,7 +117,7 @@ test('an entity stays active in a state that became final without a new version'
   expect(await shop.keys({ status: 'active' })).toBe('old');
 });
 
-test('entities that finished in a state that is no longer final need a new index', {
+test('a list by a new index is outdated for entities that finished in a state that is no longer final, until `migrateAll` has run', {
   tags: 'slow',
 }, async () => {
   const machineWith = (paid: { type?: 'final' }) =>
@@ -136,7 +139,7 @@ test('entities that finished in a state that is no longer final need a new index
   expect(await shop.keys({ in: 'paid', where })).toBe('new old');
 });
 
-test('a state that was not final in one version between two others is not skipped', async () => {
+test('a list of active entities includes one from an intermediate version in which its state was not final', async () => {
   const machineWith = (paid: { type?: 'final' }) =>
     createMachine({
       initial: 'open',
@@ -153,7 +156,7 @@ test('a state that was not final in one version between two others is not skippe
   expect(await shop.keys({ status: 'active' })).toBe('second');
 });
 
-test('a finished entity can match the regions of a parallel machine', async () => {
+test('a list by a region of a parallel machine is outdated only if an unindexed finished entity could match it', async () => {
   const region = {
     initial: 'busy',
     states: { busy: { on: { end: 'ended' } }, ended: { type: 'final' } },
@@ -173,7 +176,7 @@ test('a finished entity can match the regions of a parallel machine', async () =
   expect([await listed('left'), await listed('left.ended')]).toEqual(['outdated', 'outdated']);
 });
 
-test('a state named like that of tombstones is active', async () => {
+test('an entity in a state named "forgotten" is not mistaken for a deleted one', async () => {
   const machine = createMachine({ initial: 'forgotten', states: { forgotten: {} } });
   const shop = await Shop.start(kindWith([], { machine }));
   for (const key of ['gone', 'kept']) await shop.add(key, {});
@@ -181,7 +184,7 @@ test('a state named like that of tombstones is active', async () => {
   expect([await shop.keys({ status: 'active' }), await shop.keys({})]).toEqual(['kept', 'kept']);
 });
 
-test('a running node without the index is noticed, though all its records were finished', {
+test('a list notices a running node that lacks the index, even if all earlier records of that node were finished', {
   tags: 'slow',
 }, async () => {
   const shop = await Shop.start(kindWith(['customer']), kindWith([]));

@@ -87,7 +87,9 @@ test.each([[17], [null], ['a\0'], ['\ud83d']])('the prefix %j is refused', async
 });
 
 describeSqlite('a prefix in SQLite', () => {
-  test('selects the same keys', { tags: 'slow' }, () => expectPrefixes(sqliteStore(newFile())));
+  test('selects the same keys as in the memory store', { tags: 'slow' }, () =>
+    expectPrefixes(sqliteStore(newFile())),
+  );
 
   test('bounds each scan of keys at both ends', { tags: 'slow' }, async () => {
     const file = newFile();
@@ -115,7 +117,9 @@ describeSqlite('a prefix in SQLite', () => {
 });
 
 describePostgres('a prefix in a PostgreSQL database with an English collation', () => {
-  test('selects the same keys, and reads only their rows', { tags: 'slow' }, async () => {
+  test('selects the same keys as in the memory store, and reads only their rows', {
+    tags: 'slow',
+  }, async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
     const admin = new pg.Client(server.options);
@@ -147,7 +151,8 @@ describePostgres('a prefix in a PostgreSQL database with an English collation', 
     const run = async (text: string, values: readonly unknown[]) =>
       (await client.query({ text, values: [...values], rowMode: 'array', types: asText })).rows;
     await searchHundred(new PostgresSearches('many', run));
-    // Each of the three searches reads its range twice: for its end, and for its result.
+    // Each of the three searches reads its range twice: once to find where it ends, and once for
+    // its result.
     const read = (await entriesRead()) - before;
     expect(read).toBeGreaterThanOrEqual(600);
     expect(read).toBeLessThan(700);

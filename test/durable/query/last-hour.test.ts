@@ -22,7 +22,7 @@ const hourOf = (forgetAfterMs: number | null, limit?: number) =>
     limit,
   );
 
-test('the last minute is the current one, and includes the times of a fast clock', async () => {
+test('`lastHourOf` counts finished entities by minute, and puts timestamps from the future into the current minute', async () => {
   const { from, unknown, states } = await hourOf(null);
   expect([from, unknown]).toEqual([2_460_000, null]);
   const filled = states.map(({ state, counts }) => [
@@ -40,6 +40,9 @@ test.for([
   [30, 9, { minutes: 30, cause: 'retention' }],
   [30, 3, { minutes: 50, cause: 'bound' }],
   [5, 3, { minutes: 55, cause: 'retention' }],
-] as const)('a retention of %i minutes and a bound of %i leave unknown: %o', async (row) => {
-  expect((await hourOf(row[0] * MINUTE, row[1])).unknown).toEqual(row[2]);
-});
+] as const)(
+  'with a retention of %i minutes and a row limit of %i, `lastHourOf` reports this part of the hour as unknown: %o',
+  async (row) => {
+    expect((await hourOf(row[0] * MINUTE, row[1])).unknown).toEqual(row[2]);
+  },
+);

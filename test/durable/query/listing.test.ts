@@ -54,7 +54,7 @@ test('lists filter by state, field and status, also from a node that only asks',
   }
 });
 
-test('an item has the state, its key, its revision, and why it has halted', async () => {
+test("a list item has the entity's state, key and revision, and the error if it has halted", async () => {
   const shop = await filled();
   const [b, , , , f] = await shop.sim.settle(shop.orders('n2').list({ after: 'a' }));
   expect(b).toEqual({
@@ -68,7 +68,7 @@ test('an item has the state, its key, its revision, and why it has halted', asyn
   expect(f).toMatchObject({ key: 'f', value: 'breaking', halted: expect.stringContaining('JSON') });
 });
 
-test('the age is that of the state, not of the last write', async () => {
+test('`olderThanMs` measures the time in the current state, not the time since the last write', async () => {
   const shop = await Shop.start(kind);
   await shop.add('a', {});
   await shop.add('b', {});
@@ -119,7 +119,7 @@ test('a forgotten entity is removed, with its index values', async () => {
   expect(await shop.keys({ where: { customer: 'ann' } })).toBe('c d');
 });
 
-test('only changed values are written, and none for a kind without an index', async () => {
+test('a write contains only the index values that have changed, and none for a kind without an index', async () => {
   const shop = await Shop.start(kind);
   await shop.add('a', { customer: 'ann', seats: 1 });
   const writes = spyOnWrites();
@@ -172,7 +172,7 @@ test('an index function that fails is reported once, and only its value is missi
   expect(await shop.keys({ where: { mail: 'none' } })).toBe('0 1 2 3 4 5');
 });
 
-describe('pages', () => {
+describe('the pages of a list', () => {
   test('follow each other by key, and have 100 items by default', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind);
     const keys = Array.from({ length: 130 }, (_, at) => `${1_000 + at}`);
@@ -197,7 +197,9 @@ describe('pages', () => {
     expect(await shop.keys({}, 'n2')).toBe('a b c d e');
   });
 
-  test('name an entity that is too large for any message', { tags: 'slow' }, async () => {
+  test('fail with the key of an entity that is too large for any message', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.start(kind, null);
     for (const key of 'abc') await shop.add(key, { one: 'x'.repeat(600_000) });
     await shop.ask('b', { type: 'set', values: { two: 'y'.repeat(600_000) } });
@@ -222,7 +224,7 @@ describe('pages', () => {
   });
 });
 
-test('states that are too long for their column are read from the records', {
+test('a list by state works even if the state value is too long for its column', {
   tags: 'slow',
 }, async () => {
   const region = (at: number): object => ({
@@ -238,7 +240,7 @@ test('states that are too long for their column are read from the records', {
   expect(await shop.keys({ in: 'region0.off' })).toBe('a b');
 });
 
-test('logic without states has an index of its whole state', async () => {
+test('logic without states can have an index of its whole value, but cannot be filtered with `in`', async () => {
   const machine = fromTransition((n: number) => n + 1, 0);
   const index = { n: ({ context }: { context: unknown }) => context };
   const shop = await Shop.start(kindWith([], { machine, index }));

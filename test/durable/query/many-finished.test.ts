@@ -114,7 +114,9 @@ async function expectCheck(store: EntityStore): Promise<void> {
 describePostgres('beside 40,000 finished orders', () => {
   const lab = usePostgres();
 
-  test('overviews, lists and checks read few of them', { tags: 'slow' }, async () => {
+  test('overviews, lists and checks read only a small part of the finished rows', {
+    tags: 'slow',
+  }, async () => {
     const database = await lab.database();
     const store = postgresStore(lab.pool(database));
     await fill(store, (text) => lab.sql(database, text));
@@ -158,7 +160,9 @@ describePostgres('beside 40,000 finished orders', () => {
 });
 
 describeSqlite('beside 40,000 finished orders', () => {
-  test('overviews are capped, and all else is exact', { tags: 'slow' }, async () => {
+  test('overviews cap the count of finished entities, while lists, counts and checks are exact', {
+    tags: 'slow',
+  }, async () => {
     const file = newFile();
     const store = sqliteStore(file);
     const database = await openDatabase(file);
@@ -180,7 +184,8 @@ describeSqlite('beside 40,000 finished orders', () => {
     await served(store, second, expectOpenByAge);
     await expectCheck(store);
 
-    // Too many tombstones to subtract, and an active state beyond the cap.
+    // Creates more tombstones than a count can subtract, and more entities in an active state than
+    // the cap.
     database.exec(`
       update chartmesh_entity set state = 'forgotten', body = null, since = ${Date.now()}
       where since <= 2000;

@@ -30,7 +30,7 @@ async function expectOutdated(shop: Shop, filter: object, why: string): Promise<
   }
 }
 
-/** Returns the scans since its last call. */
+/** Returns a function that gives the number of scans since it was last called. */
 function countScans(): () => number {
   const spy = vi.spyOn(MemorySession.prototype, 'scanShapes');
   onTestFinished(() => spy.mockRestore());
@@ -50,7 +50,9 @@ async function rewrite(shop: Shop, key: string, change: (old: WriteRequest) => W
   expect(await sim.settle(session.write(request))).toBe(true);
 }
 
-test('a new index is outdated until migrateAll has filled it', { tags: 'slow' }, async () => {
+test('a list by a new index fails as outdated until `migrateAll` has filled the index', {
+  tags: 'slow',
+}, async () => {
   const shop = await filled(plain);
   await shop.add('d', { customer: 'ann' }, 'break');
   await shop.sim.advance(5_000);
@@ -69,7 +71,7 @@ test('a new index is outdated until migrateAll has filled it', { tags: 'slow' },
   expect(others).toEqual(before.slice(1).map((item) => ({ ...item, revision: item.revision + 1 })));
 });
 
-test('a further index leaves the others usable', async () => {
+test('adding an index leaves the existing indexes usable', async () => {
   const shop = await filled(indexed);
   await shop.deploy(kindWith(['seats', 'customer']));
   await expectOutdated(shop, { where: { seats: 1 } }, 'without the index "seats"');
@@ -91,7 +93,7 @@ test('records are scanned once to check an index, and not again after a restart'
   expect(scans()).toBe(0);
 });
 
-test('a node without the index that still writes is noticed each time', {
+test('a list by index fails as outdated whenever a running node that lacks the index has written again', {
   tags: 'slow',
 }, async () => {
   const shop = await Shop.start(indexed, plain);
@@ -125,7 +127,7 @@ test('`in` follows the states of migrations, and items are migrated', async () =
   ]);
 });
 
-test('a name that means a different state in each version is distinguished', async () => {
+test("`in` resolves a state name by each record's version, even if a migration swaps two names", async () => {
   const flat = (initial: string) => createMachine({ initial, states: { x: {}, y: {} } });
   const shop = await Shop.start(kindWith([], { machine: flat('x') }));
   await shop.add('old', {});
@@ -143,7 +145,7 @@ test('an entity whose state has gained child states is listed in the initial one
   expect(await shop.keys({ in: 'open.fresh' })).toBe('a');
 });
 
-test('a migration by function makes only `in` outdated', async () => {
+test('a migration that is a function makes only filters with `in` fail as outdated', async () => {
   const shop = await filled(indexed);
   const next = kindWith(['customer'], { version: 2, migrate: { 1: (old) => old } });
   await shop.deploy(next);
@@ -179,7 +181,7 @@ test('an old node also finds the entities that a migration moves out of a state'
   expect(await shop.keys({ in: 'open' }, 'n1')).toBe('a b d');
 });
 
-test('an old node is refused if a migration merges the wanted state into another', async () => {
+test('a list by state on an old node fails as outdated if a migration merges that state into another', async () => {
   const shop = await filled(plain, plain);
   const migrate = { 1: { states: { 'open.reminded': 'paid' } } };
   await shop.deploy(kindWith([], { version: 2, migrate }), 'n2');
@@ -187,7 +189,7 @@ test('an old node is refused if a migration merges the wanted state into another
   await expectOutdated(shop, { in: 'open' }, 'has version 2, and no migration leads');
 });
 
-test('an old node is refused if a migration moves another state into the wanted one', async () => {
+test('a list by state on an old node fails as outdated if a migration moves another state into that one', async () => {
   const shop = await filled(plain, plain);
   const migrate = { 1: { states: { breaking: 'open.reminded' } } };
   await shop.deploy(kindWith([], { version: 2, migrate }), 'n2');
@@ -196,7 +198,7 @@ test('an old node is refused if a migration moves another state into the wanted 
   expect(await shop.keys({ in: ['open', 'breaking'] }, 'n1')).toBe('a b d');
 });
 
-test('an old node is refused if a function migrates its state names', async () => {
+test("a list by state on an old node fails as outdated if the new version's migration is a function", async () => {
   const shop = await filled(plain, plain);
   const next = kindWith([], { version: 2, migrate: { 1: (old) => old } });
   await shop.deploy(next, 'n2');
@@ -219,7 +221,7 @@ test('after a rollback, `in` needs a downgrade migration', async () => {
   expect(await shop.keys({ in: 'open' })).toBe('a b d');
 });
 
-test('records without a status, as of format 1, have that of their state', async () => {
+test('records of format 1, which have no status column, are listed under the status that their state implies', async () => {
   const shop = await filled(plain);
   for (const key of 'ac') {
     const old = { status: null, born: null, revision: null };
@@ -236,18 +238,21 @@ test.each([
   ['a table', { version: 2, migrate: { 1: { states: { open: 'unpaid' } } } }, 'a b'],
   ['a function', { version: 2, migrate: { 1: (old: object) => old } }, 'outdated'],
   ['nothing', { version: 2 }, 'outdated'],
-])('`in` misses no unlisted record of format 1 that %s migrates', async (_, next, expected) => {
-  const shop = await filled(plain);
-  const { sim } = shop;
-  for (const key of 'abc') {
-    await rewrite(shop, key, (row) => ({ ...row, columns: { ...row.columns, status: null } }));
-  }
-  const session = await sim.store.open('default', sim.clock);
-  const { notes } = await sim.settle(session.shapes('orders'));
-  await sim.settle(session.noteShapes('orders', [], notes));
-  await shop.deploy(kindWith([], { machine: orderWith('unpaid'), ...Object(next) }));
-  expect(await shop.keys({ in: 'unpaid' }).catch(({ reason }) => reason)).toBe(expected);
-});
+])(
+  '`in` finds records of format 1 whose version the store has not noted, or fails as outdated (migration: %s)',
+  async (_, next, expected) => {
+    const shop = await filled(plain);
+    const { sim } = shop;
+    for (const key of 'abc') {
+      await rewrite(shop, key, (row) => ({ ...row, columns: { ...row.columns, status: null } }));
+    }
+    const session = await sim.store.open('default', sim.clock);
+    const { notes } = await sim.settle(session.shapes('orders'));
+    await sim.settle(session.noteShapes('orders', [], notes));
+    await shop.deploy(kindWith([], { machine: orderWith('unpaid'), ...Object(next) }));
+    expect(await shop.keys({ in: 'unpaid' }).catch(({ reason }) => reason)).toBe(expected);
+  },
+);
 
 test('a record that cannot be read is listed as halted, and fails no page', async () => {
   const shop = await filled(plain);

@@ -1,4 +1,7 @@
-/** Simulated nodes that serve orders, each with the kind that it had at its start. */
+/**
+ * Simulated nodes that serve orders. Each node keeps the definition of the kind that it was started
+ * with.
+ */
 import { onTestFinished } from 'vitest';
 import { type AnyActorLogic, type AnyStateMachine, assign, createMachine } from 'xstate';
 import {
@@ -51,7 +54,7 @@ interface Changes {
   readonly sort?: object;
 }
 
-/** With an index for each of these fields of the context. */
+/** Defines the kind `orders` with an index for each of these fields of the context. */
 export function kindWith(fields: readonly string[], changes: Changes = {}): OrderKind {
   const index = Object.fromEntries(
     fields.map((name) => [name, ({ context }: { context: Context }) => context[name] ?? null]),
@@ -62,9 +65,9 @@ export function kindWith(fields: readonly string[], changes: Changes = {}): Orde
 
 export class Shop {
   readonly sim: Simulation;
-  /** As `type entity: message`. */
+  /** The cluster's events about entities, each as `type entity: message`. */
   readonly told: string[] = [];
-  /** By node. A node without a kind only asks. */
+  /** The kind that each node serves. A node without an entry only asks. */
   readonly #kinds = new Map<string, OrderKind>();
 
   private constructor(nodes: number) {
@@ -112,7 +115,9 @@ export class Shop {
     return this.sim.settle(this.orders().get(key).ask(event));
   }
 
-  /** The keys of a page, which `count` has to agree with. */
+  /**
+   * Lists the keys that match the filter. If `count` disagrees with the list, the result says so.
+   */
   async keys(filter: object, node = 'n1'): Promise<string> {
     const items = await this.sim.settle(this.orders(node).list(filter));
     const count = await this.sim.settle(this.orders(node).count(filter));

@@ -25,7 +25,7 @@ const keys = async (shop: Shop, query: object = {}) =>
   (await page(shop, query)).map(({ key }) => key).join(' ');
 const set = (shop: Shop, key: string, values: object) => shop.ask(key, { type: 'set', values });
 
-test('the stored digits of numbers have the order of the numbers', () => {
+test('the stored strings of sort values sort in the same order as their numbers', () => {
   const numbers = [-Infinity, -1e300, -10, -9, -5e-324, 0, 5e-324, 0.5, 9, 10, 2 ** 53, Infinity];
   expect(numbers.map(sortable)).toEqual([...new Set(numbers.map(sortable))].sort());
   expect([-1, -0, 1].map(sortable)).toEqual([
@@ -48,7 +48,7 @@ test('a sort orders by number and then by key, within a range and other conditio
   expect(shop.told).toEqual([]);
 });
 
-test('a cursor continues among ties, outlives its entity, and respects the range', async () => {
+test('a cursor continues among equal sort values, works after its entity is deleted, and respects `from` and `below`', async () => {
   const shop = await filled();
   const [c, b, d, a] = (await page(shop, {})).map(({ cursor }) => cursor);
   await shop.sim.settle(shop.orders().forget('b'));
@@ -70,7 +70,7 @@ test('a cursor of another sort is refused, and one of release 0.3.0 is accepted'
   expect(await keys(shop, { after: '3febffffffffffff:x~y' })).toBe('c b d a');
 });
 
-test('a sorted list has each answered event', async () => {
+test('a sorted list reflects every event that has been answered', async () => {
   const shop = await filled();
   await set(shop, 'e', { total: 0 });
   await set(shop, 'a', { total: null });
@@ -105,7 +105,7 @@ test('keys can be listed in descending order', async () => {
   expect(await descending({ in: 'open', where: { customer: 1 } })).toBe('e d a');
 });
 
-test('a sort that is new, or within another index, is outdated until migrateAll', {
+test('a sort that is new, or whose `within` has changed, fails as outdated until `migrateAll` has run', {
   tags: 'slow',
 }, async () => {
   const shop = await filled(kindWith(['customer'], { sort: { own: { by } } }));
@@ -161,7 +161,7 @@ test('a wrong sort is refused when the kind is defined', () => {
   expect(define({ total: { by, within: 'shop' } })).toThrow('within "shop", which is not in');
 });
 
-test('the compiler knows the sorts and their indexes', () => {
+test('the names of sorts and of their indexes are type-checked', () => {
   const machine = createMachine({ context: { customer: 'ann', total: 1 } });
   const kind = defineKind({
     name: 'orders',

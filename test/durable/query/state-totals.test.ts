@@ -1,4 +1,7 @@
-/** The totals by state while one stored name means two states, on each store. */
+/**
+ * The totals by state, on each store, while one stored state name means different states in two
+ * versions.
+ */
 import pg from 'pg';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
@@ -60,7 +63,7 @@ async function expectTotals(store: EntityStore): Promise<void> {
   await expect.poll(states).toMatchObject(expected);
 }
 
-const NAME = 'entities count, age and are stuck in the state that their version means';
+const NAME = 'counts, ages and stuck entities are reported under the migrated state of each record';
 
 test(NAME, () => expectTotals(memoryStore()));
 

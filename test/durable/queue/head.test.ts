@@ -23,18 +23,20 @@ describe.each([
     return waiting;
   }
 
-  test('loads its head before the permits arrive, and keeps its order', async () => {
+  test('loads the first waiting entities before their permits arrive, and keeps its order', async () => {
     const count = await loadedAhead(400);
     expect(count).toBeGreaterThanOrEqual(33);
     expect(count).toBeLessThanOrEqual(66);
   });
 
-  test('loads nothing that would sleep again before its permit', async () => {
+  test('loads no entity so early that it would go to sleep again before it gets its permit', async () => {
     expect(await loadedAhead(2_000)).toBe(0);
   });
 });
 
-test('an entity behind 2,000 others sleeps, until it is called', { tags: 'slow' }, async () => {
+test('an entity that is queued behind 2,000 others goes to sleep, until an event loads it', {
+  tags: 'slow',
+}, async () => {
   const priority = ({ input }: { input: string }) => (input === 'urgent' ? 9 : 0);
   const { sim, send, loaded } = await startProvider(() => ({ limit: api, priority }), {
     callMs: 5_000,

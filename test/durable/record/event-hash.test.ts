@@ -12,6 +12,6 @@ test('equal events have the same hash, whatever the order of their fields', () =
   expect(printOf({ type: 'pay', order: { id: 8, tags: ['a', 'b'] } })).not.toBe(printOf(event));
 });
 
-test('the hash of an event stays as it was stored', () => {
+test('the hash of an event does not change between releases, because it is stored', () => {
   expect(printOf({ type: 'pay', amount: 5 })).toBe('4a71a32f-d7757208');
 });

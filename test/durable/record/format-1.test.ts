@@ -35,7 +35,9 @@ const COLUMNS = Object.keys(ROW);
 const tablesOf = (store: 'postgres' | 'sqlite') =>
   sampleOf(store).split(/^insert into chartmesh_life/m)[0] ?? '';
 
-/** The parcel is delivered a second after the start of the test. */
+/**
+ * Shifts the clock so that the stored timer of the parcel is due one second after the test starts.
+ */
 const aheadMs = Date.now() - (writtenAt + DELIVERY_MS - 1_000);
 const clock = { ...systemClock, wallNow: () => systemClock.wallNow() - aheadMs };
 
@@ -70,7 +72,9 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
   await expect.poll(placedIn).toEqual({ money: 'paid', parcel: 'delivered' });
 }
 
-test('format 1 in memory', { tags: 'slow' }, async () => {
+test('an entity that was stored in format 1 resumes from the memory store', {
+  tags: 'slow',
+}, async () => {
   const store = memoryStore();
   const session = await store.open(ROW.cluster, clock);
   const { key, shard, tag, body, due, state, since, version, halted } = ROW;
@@ -96,7 +100,9 @@ test('format 1 in memory', { tags: 'slow' }, async () => {
 });
 
 describeSqlite('with SQLite', () => {
-  test('format 1 in a file', { tags: 'slow' }, async () => {
+  test('an entity that was stored in format 1 resumes from a SQLite file', {
+    tags: 'slow',
+  }, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'orders.db');
@@ -111,7 +117,7 @@ describeSqlite('with SQLite', () => {
 
 // `npm test` starts no PostgreSQL.
 describePostgres('with PostgreSQL', () => {
-  test('format 1 in a database', async () => {
+  test('an entity that was stored in format 1 resumes from a PostgreSQL database', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
     const pool = new pg.Pool(server.options);

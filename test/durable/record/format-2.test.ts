@@ -123,14 +123,16 @@ test('the inbox of the sample has a reply, an event, requests and a row of plain
   ]);
 });
 
-test('a record may end with the pending requests that arrived inside messages', () => {
+test('a stored record whose last field lists requests that arrived nested in messages is decoded', () => {
   const sample = 'gqRyb290gaZzdGF0dXOmYWN0aXZlpmRlbGF5c5CQl6FsAQAAkACRkqFxp2Rlc2tzL2E=';
   const record = new RecordForm(NOTHING_FOREIGN).read(Buffer.from(sample, 'base64'));
   expect(record).toMatchObject({ life: 'l', firedAt: 0, nested: [['q', 'desks/a']] });
 });
 
 describeSqlite('with SQLite', () => {
-  test('format 2 in a file', { tags: 'slow' }, async () => {
+  test('entities that were stored in format 2 resume from a SQLite file', {
+    tags: 'slow',
+  }, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'orders.db');
@@ -149,7 +151,7 @@ describeSqlite('with SQLite', () => {
 
 // `npm test` starts no PostgreSQL.
 describePostgres('with PostgreSQL', () => {
-  test('format 2 in a database', async () => {
+  test('entities that were stored in format 2 resume from a PostgreSQL database', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
     const pool = new pg.Pool(server.options);

@@ -11,8 +11,8 @@ async function expectToContinue(store: EntityStore): Promise<void> {
   const notesOf = async (key: string) =>
     (await shipments.get(key).history({ notes: true })).flatMap(({ notes = [] }) => notes);
 
-  // The inbox has the creation of `unborn`, and the `cancel` of `leaving`. `deferring` holds its
-  // `cancel`, and the order `waiting` still owes one.
+  // The inbox contains the creation of the shipment `unborn` and the `cancel` for `leaving`. The
+  // shipment `deferring` has deferred its `cancel`, and the order `waiting` has yet to send one.
   await orders.get('waiting').ask({ type: 'cancel' });
   await shipments.resolve('halted', 'pack', { output: 'by hand' }, { by: 'bob' });
   for (const key of ['waiting', 'deferring', 'unborn']) {
@@ -34,7 +34,7 @@ async function expectToContinue(store: EntityStore): Promise<void> {
   expect(await notesOf('halted')).toMatchObject([halt, { type: 'resolved', by: 'bob' }]);
 }
 
-test('the entities of the sample that owe an output or a cancel have format 4', () => {
+test('the entities of the sample that have yet to send an output or a cancel are stored in format 4', () => {
   expect(entitiesIn(4)).toEqual([
     'orders/waiting',
     'shipments/waiting',

@@ -6,7 +6,7 @@ import { LocalNode } from '../../support/local-node.ts';
 import { orderKind } from '../store/outputs-1/machines.ts';
 import { tablesOf, testSample } from './sample-rows.ts';
 
-test('kept outputs are a trailing field of format 2, which is written back unchanged', () => {
+test('the stored outputs of a halted entity are a trailing field of format 2, which is written back unchanged', () => {
   const body = tablesOf('outputs-1').chartmesh_entity?.[0]?.body as Buffer;
   const codec = new EnvelopeCodec();
   const envelope = codec.read(body);

@@ -18,7 +18,7 @@ test('a stored value of any size is decoded, while a message keeps its limit', (
   expect(() => codec.writeAsMessage(numbers(100_000))).toThrow('more than 65000 values');
 });
 
-test('a value may fill its limits, and no more', () => {
+test('a value that exactly reaches the limit on values or bytes is stored, and a larger one is refused', () => {
   expect(() => codec.write(numbers(1_000), LIMITS)).not.toThrow();
   expect(() => codec.write(numbers(1_001), LIMITS)).toThrow('values, and the limit is 1,000');
   expect(codec.write('x'.repeat(9_997), LIMITS)).toHaveLength(10_000);
@@ -37,7 +37,7 @@ test('the error names the path of the largest value for the exceeded limit', () 
   );
 });
 
-test('an object that is shared 2 ** 50 times is refused', () => {
+test('a tree of shared arrays that would expand to 2 ** 50 values is refused', () => {
   let tree: unknown = 1;
   for (let depth = 0; depth < 50; depth += 1) tree = [tree, tree];
   expect(() => codec.write({ tree }, LIMITS)).toThrow(/tree\[0\].* is too large/);
@@ -45,13 +45,13 @@ test('an object that is shared 2 ** 50 times is refused', () => {
   expect(codec.faultOf({ error }, LIMITS)).toBeNull();
 });
 
-test('an unstorable value is named even after more values than a message holds', () => {
+test('the error names an unstorable value even if it comes after 70,000 other values', () => {
   expect(() => codec.write({ list: numbers(70_000), last: () => {} })).toThrow(
     'last is a function',
   );
 });
 
-test('parts are computed in order, with their own limits, and may use the codec', () => {
+test("`writeParts` computes its parts in order, applies each part's own limits, and lets a part call the codec", () => {
   const written: string[] = [];
   const noting = new RecordCodec({
     toParts: () => (written.push('reference') > 0 ? [] : null),

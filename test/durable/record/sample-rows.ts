@@ -38,7 +38,9 @@ export function testSample(
   );
 
   describeSqlite('with SQLite', () => {
-    test(`format ${format} in a file`, { tags: 'slow' }, async () => {
+    test(`the stored sample of format ${format} resumes from a SQLite file`, {
+      tags: 'slow',
+    }, async () => {
       const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
       onTestFinished(() => rmSync(folder, { recursive: true }));
       const file = join(folder, 'sample.db');
@@ -55,7 +57,7 @@ export function testSample(
   });
 
   describePostgres('with PostgreSQL', () => {
-    test(`format ${format} in a database`, async () => {
+    test(`the stored sample of format ${format} resumes from a PostgreSQL database`, async () => {
       const server = await PostgresServer.start();
       onTestFinished(() => server.stop());
       const pool = new pg.Pool(server.options);

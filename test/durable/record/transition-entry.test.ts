@@ -27,7 +27,7 @@ test('a row of a history is decoded', () => {
   });
 });
 
-test('a row of a history has the ids of its edges, which applications do not see', () => {
+test('a decoded history row has the ids of the chart edges that it took, in a non-enumerable property', () => {
   const row = bytes(
     'mwEHy0J6KzzrxAAAo2FkYQKkb3BlboGmcGF5aW5npGNhcmTEDJKBpHR5cGWjcGF5kMDAks4SNFZ4Bw==',
   );
@@ -54,6 +54,6 @@ test('an envelope with its last transition is decoded', () => {
   expect([lastTransition, ...record]).toEqual([{ seq: 7, at: 1_798_313_000_000 }, 1]);
 });
 
-test.each(['', 'wA==', 'kQE=', 'kQI='])('the bytes %j are not an entry', (base64) => {
+test.each(['', 'wA==', 'kQE=', 'kQI='])('`readEntry` refuses the invalid bytes %j', (base64) => {
   expect(() => readEntry('o-17', bytes(base64))).toThrow(UnreadableRecordError);
 });

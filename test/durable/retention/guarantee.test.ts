@@ -1,4 +1,7 @@
-/** A shorter retention reaches older data only after a grace period, and says so meanwhile. */
+/**
+ * A shortened retention applies to older data only after a grace period, during which the nodes
+ * warn about it.
+ */
 import { expect, test } from 'vitest';
 import { DAY_MS, HOUR_MS, MINUTE_MS, Site } from './site.ts';
 
@@ -20,93 +23,117 @@ async function monthOld(retention: object = FOREVER): Promise<Site> {
   return site;
 }
 
-test('a shorter value reaches each entity after its age, at most a day', slow, async () => {
-  const site = await monthOld();
-  await site.send('close', 'hours');
-  await site.skip(2 * HOUR_MS - 10 * MINUTE_MS);
-  await site.send('close', 'minutes');
-  await site.skip(10 * MINUTE_MS);
-  await site.deploy(TYPO);
-  await site.send('close', 'new');
-  await site.skip(9 * MINUTE_MS);
-  expect(site.kept()).toEqual(['hours', 'minutes', 'old']);
-  await site.sim.advance(3 * MINUTE_MS);
-  expect(site.kept()).toEqual(['hours', 'old']);
-  await site.skip(105 * MINUTE_MS);
-  expect(site.kept()).toEqual(['hours', 'old']);
-  await site.skip(6 * MINUTE_MS);
-  expect(site.kept()).toEqual(['old']);
-  await site.skip(DAY_MS - 125 * MINUTE_MS);
-  expect(site.kept()).toEqual(['old']);
-  expect(await site.sim.settle(site.orders().get('open').history())).toHaveLength(2);
-  await site.sim.advance(4 * MINUTE_MS);
-  expect([site.kept(), site.kept('history')]).toEqual([[], []]);
-});
+test(
+  'a shortened retention deletes each finished entity after a grace period that equals its age, but is at most a day',
+  slow,
+  async () => {
+    const site = await monthOld();
+    await site.send('close', 'hours');
+    await site.skip(2 * HOUR_MS - 10 * MINUTE_MS);
+    await site.send('close', 'minutes');
+    await site.skip(10 * MINUTE_MS);
+    await site.deploy(TYPO);
+    await site.send('close', 'new');
+    await site.skip(9 * MINUTE_MS);
+    expect(site.kept()).toEqual(['hours', 'minutes', 'old']);
+    await site.sim.advance(3 * MINUTE_MS);
+    expect(site.kept()).toEqual(['hours', 'old']);
+    await site.skip(105 * MINUTE_MS);
+    expect(site.kept()).toEqual(['hours', 'old']);
+    await site.skip(6 * MINUTE_MS);
+    expect(site.kept()).toEqual(['old']);
+    await site.skip(DAY_MS - 125 * MINUTE_MS);
+    expect(site.kept()).toEqual(['old']);
+    expect(await site.sim.settle(site.orders().get('open').history())).toHaveLength(2);
+    await site.sim.advance(4 * MINUTE_MS);
+    expect([site.kept(), site.kept('history')]).toEqual([[], []]);
+  },
+);
 
-test('a pending shortening neither rewrites old entities nor hides history', slow, async () => {
-  const site = await monthOld();
-  const request = { kind: 'orders', key: 'old', shard: 0, life: 1, was: null };
-  const { tag } = site.tables.read(request);
-  await site.deploy(TYPO);
-  await site.sim.advance(2 * MINUTE_MS);
-  expect(site.tables.read(request).tag).toBe(tag);
-  expect(await site.sim.settle(site.orders().get('old').history())).toHaveLength(2);
-});
+test(
+  'during its grace period, a shortened retention neither rewrites old entities nor hides their history',
+  slow,
+  async () => {
+    const site = await monthOld();
+    const request = { kind: 'orders', key: 'old', shard: 0, life: 1, was: null };
+    const { tag } = site.tables.read(request);
+    await site.deploy(TYPO);
+    await site.sim.advance(2 * MINUTE_MS);
+    expect(site.tables.read(request).tag).toBe(tag);
+    expect(await site.sim.settle(site.orders().get('old').history())).toHaveLength(2);
+  },
+);
 
-test('each node warns once, with both values, the times and the remedy', slow, async () => {
-  const site = await monthOld(days(90));
-  await site.deploy(TYPO);
-  const { entities } = JSON.parse(site.tables.readRetention(['orders']).rows[0]?.body ?? '');
-  const { since } = entities.shortening;
-  const [start, end] = [since, since + DAY_MS].map((at) => new Date(at).toISOString());
-  const remedy = 'If that is a mistake, roll back: a node with the longer value cancels it.';
-  const both = [
-    `the kind orders: forgetAfterMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes finished entities that are older, with their history: the most recent from ${start} on, and all from ${end} on. ${remedy}`,
-    `the kind orders: history.keepMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes all history entries that are older from ${end} on. ${remedy}`,
-  ];
-  await site.sim.advance(2 * MINUTE_MS);
-  expect(site.warnings()).toEqual(both);
-  await site.deploy(TYPO, 'n2');
-  expect(site.warnings()).toEqual([...both, ...both]);
-});
+test(
+  'each node warns once of a shortened retention, with both values, the times of deletion and the remedy',
+  slow,
+  async () => {
+    const site = await monthOld(days(90));
+    await site.deploy(TYPO);
+    const { entities } = JSON.parse(site.tables.readRetention(['orders']).rows[0]?.body ?? '');
+    const { since } = entities.shortening;
+    const [start, end] = [since, since + DAY_MS].map((at) => new Date(at).toISOString());
+    const remedy = 'If that is a mistake, roll back: a node with the longer value cancels it.';
+    const both = [
+      `the kind orders: forgetAfterMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes finished entities that are older, with their history: the most recent from ${start} on, and all from ${end} on. ${remedy}`,
+      `the kind orders: history.keepMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes all history entries that are older from ${end} on. ${remedy}`,
+    ];
+    await site.sim.advance(2 * MINUTE_MS);
+    expect(site.warnings()).toEqual(both);
+    await site.deploy(TYPO, 'n2');
+    expect(site.warnings()).toEqual([...both, ...both]);
+  },
+);
 
-test('a kind without data takes its first values at once, without a warning', slow, async () => {
-  const site = new Site();
-  await site.deploy(TYPO);
-  await site.send('close', 'a');
-  await site.sim.advance(1_000);
-  expect([site.kept(), site.warnings()]).toEqual([[], []]);
-});
+test(
+  'the first retention of a kind without data applies immediately, without a warning',
+  slow,
+  async () => {
+    const site = new Site();
+    await site.deploy(TYPO);
+    await site.send('close', 'a');
+    await site.sim.advance(1_000);
+    expect([site.kept(), site.warnings()]).toEqual([[], []]);
+  },
+);
 
 test.each([
   ['a rollback', (site: Site) => site.deploy(FOREVER)],
   ['a rollback to a build without a history', (site: Site) => site.deploy({})],
   ['a rollback to an older release', (site: Site) => site.serveByOlder(FOREVER)],
   ['an older release with the same values', (site: Site) => site.serveByOlder(days(90))],
-])('after %s, the same typo gets a new day', slow, async (_, rollBack) => {
-  const site = await monthOld();
-  await site.deploy(TYPO);
-  await site.skip(23 * HOUR_MS);
-  await rollBack(site);
-  await site.sim.skip(2 * DAY_MS);
-  await site.deploy(TYPO);
-  await site.skip(23 * HOUR_MS);
-  expect([site.kept(), site.kept('history')]).toEqual([['old'], ['old', 'old', 'open', 'open']]);
-  await site.skip(2 * HOUR_MS);
-  expect([site.kept(), site.kept('history')]).toEqual([[], []]);
-});
+])(
+  'after %s, deploying the same short retention again starts a new grace period of a day',
+  slow,
+  async (_, rollBack) => {
+    const site = await monthOld();
+    await site.deploy(TYPO);
+    await site.skip(23 * HOUR_MS);
+    await rollBack(site);
+    await site.sim.skip(2 * DAY_MS);
+    await site.deploy(TYPO);
+    await site.skip(23 * HOUR_MS);
+    expect([site.kept(), site.kept('history')]).toEqual([['old'], ['old', 'old', 'open', 'open']]);
+    await site.skip(2 * HOUR_MS);
+    expect([site.kept(), site.kept('history')]).toEqual([[], []]);
+  },
+);
 
-test('a restart with the same value does not start the time again', slow, async () => {
-  const site = await monthOld();
-  await site.serveByOlder(FOREVER);
-  await site.deploy(TYPO);
-  await site.skip(13 * HOUR_MS);
-  await site.deploy(TYPO);
-  await site.skip(12 * HOUR_MS);
-  expect([site.kept(), site.kept('history')]).toEqual([[], []]);
-});
+test(
+  'a restart with the same shortened retention does not restart the grace period',
+  slow,
+  async () => {
+    const site = await monthOld();
+    await site.serveByOlder(FOREVER);
+    await site.deploy(TYPO);
+    await site.skip(13 * HOUR_MS);
+    await site.deploy(TYPO);
+    await site.skip(12 * HOUR_MS);
+    expect([site.kept(), site.kept('history')]).toEqual([[], []]);
+  },
+);
 
-test('the longest values among the running nodes apply', slow, async () => {
+test('the longest retention among the running nodes applies', slow, async () => {
   const site = await monthOld();
   await site.deploy(TYPO, 'n2');
   await site.skip(2 * DAY_MS);
@@ -117,28 +144,36 @@ test('the longest values among the running nodes apply', slow, async () => {
   expect(site.warnings()).toHaveLength(2);
 });
 
-test('an upgrade with the same values warns of nothing, and deletes on time', slow, async () => {
-  const retention = { forgetAfterMs: 30 * DAY_MS + HOUR_MS };
-  const site = await monthOld(retention);
-  await site.serveByOlder(retention);
-  await site.deploy(retention);
-  await site.skip(55 * MINUTE_MS);
-  expect(site.kept()).toEqual(['old']);
-  await site.skip(10 * MINUTE_MS);
-  expect([site.kept(), site.warnings()]).toEqual([[], []]);
-});
+test(
+  'an upgrade from an older release with the same retention causes no warning, and deletes on time',
+  slow,
+  async () => {
+    const retention = { forgetAfterMs: 30 * DAY_MS + HOUR_MS };
+    const site = await monthOld(retention);
+    await site.serveByOlder(retention);
+    await site.deploy(retention);
+    await site.skip(55 * MINUTE_MS);
+    expect(site.kept()).toEqual(['old']);
+    await site.skip(10 * MINUTE_MS);
+    expect([site.kept(), site.warnings()]).toEqual([[], []]);
+  },
+);
 
-test('a typo right after an upgrade is reported, and its rollback is not', slow, async () => {
-  const intended = { forgetAfterMs: 90 * DAY_MS };
-  const site = await monthOld(intended);
-  await site.serveByOlder(intended);
-  await site.deploy(intended);
-  await site.deploy({ forgetAfterMs: 90 });
-  await site.deploy(intended);
-  expect(site.warnings()).toEqual([expect.stringContaining('(90 days) to 90 ms')]);
-});
+test(
+  'a retention that is shortened right after an upgrade is reported, and its rollback is not',
+  slow,
+  async () => {
+    const intended = { forgetAfterMs: 90 * DAY_MS };
+    const site = await monthOld(intended);
+    await site.serveByOlder(intended);
+    await site.deploy(intended);
+    await site.deploy({ forgetAfterMs: 90 });
+    await site.deploy(intended);
+    expect(site.warnings()).toEqual([expect.stringContaining('(90 days) to 90 ms')]);
+  },
+);
 
-test('a damaged row counts as no limit', slow, async () => {
+test('a damaged row of the stored retention is treated as unlimited retention', slow, async () => {
   const site = await monthOld();
   await site.stop('n1');
   const was = site.tables.readRetention(['orders']).rows[0]?.tag ?? 0;
@@ -149,37 +184,46 @@ test('a damaged row counts as no limit', slow, async () => {
   expect(site.warnings()).toEqual([expect.stringContaining('from no recorded limit to 90 ms')]);
 });
 
-test('a fast clock deletes nothing early, and is reported', slow, async () => {
-  const site = await monthOld(days(90));
-  const touch = () =>
-    site.sim.settle(site.orders().get('open').ask({ type: 'touch' }, { once: 'k' }));
-  await touch();
-  await site.sim.settle(site.orders().get('old').post({ type: 'touch' }));
-  await site.sim.advance(5_000);
-  site.sim.jumpWall('n1', 365 * DAY_MS);
-  await site.sim.advance(3 * MINUTE_MS);
-  await touch();
-  expect([site.kept(), site.kept('history').length]).toEqual([['old'], 5]);
-  expect(await site.sim.settle(site.orders().get('open').history())).toHaveLength(3);
-  expect(site.tables.deadLetters('orders', 10)).toHaveLength(1);
-  expect(site.warnings('CHARTMESH_CLOCK')).toHaveLength(1);
-  // The entity is not woken again and again for a deadline that only this node has passed.
-  const request = { kind: 'orders', key: 'old', shard: 0, life: 1, was: null };
-  const { tag } = site.tables.read(request);
-  await site.sim.advance(2 * MINUTE_MS);
-  expect(site.tables.read(request).tag).toBe(tag);
-  await site.skip(61 * DAY_MS);
-  expect(site.kept()).toEqual([]);
-});
+test(
+  'a node whose clock is a year ahead deletes nothing early, and is reported',
+  slow,
+  async () => {
+    const site = await monthOld(days(90));
+    const touch = () =>
+      site.sim.settle(site.orders().get('open').ask({ type: 'touch' }, { once: 'k' }));
+    await touch();
+    await site.sim.settle(site.orders().get('old').post({ type: 'touch' }));
+    await site.sim.advance(5_000);
+    site.sim.jumpWall('n1', 365 * DAY_MS);
+    await site.sim.advance(3 * MINUTE_MS);
+    await touch();
+    expect([site.kept(), site.kept('history').length]).toEqual([['old'], 5]);
+    expect(await site.sim.settle(site.orders().get('open').history())).toHaveLength(3);
+    expect(site.tables.deadLetters('orders', 10)).toHaveLength(1);
+    expect(site.warnings('CHARTMESH_CLOCK')).toHaveLength(1);
+    // The entity is not woken repeatedly for an expiry time that has passed only on this node's
+    // clock.
+    const request = { kind: 'orders', key: 'old', shard: 0, life: 1, was: null };
+    const { tag } = site.tables.read(request);
+    await site.sim.advance(2 * MINUTE_MS);
+    expect(site.tables.read(request).tag).toBe(tag);
+    await site.skip(61 * DAY_MS);
+    expect(site.kept()).toEqual([]);
+  },
+);
 
-test('a jump of all clocks, as after a suspend, is noticed within seconds', slow, async () => {
-  const site = await monthOld(days(90));
-  site.sim.clock.jumpWall(61 * DAY_MS);
-  await site.sim.advance(2_000);
-  expect(await site.sim.settle(site.orders().get('open').history())).toEqual([]);
-  await site.sim.advance(70_000);
-  expect([site.kept(), site.warnings('CHARTMESH_CLOCK')]).toEqual([[], []]);
-});
+test(
+  'if all clocks jump forward, as after a suspend, expired data is hidden within seconds and deleted, without a clock warning',
+  slow,
+  async () => {
+    const site = await monthOld(days(90));
+    site.sim.clock.jumpWall(61 * DAY_MS);
+    await site.sim.advance(2_000);
+    expect(await site.sim.settle(site.orders().get('open').history())).toEqual([]);
+    await site.sim.advance(70_000);
+    expect([site.kept(), site.warnings('CHARTMESH_CLOCK')]).toEqual([[], []]);
+  },
+);
 
 test('deletions are logged as counts, at most every ten minutes', slow, async () => {
   const site = new Site();

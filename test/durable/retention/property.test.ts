@@ -1,6 +1,6 @@
 /**
- * Starts, stops and kills nodes with random retentions and clocks. The oracle knows only which
- * values the nodes had and when, and shares no code with the rule.
+ * Starts, stops and kills nodes with random retentions and clocks. The test's oracle uses only
+ * which retentions the nodes had and when, and shares no code with the implementation.
  */
 import { expect, test } from 'vitest';
 import { inGate } from '../../support/gate.ts';
@@ -18,7 +18,10 @@ interface Run extends Record<Datum['data'], number> {
   endedAt: number;
 }
 
-/** Each run protects a datum for its own retention, and beyond its end for the grace period. */
+/**
+ * Returns a run that should have prevented the deletion of the datum. Each run protects a datum for
+ * the run's own retention, and after the run's end for at most the grace period.
+ */
 function protectorOf({ data, at, deletedAt }: Datum, runs: readonly Run[]): Run | undefined {
   if (deletedAt === null) return undefined;
   return runs.find((run) => {
@@ -96,14 +99,15 @@ async function play(seed: number) {
   }
   const deletedInPlay = site.tables.data.filter(({ deletedAt }) => deletedAt !== null).length;
 
-  // One short value, left alone, must reach everything within a day, whatever came before.
+  // A short retention that stays deployed must apply to all data within a day, whatever came
+  // before.
   const short = { forgetAfterMs: MINUTE_MS, history: { keepMs: MINUTE_MS } };
   for (const node of [...site.running.keys()]) await deploy(short, node);
   const changedAt = site.now;
   const left = () => site.tables.data.filter(({ deletedAt }) => deletedAt === null);
   await site.skip(DAY_MS + 5 * MINUTE_MS);
   const late = left().filter(({ at }) => at <= changedAt);
-  // What a fast clock has dated in the future goes when that date has passed.
+  // Data that a fast clock has dated in the future is deleted once that date has passed.
   const lastAt = Math.max(site.now, ...left().map(({ at }) => at));
   if (left().length > 0) await site.skip(lastAt - site.now + 5 * MINUTE_MS);
   const early = site.tables.data.flatMap((datum) => {
@@ -113,7 +117,7 @@ async function play(seed: number) {
   return { faults: { seed, early, late, keptForGood: left() }, deletedInPlay };
 }
 
-test('no data is deleted before the guarantee allows, or kept for good', {
+test('under random deploys and clock jumps, no data is deleted before its retention and grace period allow, and none is kept forever', {
   tags: 'slow',
   timeout: 600_000,
 }, async () => {

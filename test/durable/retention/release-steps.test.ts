@@ -30,7 +30,7 @@ async function shop(forgetAfterMs?: number) {
   return { sim, store, warnings, deploy };
 }
 
-test('a migration before the deploy leaves the grace period and its warning', async () => {
+test('`migrateAll` with a shortened `forgetAfterMs` before the deploy does not bypass the grace period or its warning', async () => {
   const { sim, store, warnings, deploy } = await shop();
   expect(await sim.settle(migrateAll(release(90), { store }))).toMatchObject({ migrated: 2 });
   const orders = await deploy(release(90));
@@ -43,11 +43,14 @@ test.for([
   { formerMs: undefined, nextMs: 3 * DAY_MS, days: Infinity },
   { formerMs: 30 * DAY_MS, nextMs: 3 * DAY_MS, days: 28 },
   { formerMs: 30 * DAY_MS, nextMs: 60 * DAY_MS, days: 58 },
-])('a migration from $formerMs to $nextMs ms leaves a deadline in $days days', async (row) => {
-  const { sim, store } = await shop(row.formerMs);
-  await sim.settle(migrateAll(release(row.nextMs), { store }));
-  expect(Math.round(store.idleMs([sim.clock.wallNow()]) / DAY_MS)).toBe(row.days);
-});
+])(
+  '`migrateAll` with `forgetAfterMs` changed from $formerMs to $nextMs leaves the expiry $days days away',
+  async (row) => {
+    const { sim, store } = await shop(row.formerMs);
+    await sim.settle(migrateAll(release(row.nextMs), { store }));
+    expect(Math.round(store.idleMs([sim.clock.wallNow()]) / DAY_MS)).toBe(row.days);
+  },
+);
 
 test('the store remembers that a kind has no retention', async () => {
   const { store } = await shop();
@@ -63,30 +66,39 @@ test.for([
   { formerMs: 50_000, nextMs: 90, texts: DELETED },
   { formerMs: 50_000, nextMs: 50_000, texts: [] },
   { formerMs: undefined, nextMs: 60_000, texts: [] },
-])('check from $formerMs to $nextMs ms warns $texts', async ({ formerMs, nextMs, texts }) => {
-  const { store } = await shop(formerMs);
-  const { ok, warnings } = await check(release(nextMs), { store });
-  expect({ ok, texts: warnings.map(({ text }) => text) }).toEqual({ ok: true, texts });
-});
+])(
+  '`check` of `forgetAfterMs` changed from $formerMs to $nextMs gives the warnings $texts',
+  async ({ formerMs, nextMs, texts }) => {
+    const { store } = await shop(formerMs);
+    const { ok, warnings } = await check(release(nextMs), { store });
+    expect({ ok, texts: warnings.map(({ text }) => text) }).toEqual({ ok: true, texts });
+  },
+);
 
 test.for([
   { formerMs: undefined, reasons: ['short_retention'] },
   { formerMs: 50_000, reasons: [] },
-])('without a remembered value, check goes by the deadlines of $formerMs ms', async (row) => {
-  const { store } = await shop(row.formerMs);
-  store.retentionOf = async () => null;
-  const { warnings } = await check(release(50_000), { store });
-  expect(warnings.map(({ reason }) => reason)).toEqual(row.reasons);
-});
+])(
+  'if the store has not recorded a retention, `check` infers the former one, $formerMs ms, from the expiry times of the records',
+  async (row) => {
+    const { store } = await shop(row.formerMs);
+    store.retentionOf = async () => null;
+    const { warnings } = await check(release(50_000), { store });
+    expect(warnings.map(({ reason }) => reason)).toEqual(row.reasons);
+  },
+);
 
 test.for([
   { forgetAfterMs: 90, day: 1 },
   { forgetAfterMs: 7 * DAY_MS, day: 30 },
-])('a skip of 30 days applies an added retention of $forgetAfterMs ms', async (row) => {
-  const { sim, store, deploy } = await shop();
-  const orders = await deploy(release(row.forgetAfterMs));
-  const deployedAt = sim.clock.now();
-  await sim.skip(30 * DAY_MS);
-  expect(await sim.settle(orders.count())).toBe(0);
-  expect(Math.round((store.lastWriteAtMs - deployedAt) / DAY_MS)).toBe(row.day);
-});
+])(
+  "the simulation's `skip` over 30 days deletes old entities after a `forgetAfterMs` of $forgetAfterMs is added",
+  async (row) => {
+    const { sim, store, deploy } = await shop();
+    const orders = await deploy(release(row.forgetAfterMs));
+    const deployedAt = sim.clock.now();
+    await sim.skip(30 * DAY_MS);
+    expect(await sim.settle(orders.count())).toBe(0);
+    expect(Math.round((store.lastWriteAtMs - deployedAt) / DAY_MS)).toBe(row.day);
+  },
+);

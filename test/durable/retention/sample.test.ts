@@ -1,4 +1,7 @@
-/** The stored form of a pending shortening, which every later release must go on reading. */
+/**
+ * The stored form of a shortened retention that is in its grace period. Every later release must be
+ * able to read it.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { sqliteStore } from '../../../src/durable/index.ts';
@@ -20,7 +23,7 @@ const serves = [{ kind: 'orders', version: 1, forgetAfterMs: FORMER_MS }];
 const leases = [{ life: 4_503_599_627_370_497, beat: 12, serves, hasEnded: true }];
 
 describeSqlite('the sample of a remembered retention', () => {
-  test('stays as it is until its time has come, and then applies', async () => {
+  test('is left unchanged until its grace period ends, and then the shorter retention applies', async () => {
     const file = newFile();
     const store = await sqliteStore(file).open('default', systemClock);
     onTestFinished(() => store.close());

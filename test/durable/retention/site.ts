@@ -125,7 +125,10 @@ export class Site {
     if (this.running.delete(node)) this.sim.kill(node, { power: false });
   }
 
-  /** Leaves what a node of 0.3.0 leaves in the store if it serves the kind alone for a moment. */
+  /**
+   * Stops all nodes, and leaves the store as if a node of release 0.3.0 had briefly served the kind
+   * alone.
+   */
   async serveByOlder({ forgetAfterMs, history }: Retention): Promise<void> {
     for (const node of [...this.running.keys()]) await this.stop(node);
     const { tables } = this;

@@ -1,4 +1,7 @@
-/** The first reading after an upgrade, if the oldest finished entity is too costly to find. */
+/**
+ * How the retention is first recorded after an upgrade, if the oldest finished entity is too costly
+ * to find.
+ */
 import { expect, test } from 'vitest';
 import { remember } from '../../../src/durable/retention/remembered.ts';
 import { isAlarming } from '../../../src/durable/retention/schedule.ts';
@@ -14,7 +17,7 @@ const kind = {
   statePaths: ['open'],
 };
 
-/** More active entities than the search passes. */
+/** These tables have more active entities than the search for the oldest finished one examines. */
 const tables = new MemoryTables();
 tables.join(1, 'older', [{ kind: 'carts', version: 1 }], 1);
 tables.claim(1, tables.shards());
@@ -36,21 +39,25 @@ test.each([
   ['a longer value', 2 * HOUR_MS, true],
   ['no limit', null, true],
   ['nothing', undefined, true],
-])('if the older release has announced %s', { tags: 'slow' }, async (_, forgetAfterMs, warns) => {
-  const store = {
-    find: async (...args: Parameters<MemoryTables['find']>) => tables.find(...args),
-    readRetention: async () => expect.unreachable(),
-    swapRetention: async () => true,
-  };
-  const served = {
-    kind: 'carts',
-    version: 1,
-    ...(forgetAfterMs !== undefined && { forgetAfterMs }),
-  };
-  const leases = [{ life: 1, beat: 1, serves: [served], hasEnded: true }];
-  const row = { kind: 'carts', tag: 0, body: null, historyMs: null, oldestEntryAt: null };
-  const { entities } =
-    (await remember(store, kind, { row, leases, now: NOW })) ?? expect.unreachable();
-  expect(entities.shortening?.until).toBe(NOW + 24 * HOUR_MS);
-  expect(isAlarming(entities)).toBe(warns);
-});
+])(
+  'the first retention after an upgrade gets a grace period of a day, and warns unless it is unchanged (the older release announced %s)',
+  { tags: 'slow' },
+  async (_, forgetAfterMs, warns) => {
+    const store = {
+      find: async (...args: Parameters<MemoryTables['find']>) => tables.find(...args),
+      readRetention: async () => expect.unreachable(),
+      swapRetention: async () => true,
+    };
+    const served = {
+      kind: 'carts',
+      version: 1,
+      ...(forgetAfterMs !== undefined && { forgetAfterMs }),
+    };
+    const leases = [{ life: 1, beat: 1, serves: [served], hasEnded: true }];
+    const row = { kind: 'carts', tag: 0, body: null, historyMs: null, oldestEntryAt: null };
+    const { entities } =
+      (await remember(store, kind, { row, leases, now: NOW })) ?? expect.unreachable();
+    expect(entities.shortening?.until).toBe(NOW + 24 * HOUR_MS);
+    expect(isAlarming(entities)).toBe(warns);
+  },
+);

@@ -4,7 +4,7 @@ import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts
 import { Acknowledgements } from '../../../src/durable/routing/acknowledgements.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
-test('an id is sent once, to its own entity', () => {
+test('the id of an acknowledged reply is sent once, and only to the entity that it came from', () => {
   const known = new Acknowledgements();
   known.add('orders/a', 'first');
   known.add('orders/a', 'second');
@@ -13,7 +13,7 @@ test('an id is sent once, to its own entity', () => {
   expect(known.take('orders/a')).toEqual([]);
 });
 
-test('an event carries 1,000 ids, and beyond 100,000 the oldest entity is evicted', () => {
+test('an event carries at most 1,000 acknowledged ids, and beyond 100,000 stored ids those of the oldest entity are evicted', () => {
   const known = new Acknowledgements();
   known.add('orders/a', 'oldest');
   for (let id = 0; id < 100_000; id += 1) known.add('orders/b', String(id));
@@ -22,14 +22,14 @@ test('an event carries 1,000 ids, and beyond 100,000 the oldest entity is evicte
   expect(known.take('orders/b')[0]).toBe('1000');
 });
 
-test('a full table evicts 1,000 ids at a time, because finding the oldest is slow', () => {
+test('a full table of acknowledgements evicts 1,000 ids at a time, because finding the oldest is slow', () => {
   const known = new Acknowledgements();
   for (let key = 0; key <= 100_000; key += 1) known.add(`orders/${key}`, 'id');
   expect(known.take('orders/1000')).toEqual([]);
   expect(known.take('orders/1001')).toEqual(['id']);
 });
 
-test('the ids of a forgotten entity make room for others', () => {
+test('forgetting an entity frees the room of its acknowledged ids', () => {
   const known = new Acknowledgements();
   known.add('orders/a', 'oldest');
   for (let id = 0; id < 99_999; id += 1) known.add('orders/b', String(id));
@@ -39,7 +39,7 @@ test('the ids of a forgotten entity make room for others', () => {
   expect(known.take('orders/a')).toEqual(['oldest']);
 });
 
-test('a node keeps no id for an entity whose result it has received', async () => {
+test('a node keeps no acknowledgements for an entity whose result it has received', async () => {
   const { cluster } = await LocalNode.start({ nodeName: 'shop', store: memoryStore() });
   const machine = createMachine({
     initial: 'open',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Arrivals } from '../../../src/durable/routing/arrivals.ts';
 
-test('a series is evicted only when none of its requests is pending', () => {
+test("`Arrivals` evicts a caller's series of ordered requests only when none of them is pending", () => {
   const arrivals = new Arrivals();
   const open = new Map<number, ReturnType<Arrivals['accept']>>();
   const accept = (place: number) => {

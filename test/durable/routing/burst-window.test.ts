@@ -51,7 +51,7 @@ function lab() {
   return { clock, window, sent, failed, call, burst, reply };
 }
 
-test('a destination gets 500 calls at a time, in order, and delays no other', async () => {
+test('`BurstWindow` sends at most 500 calls at a time to one node, in order, and does not delay calls to other nodes', async () => {
   const { sent, call, burst, reply } = lab();
   burst(600);
   call('other', { to: () => 'n2' });
@@ -59,7 +59,7 @@ test('a destination gets 500 calls at a time, in order, and delays no other', as
   expect(sent.slice(499)).toEqual(['j499', 'other', 'j500', 'j501']);
 });
 
-test('kinds share a window, and each gets its share beside a kind that has filled it', async () => {
+test('kinds share the window of a node, and each gets its share even if another kind has filled it', async () => {
   const { sent, call, burst, reply } = lab();
   burst(600);
   for (const kind of ['a', 'b', 'c'])
@@ -75,18 +75,21 @@ test.each([
   [0, 2_000],
   [3, 5_500],
   [12, 10_000],
-])('with %i successes 1.1 s apart, a stop waits for %i ms', async (successes, ms) => {
-  const { clock, window, burst, reply } = lab();
-  burst(600);
-  const endedAt = window.drained()?.then(() => clock.now());
-  for (let at = 50; at <= 12_000; at += 50) {
-    await clock.advance(50);
-    await reply(at % 1_100 === 0 && at / 1_100 <= successes ? 1 : 0);
-  }
-  expect(await endedAt).toBe(ms);
-});
+])(
+  'if %i calls of a burst succeed 1.1 s apart, a stop waits for the burst for %i ms',
+  async (successes, ms) => {
+    const { clock, window, burst, reply } = lab();
+    burst(600);
+    const endedAt = window.drained()?.then(() => clock.now());
+    for (let at = 50; at <= 12_000; at += 50) {
+      await clock.advance(50);
+      await reply(at % 1_100 === 0 && at / 1_100 <= successes ? 1 : 0);
+    }
+    expect(await endedAt).toBe(ms);
+  },
+);
 
-test('the bursts of different ticks take turns', async () => {
+test('the waiting calls of bursts from different ticks are sent alternately', async () => {
   const { sent, call, burst, reply } = lab();
   burst(600);
   call('a');
@@ -118,7 +121,7 @@ test.each([
   ['exists', 17_000],
   ['store', 10_000],
 ] as const)(
-  'after a reply with the error %s at 7 s, a waiting call fails at %i ms',
+  "after another call's reply at 7 s (error: %s), a waiting call with the default timeout fails at %i ms",
   async (reason, at) => {
     const { clock, failed, call, burst, reply } = lab();
     burst(502);
@@ -139,7 +142,7 @@ test('the successes of others do not extend the timeout of a call in flight', as
   expect(deadline.until).toBe(10_000);
 });
 
-test('a call with a signal or a short timeout passes a full window, after those of its entity', () => {
+test('a call with a signal or a short timeout bypasses a full window, but follows the earlier calls for its entity', () => {
   const { sent, call, burst } = lab();
   burst(502);
   call('j501:2', { signal: new AbortController().signal });

@@ -68,14 +68,14 @@ test('a late reply of the former owner is accepted', () => {
   expect(answers).toEqual([[ANSWER, true]]);
 });
 
-test('a request that the former owner may have run is not reported as undelivered', () => {
+test('a request that the former owner may have run is reported as `maybe` delivered', () => {
   const { sent, move, giveUp } = begin();
   move('b');
   sent[0]?.done({ ...MOVED, mayHaveRun: true });
   expect(giveUp()).toBe('maybe');
 });
 
-test('an event that the last node may have stored is not reported as undelivered', () => {
+test('a request is reported as `maybe` delivered if its owner is lost and no node serves the kind any more', () => {
   const { answers, lose } = begin();
   lose('no store here');
   expect(answers).toEqual([['no store here', 'maybe']]);
@@ -87,17 +87,21 @@ test.each([
   ['store', 'maybe'],
   ['timeout', 'maybe'],
   ['not_served', 'maybe'],
-  // The node has read the record.
+  // This failure shows that the node has read the record, and so knows that the request had not
+  // run.
   ['threw', 'no'],
-])('after a silent owner the next one fails with %s, delivered: %s', (reason, delivered) => {
-  const { sent, answers, move } = begin();
-  move('b');
-  const failure = { type: 'failed', reason, error: 'why' } as const;
-  sent[1]?.done({ ...failure, delivered: 'no' });
-  expect(answers).toEqual([[{ ...failure, delivered }, true]]);
-});
+])(
+  'if the first owner never answered and the next one fails with %s, the caller gets delivered: %s',
+  (reason, delivered) => {
+    const { sent, answers, move } = begin();
+    move('b');
+    const failure = { type: 'failed', reason, error: 'why' } as const;
+    sent[1]?.done({ ...failure, delivered: 'no' });
+    expect(answers).toEqual([[{ ...failure, delivered }, true]]);
+  },
+);
 
-test('the only owner of a request is trusted when it reports it as undelivered', () => {
+test("`delivered: 'no'` is passed on unchanged if the request was sent to only one owner", () => {
   const { sent, answers } = begin();
   const failure = { type: 'failed', reason: 'halted', delivered: 'no', error: 'why' } as const;
   sent[0]?.done(failure);

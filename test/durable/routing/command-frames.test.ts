@@ -16,7 +16,7 @@ test.for<[AdminCommand, unknown[]]>([
   [{ type: 'intervene', event }, ['intervene', { event }, 'i', null, 9]],
   [{ type: 'forget' }, ['forget', null, 'i', null, 9]],
   [{ type: 'forget', purges: true }, ['purge', null, 'i', null, 9]],
-])('%j travels as in release 0.4.0', ([command, wire]) => {
+])('the command %j has the same wire format as in release 0.4.0', ([command, wire]) => {
   const request = { ...command, id: 'i' };
   expect(writeCommand(request, 9, true)).toEqual(wire);
   expect(readCommand(wire[0], wire.slice(1))).toEqual(request);

@@ -10,7 +10,7 @@ const shown = (version: number): ShownState => ({
   version,
 });
 
-test('a watcher that joins during the check for a departed one gets its first state', async () => {
+test('a watcher gets its first state even if it joins while the state is being read for a watcher that has left', async () => {
   let present = shown(1);
   const followers = new Followers(systemClock, (_kind, _key, request, { signal }) =>
     request.type === 'next' && request.tag === present.tag
@@ -26,7 +26,8 @@ test('a watcher that joins during the check for a departed one gets its first st
   const settled = () => new Promise(setImmediate);
   const endFirst = watch('first');
   await settled();
-  // After a deploy the same record is another state, and the pending request stays pending.
+  // After a deploy, the same record yields a different state, while the pending request for a
+  // change stays pending.
   present = shown(2);
   watch('second')();
   const endThird = watch('third');

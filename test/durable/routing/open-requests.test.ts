@@ -18,7 +18,7 @@ test('a request that is cancelled after the stop of its node leaves no timer', a
   await simulation.dispose();
 });
 
-test('a request that only a later release knows is refused at once', async () => {
+test("a request of a type that the node's release does not support is refused immediately", async () => {
   const simulation = createSimulation({ nodes: 1 });
   simulation.start();
   await simulation.waitForConvergence();

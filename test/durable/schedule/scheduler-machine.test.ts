@@ -46,7 +46,7 @@ async function hourly(more = {}) {
   return { site, kind, kindOf, runsIn, tell };
 }
 
-test('each time gets an entity, and a halted run holds up no other', async () => {
+test('each scheduled time gets its own entity, and a halted run does not delay later ones', async () => {
   const { site, kind, runsIn } = await hourly();
   expect(await runsIn(3)).toEqual(['01:00', '02:00', '03:00']);
   expect(await site.run(site.of(kind).list({ status: 'halted' }))).toMatchObject([
@@ -54,7 +54,7 @@ test('each time gets an entity, and a halted run holds up no other', async () =>
   ]);
 });
 
-test('after downtime only the latest time runs, and the others are reported', async () => {
+test('after downtime, only the latest missed time runs, and the others are reported', async () => {
   const { site, runsIn } = await hourly();
   await site.crash(5.5 * HOUR_MS);
   expect(await runsIn(1)).toEqual(['05:00', '06:00']);
@@ -90,7 +90,7 @@ test('the history of a kind also shows when its schedule was paused, for 90 days
   expect(await history()).toEqual([]);
 });
 
-test('a pause survives a crash, drops its times, and allows manual runs', async () => {
+test('a paused schedule stays paused after a crash, skips its times, and allows manual runs', async () => {
   const { site, runsIn, tell } = await hourly();
   await tell('pause');
   await site.crash();
@@ -105,13 +105,13 @@ test.for([
   { at: '2025-01-01T00:00' },
   { at: 5 },
   { time: '2025-01-01T00:00Z' },
-])('run with %j is refused, and the schedule continues', async (fields) => {
+])('a manual `run` event with %j is refused, and the schedule continues', async (fields) => {
   const { runsIn, tell } = await hourly();
   expect(await tell('run', fields)).toMatchObject({ reason: 'threw' });
   expect(await runsIn(1)).toEqual(['01:00']);
 });
 
-test('a changed pattern applies with its deploy, and a removed one leaves no finding', async () => {
+test('a changed schedule applies from its deploy, and a removed one causes no warning and leaves no unserved kind', async () => {
   const { site, kindOf, runsIn } = await hourly();
   site.kinds = [kindOf('20 * * * *')];
   await site.crash();
@@ -127,7 +127,7 @@ async function unservedOf({ sim }: KindSite) {
   return sim.settle(unservedIn(session, (name) => name === 'reports'));
 }
 
-test("a kind of the application with a scheduler's name is neither replaced nor hidden", async () => {
+test("an application's own kind named `reports.schedule` blocks a schedule for `reports`, and is still reported if unserved", async () => {
   const own = defineKind({
     name: 'reports.schedule',
     machine: createMachine({}),
@@ -150,7 +150,7 @@ test('stopping the kind stops its schedule', async () => {
 });
 
 test.for(['n1', 'n2', 'n3'])(
-  'the pattern of the highest version applies, if %s has it',
+  'the schedule of the highest version applies when %s is the node with that version',
   { tags: 'slow' },
   async (newest) => {
     const { runs, kindOf } = reports();
@@ -170,7 +170,7 @@ test.for(['n1', 'n2', 'n3'])(
   },
 );
 
-test('a bare pattern is refused, and check notes runs that are kept forever', async () => {
+test('a `schedule` that is a plain string is refused, and `check` notes a schedule without `forgetAfterMs`', async () => {
   const { site, kind, kindOf } = await hourly();
   expect(() => kindOf(undefined, { schedule: '0 * * * *' })).toThrow(
     'schedule must be a result of cron',

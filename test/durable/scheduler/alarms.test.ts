@@ -35,7 +35,7 @@ function begin(dueIn: readonly DueEntity[] = []) {
   };
 }
 
-test('new shards are searched together, and others only once a minute', async () => {
+test('new shards are searched for due entities immediately and together, and known shards once a minute', async () => {
   const { alarms, looks, advance } = begin();
   alarms.add(KIND, 1);
   alarms.add(KIND, 2);
@@ -48,7 +48,7 @@ test('new shards are searched together, and others only once a minute', async ()
   expect(looks).toEqual([[1, 2], [3], [1, 3]]);
 });
 
-test('a failed search is repeated soon, and finds what is due', async () => {
+test('a failed search for due entities is repeated within 200 ms, and then wakes them', async () => {
   const { alarms, woken, advance, fail } = begin([
     { kind: KIND, key: 'late', shard: 1, due: 0, isUnreadable: false },
   ]);

@@ -3,7 +3,10 @@ import { DuePoll } from '../../../src/durable/scheduler/due-poll.ts';
 import type { StoreSession } from '../../../src/durable/store/entity-store.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 
-/** Kinds a, b and c each read a page of 3. A key is its kind and its due time. */
+/**
+ * Polls for the due entities of the kinds a, b and c, with pages of 3. Each key consists of the
+ * letter of its kind and its due time.
+ */
 async function poll(keys: readonly string[], fails = (_kinds: string) => false) {
   const rows = keys.map((key) => ({
     kind: key.charAt(0),
@@ -31,18 +34,18 @@ async function poll(keys: readonly string[], fails = (_kinds: string) => false) 
   return { pages, statements };
 }
 
-test('kinds share a statement, and each gets its entities up to its own time', async () => {
+test('kinds share one query for due entities, and each gets only those that are due before its own time', async () => {
   expect(await poll(['a15', 'c15'])).toEqual({ pages: ['', '', 'c15'], statements: ['abc'] });
 });
 
-test('after a full page, only the kinds on it read alone', async () => {
+test('if the shared query returns a full page, only the kinds on that page are queried again separately', async () => {
   expect(await poll(['a1', 'a2', 'a3', 'a4', 'c5'])).toEqual({
     pages: ['a1,a2,a3', '', 'c5'],
     statements: ['abc', 'a', 'bc'],
   });
 });
 
-test('a kind with a part of a full page misses none of its entities', async () => {
+test('a kind that fills only part of a full shared page misses none of its due entities', async () => {
   expect((await poll(['a1', 'b2', 'a3', 'b4'])).pages).toEqual(['a1,a3', 'b2,b4', '']);
 });
 

@@ -78,7 +78,7 @@ function add(table: EntityTable, id: string): Promise<Outcome> {
 }
 
 /** A node whose lease ends while a request arrives, and whose next lease gets the same shard. */
-test('no entity remains of a shard that is lost in the same tick', async () => {
+test('a request whose shard is lost in the same tick gets `moved`, and leaves no entity in memory', async () => {
   const { clock, random } = systemPorts();
   const store = await memoryStore().open('test', clock);
   const owner = { leaseId: 1, isMine: () => true, serve: () => {}, listEvents: () => {} };

@@ -1,4 +1,7 @@
-/** What `EntityTable.inspect` names as the holder of an entity that has work. */
+/**
+ * What `EntityTable.inspect` reports as the `holder` of an entity: the reason why its pending work
+ * is not running.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { type AnyStateMachine, createMachine, fromCallback, setup } from 'xstate';
 import { viewLines } from '../../../src/cli/inspect/view-lines.ts';
@@ -40,7 +43,7 @@ async function serve(machine: AnyStateMachine, options = {}) {
   return { sim, jobs, cluster, holderOf, create };
 }
 
-test('nothing holds an entity that runs or sleeps, and a permit one that is queued', async () => {
+test('an entity whose step is queued has the holder `permit`, and a running or sleeping entity has none', async () => {
   const { sim, jobs, holderOf, create } = await serve(endless({ concurrency: 1 }));
   await create(3);
   for (const key of ['j-0', 'j-1']) await sim.settle(jobs.get(key).ask({ type: 'go' }));
@@ -52,7 +55,7 @@ test('nothing holds an entity that runs or sleeps, and a permit one that is queu
   ]);
 });
 
-test('maxAwake holds a due entity while the slots are taken', async () => {
+test('a due entity has the holder `max_awake` while all slots are taken', async () => {
   const { sim, jobs, holderOf, create } = await serve(endless(), { maxAwake: 1 });
   await create(2);
   await sim.settle(jobs.get('j-0').ask({ type: 'go' }));
@@ -60,7 +63,7 @@ test('maxAwake holds a due entity while the slots are taken', async () => {
   expect(await holderOf('j-1')).toEqual({ type: 'max_awake' });
 });
 
-test('after repeated crashes, isolation holds all suspects but one, and `show` says so', {
+test('after repeated crashes, all suspected entities but one have the holder `isolation`, and `show` explains it', {
   tags: 'slow',
 }, async () => {
   let starts = 0;
@@ -85,7 +88,7 @@ test('after repeated crashes, isolation holds all suspects but one, and `show` s
   );
 });
 
-test('a shard that moves holds the step that may not start', async () => {
+test('an entity whose step may not start during a hand-over has the holder `ownership`', async () => {
   const { sim, jobs, cluster, holderOf, create } = await serve(endless(), { handOverMs: 600_000 });
   await create(2);
   await sim.settle(jobs.get('j-0').ask({ type: 'go' }));
@@ -96,7 +99,7 @@ test('a shard that moves holds the step that may not start', async () => {
   sim.kill('n1');
 });
 
-test('of many due entities, the later ones wait for the load window', {
+test('when many entities are due at once, the later ones have the holder `load_window`', {
   tags: 'slow',
 }, async () => {
   const machine = createMachine({
@@ -111,14 +114,16 @@ test('of many due entities, the later ones wait for the load window', {
   expect(await holderOf('j-399')).toEqual({ type: 'load_window' });
 });
 
-test('a full wake-up queue holds the entities behind it', { tags: 'full' }, async () => {
+test('an entity that waits behind a full wake-up queue has the holder `wake_queue`', {
+  tags: 'full',
+}, async () => {
   const { sim, holderOf, create } = await serve(endless(), { maxAwake: 1 });
   await create(1_050);
   await sim.advance(300_000);
   expect(await holderOf('j-1049')).toEqual({ type: 'wake_queue' });
 });
 
-test('a write that fails holds the entity in a backoff, with the error', {
+test('an entity whose write fails has the holder `backoff`, with the error', {
   tags: 'slow',
 }, async () => {
   let isBroken = false;

@@ -5,7 +5,10 @@ import { LoadWindow } from '../../../src/durable/scheduler/load-window.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
 import { KindSite } from '../entities/kind-site.ts';
 
-/** `round` fills the window, lets all entities finish after `ms`, and returns their number. */
+/**
+ * A `LoadWindow` limits how many due entities load at the same time. `round` fills it, lets all
+ * entities finish after `ms`, and returns their number.
+ */
 function start() {
   let now = 0;
   const callers = { lastAt: Number.NEGATIVE_INFINITY, pending: 0 };
@@ -27,19 +30,19 @@ function start() {
   return { round, callers, ask: () => Object.assign(callers, { lastAt: now }) };
 }
 
-test('the window doubles while entities finish in time, up to 1,000', () => {
+test('the load window doubles while entities finish loading in time, up to 1,000', () => {
   const { round } = start();
   expect(Array.from({ length: 7 }, () => round(100))).toEqual([
     50, 100, 200, 400, 800, 1_000, 1_000,
   ]);
 });
 
-test('the window is halved once for each slow round, down to 4', () => {
+test('the load window is halved once for each slow round, down to 4', () => {
   const { round } = start();
   expect(Array.from({ length: 6 }, () => round(600))).toEqual([50, 25, 12, 6, 4, 4]);
 });
 
-test('beside callers the window is small, and grows with their requests', () => {
+test('the load window is small while the node is answering callers, and grows with their pending requests', () => {
   const { round, callers, ask } = start();
   ask();
   expect([round(10), round(10)]).toEqual([32, 32]);
@@ -61,13 +64,13 @@ function filled(window: LoadWindow<number>) {
   return window.entered.size;
 }
 
-test('a kind gets its share of four windows, even if other kinds have filled them', () => {
+test('all kinds together load about four windows of entities, but each kind gets its share even if others have filled them', () => {
   const windows = startKinds();
   for (const window of windows) window.enter(0);
   expect(windows.slice(0, 6).map(filled)).toEqual([32, 32, 32, 20, 8, 8]);
 });
 
-test('kinds that no longer load have no share', () => {
+test('kinds that are no longer loading entities do not reduce the share of the others', () => {
   const windows = startKinds();
   for (const window of windows) window.enter(0);
   for (const window of windows) window.leave(0);
@@ -122,7 +125,9 @@ function jobKind(pinged: string[]) {
   return defineKind({ name: 'jobs', machine, input: () => undefined });
 }
 
-test('entities that keep failing do not block the window', { tags: 'slow' }, async () => {
+test('entities whose reads keep failing do not block the load window', {
+  tags: 'slow',
+}, async () => {
   const pinged: string[] = [];
   const jobs = jobKind(pinged);
   const site = await KindSite.start([]);
@@ -145,7 +150,9 @@ test('entities that keep failing do not block the window', { tags: 'slow' }, asy
   expect(pinged).toEqual(['good']);
 });
 
-test('entities in crash-loop isolation do not block the window', { tags: 'slow' }, async () => {
+test('entities in crash-loop isolation do not block the load window', {
+  tags: 'slow',
+}, async () => {
   const pinged: string[] = [];
   const jobs = jobKind(pinged);
   const site = await KindSite.start([jobs]);

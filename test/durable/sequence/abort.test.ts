@@ -1,4 +1,4 @@
-/** `cancel` with `abort`. */
+/** A sequence's `cancel` event with `abort: true`. */
 import * as v from 'valibot';
 import { expect, onTestFinished, test } from 'vitest';
 import { createActor } from 'xstate';
@@ -41,7 +41,7 @@ async function started(options?: StepOptions) {
   };
 }
 
-test('it aborts a running attempt, also after a cancel that waits', async () => {
+test('`cancel` with `abort: true` aborts a running attempt, even after a plain `cancel` that is waiting for it', async () => {
   const { calls, cancel, state } = await started();
   for (const abort of [undefined, false, 'true']) await cancel(abort);
   expect([await state(), calls[0]?.signal.aborted]).toEqual(['upload', false]);
@@ -49,17 +49,20 @@ test('it aborts a running attempt, also after a cancel that waits', async () => 
   expect([await state(), calls[0]?.signal.reason.reason]).toEqual(['cancelled', 'cancelled']);
 });
 
-test.for([false, true])('it ends a backoff (atMostOnce: %s)', async (atMostOnce) => {
-  const { site, calls, cancel, state } = await started({ atMostOnce });
-  calls[0]?.reject(REFUSED);
-  expect(await state()).toBe('upload');
-  await site.crash();
-  await cancel(true);
-  await site.sim.skip(30_000);
-  expect([await state(), calls.length]).toEqual(['cancelled', 1]);
-});
+test.for([false, true])(
+  '`cancel` with `abort: true` ends a job whose step is in a backoff, without another attempt (atMostOnce: %s)',
+  async (atMostOnce) => {
+    const { site, calls, cancel, state } = await started({ atMostOnce });
+    calls[0]?.reject(REFUSED);
+    expect(await state()).toBe('upload');
+    await site.crash();
+    await cancel(true);
+    await site.sim.skip(30_000);
+    expect([await state(), calls.length]).toEqual(['cancelled', 1]);
+  },
+);
 
-test('it waits for a running atMostOnce attempt', async () => {
+test('`cancel` with `abort: true` waits for a running `atMostOnce` attempt', async () => {
   const { calls, cancel, state } = await started({ atMostOnce: true });
   await cancel(true);
   expect([await state(), calls[0]?.signal.aborted]).toEqual(['upload', false]);
@@ -70,16 +73,19 @@ test('it waits for a running atMostOnce attempt', async () => {
 test.for([
   [false, 'cancelled'],
   [true, 'upload'],
-] as const)('with atMostOnce: %s, it leaves a halted run in %s', async ([atMostOnce, expected]) => {
-  const { calls, retry, state } = await started({ atMostOnce, retries: 0 });
-  calls[0]?.reject(new Error('504'));
-  await state();
-  expect(String(await retry())).toContain(atMostOnce ? 'chartmesh resolve' : 'true');
-  expect([await state(), calls.length]).toEqual([expected, 1]);
-});
+] as const)(
+  'with `atMostOnce: %s`, `retry` with an aborting `cancel` leaves a halted job in the state %s',
+  async ([atMostOnce, expected]) => {
+    const { calls, retry, state } = await started({ atMostOnce, retries: 0 });
+    calls[0]?.reject(new Error('504'));
+    await state();
+    expect(String(await retry())).toContain(atMostOnce ? 'chartmesh resolve' : 'true');
+    expect([await state(), calls.length]).toEqual([expected, 1]);
+  },
+);
 
 test.for([false, true])(
-  'testEntities and plain XState agree (atMostOnce: %s)',
+  'an aborting `cancel` has the same outcome in `testEntities` and in plain XState (atMostOnce: %s)',
   async (atMostOnce) => {
     const { calls, kind, machine } = uploads({ atMostOnce });
     const { of, dispose } = await testEntities({
@@ -105,7 +111,7 @@ test.for([false, true])(
 );
 
 test.for([false, true])(
-  'explore finds a cancelled run whose call took effect, unless atMostOnce (%s)',
+  '`explore` finds an aborted job whose call took effect, unless the step has `atMostOnce` (atMostOnce: %s)',
   { tags: 'slow' },
   async (atMostOnce) => {
     const { kind } = uploads({ atMostOnce });
@@ -128,7 +134,7 @@ test.for([false, true])(
   },
 );
 
-test('a web client can have `cancel` with no data, with `abort`, or with fields of its own', async () => {
+test("`expose` accepts a rule for `cancel` with no data, with `abort`, or with the application's own fields", async () => {
   const { kind } = uploads();
   const sim = createSimulation({ nodes: 1 });
   onTestFinished(() => sim.dispose());

@@ -26,13 +26,19 @@ async function warningsOf(failures: number, options = {}, stallsAt = 0) {
   return warnings;
 }
 
-test.each([20, 25])('%i such failures cause one warning', { tags: 'slow' }, async (failures) => {
-  expect(await warningsOf(failures)).toEqual([
-    expect.stringMatching(/^CHECKPOINT_ALWAYS_CHANGES .*'copy' has failed 20 times.*`retries`/),
-  ]);
-});
+test.each([20, 25])(
+  'a step that fails %i times in a row, each time with a new checkpoint, causes one warning',
+  { tags: 'slow' },
+  async (failures) => {
+    expect(await warningsOf(failures)).toEqual([
+      expect.stringMatching(/^CHECKPOINT_ALWAYS_CHANGES .*'copy' has failed 20 times.*`retries`/),
+    ]);
+  },
+);
 
-test('19 failures, a broken row, or explicit retries cause none', { tags: 'slow' }, async () => {
+test('no warning about checkpoints comes after only 19 failures, after a failure without progress in between, or with explicit `retries`', {
+  tags: 'slow',
+}, async () => {
   expect(await warningsOf(19)).toEqual([]);
   expect(await warningsOf(25, {}, 10)).toEqual([]);
   expect(await warningsOf(25, { retries: 30 })).toEqual([]);

@@ -114,14 +114,17 @@ test.for<[string, string, string, object?]>([
   ],
   ['axc', '', '', RENAME],
   ['axc', '', '', { ...RENAME, inputs: { c: renamed } }],
-])('the change from abc to %s stops "%s"', async ([names, stopped, text, migration]) => {
-  expect(await deploy(steps('abc'), steps(names), migration)).toEqual({
-    stopped,
-    texts: expect.stringContaining(text),
-  });
-});
+])(
+  'changing the steps of a sequence from abc to %s makes exactly the jobs that wait in the steps "%s" unreadable',
+  async ([names, stopped, text, migration]) => {
+    expect(await deploy(steps('abc'), steps(names), migration)).toEqual({
+      stopped,
+      texts: expect.stringContaining(text),
+    });
+  },
+);
 
-test('the items of a removed `each` do not go to the next one', async () => {
+test('a job that waits in a removed `each` becomes unreadable, instead of passing its items to the next `each`', async () => {
   const lists = (names: string) => [...names].map((name) => ({ name, type: 'each' }));
   expect(await deploy(lists('bc'), lists('c'), { ...REMOVE, start: { actors: ['c'] } })).toEqual({
     stopped: 'b',
@@ -129,7 +132,7 @@ test('the items of a removed `each` do not go to the next one', async () => {
   });
 });
 
-test('a migration starts no step after a cancel', async () => {
+test('`check` rejects a migration that would start a step in a job that has received `cancel`', async () => {
   const world = new World();
   const old = world.kindOf(steps('bc'));
   const site = await KindSite.start([old]);
@@ -141,13 +144,13 @@ test('a migration starts no step after a cancel', async () => {
   });
 });
 
-test('a part with ifPassed stops no entity', async () => {
+test('inserting a part with `ifPassed` makes no running job unreadable', async () => {
   const after = [...steps('a'), { name: 'x', type: 'step', ifPassed: 'old' }, ...steps('bc')];
   expect(await deploy(steps('abc'), after)).toMatchObject({ stopped: '' });
 });
 
 test.each(Array.from({ length: inGate(150, 15) }, (_, at) => at + 1))(
-  'check names exactly the entities that random edits stop, seed %i',
+  '`check` names exactly the jobs that random edits of a sequence make unreadable (seed %i)',
   async (seed) => {
     const random = seededRandom(seed);
     const below = (count: number) => Math.floor(random.float() * count);

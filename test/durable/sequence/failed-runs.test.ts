@@ -1,4 +1,7 @@
-/** `retry(key, { failed: true })` continues the failed call, or refuses and changes nothing. */
+/**
+ * `retry(key, { failed: true })` resumes a failed job at the call that failed, or is refused and
+ * changes nothing.
+ */
 
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
@@ -49,7 +52,7 @@ async function ran(kind: AnyKind, ...others: AnyKind[]) {
   return { site, jobs: () => site.of(kind), state, retry, deploy, expectRefusal };
 }
 
-test('each round has all retries and the same key, also after a crash', async () => {
+test('each `retry` with `failed: true` gives the failed step all its retries and the same idempotency key, also after a crash', async () => {
   const printer = new Printer();
   const { site, state, retry } = await ran(kindOf(printer.job({ retries: 1, maxDelayMs: 1_000 })));
   expect(JSON.stringify(await state())).not.toContain('#2');
@@ -63,7 +66,7 @@ test('each round has all retries and the same key, also after a crash', async ()
   expect((await state()).value).toBe('done');
 });
 
-test('an `each` continues at its item, from the last checkpoint', async () => {
+test('`retry` with `failed: true` resumes an `each` at the failed item, from its last checkpoint', async () => {
   const seen: string[] = [];
   const machine = sequence()
     .each(
@@ -84,7 +87,7 @@ test('an `each` continues at its item, from the last checkpoint', async () => {
   expect((await state()).output.value).toEqual(['a', 'b', 'c']);
 });
 
-test('a halted job is retried, and other entities resolve to false', async () => {
+test('`retry` with `failed: true` also resumes a halted job, and resolves to false for other machines and missing keys', async () => {
   const printer = new Printer();
   const machine = createMachine({ initial: 'failed', states: { failed: { type: 'final' } } });
   const chart = kindOf(machine, { name: 'charts' });
@@ -99,7 +102,7 @@ test('a halted job is retried, and other entities resolve to false', async () =>
     expect(await retry(bad)).toMatchObject({ name: 'InvalidEntityOptionError' });
 });
 
-test('the history names who retried', async () => {
+test('the history names who called `retry` with `failed: true`', async () => {
   const kind = kindOf(new Printer().job(), { history: { keepMs: 3_600_000 } });
   const { site, jobs, retry } = await ran(kind);
   await retry({ by: 'ops' });
@@ -109,7 +112,7 @@ test('the history names who retried', async () => {
   );
 });
 
-test('after `reopen`, the new key is retried', async () => {
+test('after `reopen`, `retry` with `failed: true` uses the new idempotency key', async () => {
   const printer = new Printer();
   const { site, jobs, retry } = await ran(kindOf(printer.job()));
   await site.run(jobs().reopen('j', { from: 'failed', to: 'print', accept: ['print', 'ship'] }));
@@ -117,16 +120,19 @@ test('after `reopen`, the new key is retried', async () => {
   expect(printer.calls).toEqual(['#1 1', '#2 1', '#3 1', '#3 2']);
 });
 
-test.for([false, true])('a renamed step keeps its key, rewritten: %s', async (isRewritten) => {
-  const printer = new Printer();
-  const { site, deploy, retry } = await ran(kindOf(printer.job()));
-  const names = { print: 'press' };
-  await deploy(printer.job({ key: () => 'own' }, 'press'), { states: names, actors: names });
-  for (const kind of isRewritten ? site.kinds : [])
-    await site.sim.settle(migrateAll(kind, { store: site.sim.store }));
-  await retry();
-  expect(printer.calls).toEqual(['#1 1', '#2 1', '#2 2']);
-});
+test.for([false, true])(
+  '`retry` with `failed: true` keeps the idempotency key of a renamed step (after `migrateAll`: %s)',
+  async (isRewritten) => {
+    const printer = new Printer();
+    const { site, deploy, retry } = await ran(kindOf(printer.job()));
+    const names = { print: 'press' };
+    await deploy(printer.job({ key: () => 'own' }, 'press'), { states: names, actors: names });
+    for (const kind of isRewritten ? site.kinds : [])
+      await site.sim.settle(migrateAll(kind, { store: site.sim.store }));
+    await retry();
+    expect(printer.calls).toEqual(['#1 1', '#2 1', '#2 2']);
+  },
+);
 
 test.for<[string, (printer: Printer) => AnyKind['machine'], object?]>([
   [
@@ -143,15 +149,18 @@ test.for<[string, (printer: Printer) => AnyKind['machine'], object?]>([
     'a result of `proof`; if the part is new, give it `ifPassed`',
     ({ pass }) => sequence().step('proof', pass).step('print', pass).done(),
   ],
-])('an edited sequence is refused: %s', async ([text, build, migration]) => {
-  const printer = new Printer();
-  const { deploy, expectRefusal } = await ran(kindOf(printer.job()));
-  await deploy(build(printer), migration);
-  await expectRefusal(text);
-  expect(printer.calls).toHaveLength(2);
-});
+])(
+  '`retry` with `failed: true` is refused after an incompatible edit of the sequence, with a message that contains: %s',
+  async ([text, build, migration]) => {
+    const printer = new Printer();
+    const { deploy, expectRefusal } = await ran(kindOf(printer.job()));
+    await deploy(build(printer), migration);
+    await expectRefusal(text);
+    expect(printer.calls).toHaveLength(2);
+  },
+);
 
-test('a selector that throws leaves the job failed, with its key', async () => {
+test('if the input selector throws during `retry` with `failed: true`, the job stays failed and keeps its idempotency key', async () => {
   const printer = new Printer();
   let json = '{}';
   const machine = sequence()
@@ -167,7 +176,7 @@ test('a selector that throws leaves the job failed, with its key', async () => {
   expect(printer.calls).toEqual(['#1 1', '#1 2']);
 });
 
-test('an atMostOnce call is refused, even after the option is removed', async () => {
+test('`retry` with `failed: true` is refused for an `atMostOnce` step, even after a deploy removes the option', async () => {
   const decline = () => Promise.reject(Object.assign(new Error('no'), { retryable: false }));
   const job = (atMostOnce: boolean) =>
     sequence().step('pay', decline, { mayFail: true, atMostOnce }).done();
@@ -177,18 +186,21 @@ test('an atMostOnce call is refused, even after the option is removed', async ()
   await expectRefusal('no idempotency key');
 });
 
-test.for(['cancel', 'resolve'])('a retried job that %s has given up is refused', async (way) => {
-  const printer = new Printer();
-  const { site, jobs, retry, expectRefusal } = await ran(kindOf(printer.job({ retries: 4 })));
-  await site.sim.advance(60_000);
-  await retry();
-  if (way === 'cancel') await site.run(jobs().get('j').ask({ type: 'cancel' }));
-  else await site.run(jobs().resolve('j', 'print', { error: 'printed elsewhere' }));
-  await site.sim.advance(60_000);
-  await expectRefusal(way);
-});
+test.for(['cancel', 'resolve'])(
+  '`retry` with `failed: true` is refused for a job that was given up with %s',
+  async (way) => {
+    const printer = new Printer();
+    const { site, jobs, retry, expectRefusal } = await ran(kindOf(printer.job({ retries: 4 })));
+    await site.sim.advance(60_000);
+    await retry();
+    if (way === 'cancel') await site.run(jobs().get('j').ask({ type: 'cancel' }));
+    else await site.run(jobs().resolve('j', 'print', { error: 'printed elsewhere' }));
+    await site.sim.advance(60_000);
+    await expectRefusal(way);
+  },
+);
 
-test('a failed child and its parent are refused', async () => {
+test('`retry` with `failed: true` is refused for a failed child job, and for its parent', async () => {
   const child = kindOf(new Printer().job(), { name: 'children' });
   const run = runEntity('children', { cancel: null });
   const parent = kindOf(
@@ -201,7 +213,9 @@ test('a failed child and its parent are refused', async () => {
   expect(String(await site.run(site.of(child).retry('c', { failed: true })))).toContain('parent');
 });
 
-test('a request applies once if its node dies after the write', { tags: 'slow' }, async () => {
+test('`retry` with `failed: true` applies only once if the owner dies after storing it', {
+  tags: 'slow',
+}, async () => {
   const printer = new Printer();
   let owner = '';
   const kindOn = (name: string) => {
@@ -234,7 +248,9 @@ test('a request applies once if its node dies after the write', { tags: 'slow' }
   expect(printer.calls).toEqual(['#1 1', '#1 3']);
 });
 
-test('explore finds no second key', { tags: 'slow' }, async () => {
+test('under all explored faults, `retry` with `failed: true` never calls the step with a second idempotency key', {
+  tags: 'slow',
+}, async () => {
   const machine = sequence().step('print', new Printer().print, ALWAYS).done();
   const kind = defineKind({ name: 'jobs', machine });
   let hasRetried = false;

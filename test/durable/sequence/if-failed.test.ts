@@ -52,7 +52,7 @@ class Exports {
   }
 }
 
-test('a failed run starts one job with its data and its outcome, also across a crash', async () => {
+test('`ifFailed` starts one job with the data and the outcome of a failed run, also across a crash', async () => {
   const exports = new Exports();
   const site = await exports.start(exports.notifying());
   await site.crash();
@@ -64,7 +64,7 @@ test('a failed run starts one job with its data and its outcome, also across a c
   ]);
 });
 
-test('a run that succeeds starts no job', async () => {
+test('`ifFailed` starts no job for a run that succeeds', async () => {
   const exports = new Exports();
   exports.isDown = false;
   const kind = exports.notifying();
@@ -73,7 +73,7 @@ test('a run that succeeds starts no job', async () => {
   expect(exports.notices).toEqual([]);
 });
 
-test('a step without `mayFail` halts, and `resolve` with an error then starts the job', async () => {
+test('a step without `mayFail` halts, and the `ifFailed` job starts only after `resolve` with an error', async () => {
   const exports = new Exports();
   const kind = exports.notifying({ retries: 0 }, (_, { error }) => ({ input: { error } }));
   const site = await exports.start(kind);
@@ -85,17 +85,23 @@ test('a step without `mayFail` halts, and `resolve` with an error then starts th
 test.each([
   ['the default key', {}, 2],
   ["a fixed key with `ifExists: 'keep'`", { key: 'e1', ifExists: 'keep' }, 1],
-])('with %s, a run that fails, is retried and fails again starts %j', async (_, start, count) => {
-  const exports = new Exports();
-  const kind = exports.notifying(ALWAYS, () => ({ ...start, input: { n: exports.calls.length } }));
-  const site = await exports.start(kind);
-  await site.run(site.of(kind).retry('e1', { failed: true }));
-  expect(exports.calls).toEqual(['#2', '#2']);
-  expect(exports.notices).toHaveLength(count);
-  expect(await site.letters()).toEqual([]);
-});
+])(
+  'with %s, a run that fails, is retried and fails again starts %j `ifFailed` jobs',
+  async (_, start, count) => {
+    const exports = new Exports();
+    const kind = exports.notifying(ALWAYS, () => ({
+      ...start,
+      input: { n: exports.calls.length },
+    }));
+    const site = await exports.start(kind);
+    await site.run(site.of(kind).retry('e1', { failed: true }));
+    expect(exports.calls).toEqual(['#2', '#2']);
+    expect(exports.notices).toHaveLength(count);
+    expect(await site.letters()).toEqual([]);
+  },
+);
 
-test('with a fixed key alone, a second failure with another input is a dead letter', async () => {
+test('if `ifFailed` has a fixed key and no `ifExists`, a second failure with a different input becomes a dead letter', async () => {
   const exports = new Exports();
   const kind = exports.notifying(ALWAYS, () => ({ key: 'e1', input: { n: exports.calls.length } }));
   const site = await exports.start(kind);
@@ -104,7 +110,7 @@ test('with a fixed key alone, a second failure with another input is a dead lett
   expect(await site.letters()).toEqual(['notices/e1 exists']);
 });
 
-test('a run that has received `cancel` starts no job when its last attempt fails', async () => {
+test('a run that has received `cancel` starts no `ifFailed` job when its last attempt fails', async () => {
   const exports = new Exports();
   const kind = exports.notifying({ ...ALWAYS, retries: 1, minDelayMs: 20_000, maxDelayMs: 20_000 });
   const site = await exports.start(kind);
@@ -114,7 +120,7 @@ test('a run that has received `cancel` starts no job when its last attempt fails
   expect(exports.notices).toEqual([]);
 });
 
-test('if the function throws, the run halts, and `retry` repeats the step under its key', async () => {
+test('if the `ifFailed` function throws, the run halts, and `retry` repeats the step with the same idempotency key', async () => {
   const exports = new Exports();
   const kind = exports.notifying(ALWAYS, ({ owner }) => ({ input: { to: (owner as Data).name } }));
   const site = await exports.start(kind);
@@ -154,7 +160,7 @@ test('`ifFailed` covers later parts, and each call of it starts its own job', as
   expect(exports.notices.map(({ to }) => to).sort()).toEqual(['support', 'user']);
 });
 
-test('`reopen` requires the operator to accept that the job may start again', async () => {
+test('`reopen` requires the operator to accept that the `ifFailed` job may start again', async () => {
   const exports = new Exports();
   const kind = exports.notifying();
   const site = await exports.start(kind);
@@ -165,7 +171,7 @@ test('`reopen` requires the operator to accept that the job may start again', as
   expect(exports.notices).toHaveLength(2);
 });
 
-test('wrong arguments are refused when the sequence is defined', () => {
+test('invalid arguments of `ifFailed` are refused when the sequence is defined', () => {
   const parts = new Exports().parts();
   // @ts-expect-error: the kind is missing
   expect(() => parts.ifFailed(() => ({ input: {} }))).toThrow(

@@ -24,24 +24,27 @@ async function ran(machine: AnyKind['machine']) {
 test.for([
   ['an error', corrupt, 'bad header'],
   ['a timeout', () => new Promise(() => {}), 'timed out'],
-] as const)('%s in the last attempt ends the run, and is reported', async ([, run, text]) => {
-  const { state, lastErrors } = await ran(jobOf(run));
-  const error = expect.stringContaining(text);
-  expect((await state()).output).toEqual({ outcome: 'failed', step: 'resize', error });
-  expect(lastErrors).toEqual([error]);
-});
+] as const)(
+  "with `mayFail: 'always'`, %s in the last attempt ends the job as failed, and is reported",
+  async ([, run, text]) => {
+    const { state, lastErrors } = await ran(jobOf(run));
+    const error = expect.stringContaining(text);
+    expect((await state()).output).toEqual({ outcome: 'failed', step: 'resize', error });
+    expect(lastErrors).toEqual([error]);
+  },
+);
 
 test.for([
   ['mayFail: true', { mayFail: true }],
   ['a function limit that throws', { limit: () => JSON.parse('{') }],
   ['a key that throws', { key: () => JSON.parse('{') }],
   ['an invalid group', { limit: limit('all', { perNode: 1 }), group: () => 7 }],
-] as const)('a run with %s halts', async ([, options]) => {
+] as const)('a job halts instead of ending as failed if its step has %s', async ([, options]) => {
   const { state } = await ran(jobOf(corrupt, options));
   expect(await state()).toMatchObject({ status: 'active', halted: expect.any(String) });
 });
 
-test('a failed run reaches its feed, and expires', async () => {
+test('a failed job is written to its feed, and is deleted after `forgetAfterMs`', async () => {
   const { site, kind } = await ran(jobOf(corrupt));
   const states: unknown[] = [];
   entities(site.sim.node('n1').cluster, kind).feed('ends', ({ to }) => void states.push(to));
@@ -61,7 +64,7 @@ test.for(['reopen', 'create'])('%s runs a failed job again', async (way) => {
   expect((await state()).value).toBe('done');
 });
 
-test('a step with atMostOnce refuses it', () => {
+test("a step with `atMostOnce` refuses `mayFail: 'always'`", () => {
   const once = step(corrupt, { atMostOnce: true });
   const definitions = [
     () => jobOf(corrupt, { atMostOnce: true }),
@@ -70,13 +73,15 @@ test('a step with atMostOnce refuses it', () => {
   for (const define of definitions) expect(define).toThrow("'resize' has atMostOnce");
 });
 
-test('a provided atMostOnce step halts for an unknown outcome', async () => {
+test("an `atMostOnce` step that is added with `provide` halts on an unknown outcome, despite `mayFail: 'always'`", async () => {
   const resize = step<unknown, undefined>(corrupt, { atMostOnce: true });
   const { state } = await ran(jobOf(corrupt).provide({ actors: { resize } }));
   expect(await state()).toMatchObject({ status: 'active', halted: expect.any(String) });
 });
 
-test('the last crash of a job is reported', { tags: 'slow' }, async () => {
+test("with `mayFail: 'always'`, the tenth crash ends the job as failed, and is reported", {
+  tags: 'slow',
+}, async () => {
   const { site, state, lastErrors } = await ran(
     jobOf(() => new Promise(() => {}), { timeoutMs: 60_000 }),
   );
@@ -87,7 +92,7 @@ test('the last crash of a job is reported', { tags: 'slow' }, async () => {
   expect([(await state()).value, ...lastErrors]).toEqual(['failed', expect.stringContaining('10')]);
 });
 
-test('explore finds no halt', async () => {
+test("`explore` finds no halt in a job with `mayFail: 'always'`", async () => {
   const kind = defineKind({ name: 'jobs', machine: jobOf(corrupt) });
   const { halts } = await explore(
     {

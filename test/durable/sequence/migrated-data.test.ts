@@ -1,4 +1,4 @@
-/** What a migration of the context does to the part for which a sequence waits. */
+/** How a migration of the context affects the input of the part in which a sequence is waiting. */
 import { expect, test } from 'vitest';
 import { type AnyKind, check, defineKind, migrateAll } from '../../../src/durable/index.ts';
 import { type StepArgs, sequence, step } from '../../../src/machine.ts';
@@ -48,13 +48,16 @@ async function deployWithAllNotes(
   return { inputs, notes };
 }
 
-/** The same, with only the notes on what the migrations miss. */
+/**
+ * Like `deployWithAllNotes`, but keeps only the notes about data that the migrations have not
+ * converted.
+ */
 async function deploy(...given: Parameters<typeof deployWithAllNotes>) {
   const { inputs, notes } = await deployWithAllNotes(...given);
   return { inputs, notes: notes.filter((note) => !note.includes('with a migrated')) };
 }
 
-test('check names the step and the paths whose values will change, unless `inputs` decides', async () => {
+test('`check` names a waiting step and the paths in its input that a migration will change, unless `inputs` covers the step', async () => {
   expect((await deployWithAllNotes([ofInput(inCents), linesInCents])).notes).toEqual([
     expect.stringContaining(
       'will run `pay` with a migrated `input.amount`, `input.lines[].price`: if the step expects the old values, add `inputs: { pay: (old) => old }`',
@@ -110,9 +113,12 @@ test.for<[string, object[], object]>([
     [{ inputs: { pay: (old: Refund) => ({ ...old, lines: [] }) } }, ofInput(inCents)],
     { amount: 700, lines: [] },
   ],
-])('a waiting step gets %s', async ([, migrations, input]) => {
-  expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes: [] });
-});
+])(
+  'the input of a waiting step after a migration of the context reflects %s',
+  async ([, migrations, input]) => {
+    expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes: [] });
+  },
+);
 
 const withoutLines = ({ amount }: Refund) => ({ amount: amount * 100 });
 const KEPT_LINES =
@@ -132,9 +138,12 @@ test.for<[string, object[], object, string[]]>([
     { amount: 700 },
     [],
   ],
-])('a field that leaves the context %s', async ([, migrations, input, notes]) => {
-  expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes });
-});
+])(
+  'for a waiting step, a field that a migration removes from the context %s',
+  async ([, migrations, input, notes]) => {
+    expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes });
+  },
+);
 
 const withoutPrices = ofInput((old) => ({ ...inCents(old), lines: [{}, {}] }));
 const KEPT_PRICE = KEPT_LINES.replace('`lines`', '`lines.0.price`');
@@ -159,16 +168,19 @@ test.for<[string, object[], object, string[]]>([
     { amount: 7, lines: [{ price: 3 }] },
     [],
   ],
-])('a nested field that leaves the context %s', async ([, migrations, input, notes]) => {
-  expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes });
-});
+])(
+  'for a waiting step, a nested field that a migration removes from the context %s',
+  async ([, migrations, input, notes]) => {
+    expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes });
+  },
+);
 
-test('a value that `inputs` converts is not converted again before it leaves the context', async () => {
+test("a waiting step's value is converted only once if one migration converts it in the context and the next removes it and has `inputs`", async () => {
   const removing = { ...ofInput((old) => ({ lines: old.lines })), inputs: { pay: inCents } };
   expect((await deploy([ofInput(inCents), removing])).inputs).toEqual([{ amount: 700, lines }]);
 });
 
-test('check notes a change that a later `inputs` has left out', async () => {
+test('`check` notes a change of the context that the `inputs` of a later migration does not apply', async () => {
   const pay = (old: Refund) => ({ ...old, memo: 'x' });
   expect(await deploy([ofInput(inCents), { ...linesInCents, inputs: { pay } }])).toEqual({
     inputs: [{ amount: 7, lines, memo: 'x' }],
@@ -194,7 +206,7 @@ const changingInput = (change: (refund: Refund) => void) => (call: Call) =>
     )
     .done();
 
-test('the marks that an attempt has put on its items survive their migration', async () => {
+test('fields that an attempt has added to the items of its input survive a migration of those items', async () => {
   const marking = changingInput((refund) =>
     Object.assign(refund, { lines: refund.lines.with(0, { price: 3, isSent: true }) }),
   );
@@ -204,7 +216,7 @@ test('the marks that an attempt has put on its items survive their migration', a
   });
 });
 
-test('items that an attempt has removed do not return, and check names the unmigrated list', async () => {
+test('items that an attempt has removed from its input are not restored by a migration, and `check` names the unmigrated list', async () => {
   const taking = changingInput((refund) => Object.assign(refund, { lines: refund.lines.slice(1) }));
   expect(await deploy([linesInCents], taking)).toEqual({
     inputs: [{ amount: 7, lines: [{ price: 4 }] }],
@@ -223,12 +235,15 @@ const inputs = { pay: (old: number) => old * 100 };
 test.for<[string, (old: Refund) => Refund, number, string[]]>([
   ['completes', inCents, 700, []],
   ['misses', (old) => old, 7, [OTHER_INPUT]],
-])('a migration with only `inputs` %s the change before it', async ([, pay, amount, notes]) => {
-  expect(await deploy([ofInput(inCents), { inputs: { pay } }])).toEqual({
-    inputs: [{ amount, lines }],
-    notes,
-  });
-});
+])(
+  '`check` adds a note only if `inputs` omits an earlier change of the context (here it %s that change)',
+  async ([, pay, amount, notes]) => {
+    expect(await deploy([ofInput(inCents), { inputs: { pay } }])).toEqual({
+      inputs: [{ amount, lines }],
+      notes,
+    });
+  },
+);
 
 const withItems = {
   context: (old: Context) => ({
@@ -241,13 +256,16 @@ test.for<[string, object, number[], string[]]>([
   ['misses its input', ofInput(inCents), [7], [OTHER_INPUT]],
   ['converts its input', { ...ofInput(inCents), inputs }, [700], []],
   ['changes other data', linesInCents, [7], []],
-])('check of a waiting invoke, if the migration %s', async ([, migration, ...expected]) => {
-  const build = (call: Call) =>
-    sequence<Refund>()
-      .invoke('pay', ({ amount }) => amount, step(call, LATER))
-      .done();
-  expect(Object.values(await deploy([migration], build))).toEqual(expected);
-});
+])(
+  'for a waiting `invoke`, `check` adds a note only if its input is left unconverted (the migration %s)',
+  async ([, migration, ...expected]) => {
+    const build = (call: Call) =>
+      sequence<Refund>()
+        .invoke('pay', ({ amount }) => amount, step(call, LATER))
+        .done();
+    expect(Object.values(await deploy([migration], build))).toEqual(expected);
+  },
+);
 
 test.for<[string, object, number[], string[]]>([
   ['misses all items', linesInCents, [3, 4], [OTHER_ITEMS]],
@@ -255,10 +273,13 @@ test.for<[string, object, number[], string[]]>([
   ['misses the current item', withItems, [3, 400], [OTHER_INPUT]],
   ['converts all items', { ...withItems, inputs }, [300, 400], []],
   ['changes other data', ofInput(inCents), [3, 4], []],
-])('check of a waiting each, if the migration %s', async ([, migration, ...expected]) => {
-  const build = (call: Call) =>
-    sequence<Refund>()
-      .each('pay', (refund) => refund.lines.map(({ price }) => price), call, LATER)
-      .done();
-  expect(Object.values(await deploy([migration], build))).toEqual(expected);
-});
+])(
+  'for a waiting `each`, `check` adds a note only if some item is left unconverted (the migration %s)',
+  async ([, migration, ...expected]) => {
+    const build = (call: Call) =>
+      sequence<Refund>()
+        .each('pay', (refund) => refund.lines.map(({ price }) => price), call, LATER)
+        .done();
+    expect(Object.values(await deploy([migration], build))).toEqual(expected);
+  },
+);

@@ -31,7 +31,7 @@ async function ran(machine: AnyKind['machine']) {
   return { ...(await site.snapshot(kind, 'a')), warnings };
 }
 
-test('the next part gets plain data, and the node warns once', async () => {
+test('class instances in the result of a step are converted to plain data for the next part, and the node warns once', async () => {
   const kept = { at: new Date(5), bytes: Buffer.from('a'), count: 1n };
   const row = new Row({ ...kept, prices: new Map([['a', new Set([price])]]), parse: () => {} });
   const { output, warnings } = await ran(
@@ -46,7 +46,7 @@ test('the next part gets plain data, and the node warns once', async () => {
   ]);
 });
 
-test('the outputs of each and invoke are converted', async () => {
+test('the outputs of `each` and `invoke` are also converted to plain data', async () => {
   const { context } = await ran(
     sequence()
       .each(
@@ -77,31 +77,34 @@ test.for<[string, unknown]>([
   ['save is a set whose items would become equal', new Set([price, '1.50'])],
   ['reading save threw', new Row({ toJSON: () => JSON.parse('{') })],
   ['save is an instance of a class with getters', new Response('fine')],
-])('a job halts because %s, unless nothing reads it', async ([cause, result]) => {
-  expect(await ran(saving(result).done(() => 0))).toMatchObject({
-    halted: expect.stringContaining('context.results.save'),
-    warnings: [expect.stringContaining(`cannot be stored, because ${cause}`)],
-  });
-  expect(await ran(saving(result).done())).toMatchObject({
-    value: 'done',
-    context: { results: { save: undefined } },
-    warnings: [expect.stringContaining('is dropped')],
-  });
-});
+])(
+  'an unconvertible result halts the job, or is dropped if nothing can read it (%s)',
+  async ([cause, result]) => {
+    expect(await ran(saving(result).done(() => 0))).toMatchObject({
+      halted: expect.stringContaining('context.results.save'),
+      warnings: [expect.stringContaining(`cannot be stored, because ${cause}`)],
+    });
+    expect(await ran(saving(result).done())).toMatchObject({
+      value: 'done',
+      context: { results: { save: undefined } },
+      warnings: [expect.stringContaining('is dropped')],
+    });
+  },
+);
 
 test.for<[string, unknown]>([
   ['save.sent[0] is a promise', new Cart({ loop, sent: [Promise.resolve()] })],
   ['save[1] is a Response with the status 502', [price, new Response('', { status: 502 })]],
   ['save is a function', () => {}],
   ['save is a generator', (function* () {})()],
-])('even the last part halts because %s', async ([cause, result]) => {
+])('a result halts the job even in the last part if %s', async ([cause, result]) => {
   expect(await ran(saving(result).done())).toMatchObject({
     halted: expect.stringContaining('cannot be stored'),
     warnings: [expect.stringContaining(cause)],
   });
 });
 
-test('a dropped result passes endUnless', async () => {
+test('`endUnless` does not end a job whose unstorable result was dropped', async () => {
   expect((await ran(saving(loop).endUnless('save').done())).value).toBe('done');
 });
 
@@ -110,7 +113,7 @@ test('a last result that can be stored is kept', async () => {
   expect([context.results, warnings]).toEqual([{ save: { token: 't' } }, []]);
 });
 
-test('a chart gets the instance itself', async () => {
+test('outside a sequence, onDone gets the class instance that a step returned, unconverted', async () => {
   const { context, warnings } = await ran(
     machineWith(
       { save: step(async () => price) },
@@ -126,7 +129,7 @@ test('a chart gets the instance itself', async () => {
   expect([context, warnings]).toEqual([{ isSame: true }, []]);
 });
 
-test('an instance with one of the node’s secretNames is not converted', async () => {
+test("a class instance with a field in the node's `secretNames` is not converted, and halts the job", async () => {
   const kind = defineKind({ name: 'jobs', machine: saving(new Row({ wage: 1 })).done(() => 0) });
   const sim = createSimulation({ nodes: 1, config: { secretNames: ['wage'] } });
   onTestFinished(() => sim.dispose());
@@ -136,7 +139,7 @@ test('an instance with one of the node’s secretNames is not converted', async 
   expect((await sim.settle(job.snapshot()))?.halted).toContain('context.results.save');
 });
 
-test('the names of columns halt no job', async () => {
+test('plain rows inside a class instance are converted even if their column names look like secrets', async () => {
   const row = { email: 'a@b', usage: { total_tokens: 12 } };
   const result = new Row({ rows: [{ ...row, reload: () => {} }], emptyRow: { email: null } });
   const { output } = await ran(saving(result).done(({ save }) => save));

@@ -27,7 +27,7 @@ async function failing(options: object, error: object = {}) {
   return { provider, ...(await started(machine)) };
 }
 
-test('it overrides retryAfterMs, and keeps the idempotency key', async () => {
+test('`retry` with `now: true` runs a step immediately despite `retryAfterMs`, with the same idempotency key', async () => {
   const { site, provider, now, state } = await failing({}, { retryAfterMs: 5 * HOUR });
   await site.crash();
   expect(await now()).toBe(true);
@@ -37,7 +37,7 @@ test('it overrides retryAfterMs, and keeps the idempotency key', async () => {
   expect([(await state()).value, new Set(provider.keys).size]).toEqual(['done', 1]);
 });
 
-test('the end of the old backoff starts no further attempt', async () => {
+test('after `retry` with `now: true`, the end of the original backoff starts no further attempt', async () => {
   const { site, provider, now } = await failing({ minDelayMs: 4_000, maxDelayMs: 4_000 });
   await now();
   // The old backoff would end 4 s after the first attempt, and the new one ends after 5.5 s.
@@ -45,7 +45,7 @@ test('the end of the old backoff starts no further attempt', async () => {
   expect(provider.keys).toHaveLength(2);
 });
 
-test('its attempts do not use up the retries', async () => {
+test("attempts that `retry` with `now: true` starts do not use up the step's retries", async () => {
   const { site, provider, now, state } = await failing({
     retries: 2,
     mayFail: 'always',
@@ -58,7 +58,7 @@ test('its attempts do not use up the retries', async () => {
   expect([(await state()).value, provider.keys.length]).toEqual(['failed', 6]);
 });
 
-test('the attempt waits for a paused limit, and survives a crash', async () => {
+test('an attempt that `retry` with `now: true` requests still waits for a paused limit, and survives a crash', async () => {
   const { site, provider, now, state } = await failing({ limit: limit('api', { concurrency: 1 }) });
   const all = () => limits(site.sim.node('n1').cluster);
   await site.run(all().pause('api'));
@@ -71,12 +71,12 @@ test('the attempt waits for a paused limit, and survives a crash', async () => {
   expect([(await state()).value, provider.keys.length]).toEqual(['done', 2]);
 });
 
-test('it does not shorten a sleep', async () => {
+test('`retry` with `now: true` does not shorten a `sleep`', async () => {
   const { now, state } = await started(sequence().sleep('due', HOUR).done());
   expect([await now(), (await state()).value]).toEqual([false, 'due']);
 });
 
-test('it resumes a halted job with one attempt, and the history names who did', async () => {
+test('`retry` with `now: true` resumes a halted job with one attempt, and the history names the caller', async () => {
   const { site, kind, provider, now } = await failing({ retries: 0 });
   provider.isDown = false;
   expect([await now({ by: 'ada' }), provider.keys.length]).toEqual([true, 2]);
@@ -87,27 +87,30 @@ test('it resumes a halted job with one attempt, and the history names who did', 
 test.each([
   ['the default timeout', {}],
   ['its own timeout', { timeoutMs: 5_000 }],
-])('it is refused while a call that has outlasted %s still runs', async (_, options) => {
-  const calls: ((error: Error) => void)[] = [];
-  const upload = () => new Promise((_, reject) => calls.push(reject));
-  const machine = sequence()
-    .step('upload', upload, { ...HOURLY, ...options })
-    .done();
-  const { site, now, state } = await started(machine);
-  await site.sim.advance(65_000);
-  const before = await state();
-  expect(await now({ resetAttempts: true })).toMatchObject({
-    reason: 'unexpected',
-    delivered: 'no',
-    message: expect.stringContaining('the step "upload" has timed out and is still running'),
-  });
-  expect([await state(), calls.length]).toEqual([before, 1]);
-  calls[0]?.(new Error('connection reset'));
-  await site.sim.advance(10);
-  expect([await now(), calls.length]).toEqual([true, 2]);
-});
+])(
+  '`retry` with `now: true` is refused while a call that has outlasted %s is still running',
+  async (_, options) => {
+    const calls: ((error: Error) => void)[] = [];
+    const upload = () => new Promise((_, reject) => calls.push(reject));
+    const machine = sequence()
+      .step('upload', upload, { ...HOURLY, ...options })
+      .done();
+    const { site, now, state } = await started(machine);
+    await site.sim.advance(65_000);
+    const before = await state();
+    expect(await now({ resetAttempts: true })).toMatchObject({
+      reason: 'unexpected',
+      delivered: 'no',
+      message: expect.stringContaining('the step "upload" has timed out and is still running'),
+    });
+    expect([await state(), calls.length]).toEqual([before, 1]);
+    calls[0]?.(new Error('connection reset'));
+    await site.sim.advance(10);
+    expect([await now(), calls.length]).toEqual([true, 2]);
+  },
+);
 
-test('it ends the backoffs of all parallel steps of a chart', async () => {
+test('`retry` with `now: true` ends the backoffs of all parallel steps of a machine', async () => {
   const calls: string[] = [];
   const send = step(({ input }: StepArgs<string>) => {
     calls.push(input);
@@ -124,7 +127,7 @@ test.each([
   [{ restart: true }, 'now cannot be combined'],
   [{ outputs: 'use' }, 'now cannot be combined'],
   [{ event: { type: 'cancel' } }, 'now cannot be combined'],
-])('the options %j are refused, and change nothing', async (options, text) => {
+])('`retry` with `now` refuses the options %j, and changes nothing', async (options, text) => {
   const { provider, now } = await failing({});
   const message = expect.stringContaining(text);
   expect(await now(options)).toMatchObject({ name: 'InvalidEntityOptionError', message });

@@ -64,7 +64,7 @@ test.for([
   [false, 'ended'],
   [0, 'done'],
   ['', 'done'],
-])('endUnless after %j gives %s', async ([value, outcome]) => {
+])('`endUnless` after a result of %j gives the outcome %s', async ([value, outcome]) => {
   const machine = sequence()
     .step('found', () => value)
     .endUnless('found')
@@ -89,7 +89,7 @@ test('a snapshot of plain XState continues after JSON has dropped its undefined 
   expect(await toPromise(restored)).toEqual({ outcome: 'done', value: [undefined, 2] });
 });
 
-describe('a failure', () => {
+describe('a failure in a sequence', () => {
   test('halts the entity, until an operator resolves it', async () => {
     const { site, jobs, state } = await created(
       sequence().step('pay', refuse).step('ship', refuse).done(),
@@ -151,13 +151,16 @@ describe('a failure', () => {
       first.sleep('until', () => new Date('soon')),
       "sleep('until') needs milliseconds or a valid Date",
     ],
-  ] as const)('of wrong data says what to do (%#)', async ([parts, text]) => {
-    const { state } = await created(parts.done());
-    expect((await state()).halted).toContain(text);
-  });
+  ] as const)(
+    'that is caused by invalid items or an invalid date halts with a message that says what to do (case %#)',
+    async ([parts, text]) => {
+      const { state } = await created(parts.done());
+      expect((await state()).halted).toContain(text);
+    },
+  );
 });
 
-test('a repair that halts again on an atMostOnce step says that it is not stored', async () => {
+test('a `repair` that would halt again on an `atMostOnce` step is rejected, and is not stored', async () => {
   const machine = sequence<{ n: number }>().step('pay', refuse, { atMostOnce: true }).done();
   const kind = defineKind({ name: 'jobs', machine, history: { keepMs: 86_400_000 } });
   const site = await KindSite.start([kind]);
@@ -167,7 +170,7 @@ test('a repair that halts again on an atMostOnce step says that it is not stored
   expect((await site.snapshot(kind, 'j')).context).toMatchObject({ input: { n: 1 } });
 });
 
-describe('cancel', () => {
+describe('`cancel` of a sequence', () => {
   test.for([
     [
       'a step with a successor',
@@ -249,12 +252,15 @@ test.for<[string, unknown[], string]>([
   ['sleep', ['b', '1d'], 'takes milliseconds'],
   ['sleep', ['b', 1, { ifpassed: undefined }], 'ifPassed'],
   ['endUnless', ['b'], 'must directly follow'],
-])('%s is refused at once (%#)', ([method, args, text]) => {
-  const call = () => Reflect.get(sequence().step('a', nothing), method)(...args);
-  expect(call).toThrow(
-    expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(text) }),
-  );
-});
+])(
+  'the sequence method `%s` refuses invalid arguments immediately (case %#)',
+  ([method, args, text]) => {
+    const call = () => Reflect.get(sequence().step('a', nothing), method)(...args);
+    expect(call).toThrow(
+      expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(text) }),
+    );
+  },
+);
 
 test('a sequence without done(), and an input that is no object, are refused', async () => {
   const parts = sequence().step('a', nothing);
@@ -266,7 +272,7 @@ test('a sequence without done(), and an input that is no object, are refused', a
   );
 });
 
-test('a fake replaces the steps of one name in several kinds', async () => {
+test('in `testEntities`, one fake replaces all steps of that name in several kinds', async () => {
   const mails = defineKind({
     name: 'mails',
     machine: sequence<{ to: string }>().step('run', nothing).done(),

@@ -1,4 +1,7 @@
-/** The trace of a job, as the operators' tools get it from a node. */
+/**
+ * The trace of a job: its creation time, its cancellation and its failed steps, as operators' tools
+ * get them from a node.
+ */
 import { expect, test } from 'vitest';
 import { JobTracer } from '../../../src/durable/executor/logic/job-tracer.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
@@ -60,7 +63,7 @@ test('a finished job keeps the attempts, key and last error of each step that ha
   expect(JSON.stringify(await site.snapshot(kind, 'j'))).not.toMatch(/luck|createdAt/);
 });
 
-test('an attempt that halts the job counts, also after a migration and a retry', async () => {
+test('the trace counts an attempt that halts the job, and keeps counting after a migration and retries', async () => {
   const machine = jobOf(failsUntil(3), { retries: 0 });
   const { site, jobs, trace } = await started(machine);
   expect((await trace())?.steps).toMatchObject([{ attempts: 1, failedAttempt: 1 }]);
@@ -83,7 +86,7 @@ test('a resolved halt stays in the trace', async () => {
   expect((await trace())?.steps).toMatchObject([{ error: 'TypeError: no luck in attempt 1' }]);
 });
 
-test('an attempt that a crash has interrupted counts, and has no frame', async () => {
+test('the trace counts an attempt that a crash has interrupted, without a stack frame', async () => {
   const hangsOnce = ({ attempt }: StepArgs<unknown>) => attempt > 1 || new Promise(() => {});
   const { site, trace } = await started(jobOf(hangsOnce, {}));
   await site.crash();
@@ -106,7 +109,7 @@ test('retry with failed continues the trace, and a new run starts an empty one',
   expect((await trace())?.createdAt).toBeGreaterThan(first?.createdAt ?? 0);
 });
 
-test('the first cancel is kept, until another one ends the job', async () => {
+test('the trace names the sender of the first `cancel`, unless a later `cancel` ends the job', async () => {
   const { site, jobs, trace } = await started(jobOf(failsUntil(9), HOURLY));
   const senders = [];
   for (const [by, abort] of Object.entries({ ada: false, bob: false, cy: true, dan: true })) {
@@ -116,7 +119,7 @@ test('the first cancel is kept, until another one ends the job', async () => {
   expect(senders).toEqual(['ada', 'ada', 'cy', 'cy']);
 });
 
-test('it holds the last five steps, and counts the earlier ones', async () => {
+test('the trace keeps the last five failed steps, and counts the earlier ones', async () => {
   const machine = sequence()
     .each('send', () => [1, 2, 3, 4, 5, 6, 7], failsUntil(2), QUICK)
     .done();
@@ -124,7 +127,7 @@ test('it holds the last five steps, and counts the earlier ones', async () => {
   expect([steps.map(({ key }) => key.slice(-2)).join(''), earlier]).toEqual(['#3#4#5#6#7', 2]);
 });
 
-test('a long secret that only the input of the step has is hidden before the error is cut', async () => {
+test("a long secret from a step's input is hidden in the traced error before the error is truncated", async () => {
   const send = ({ input, attempt }: StepArgs<{ token: string }>) => {
     if (attempt === 1) throw new Error(`${input.token} is refused for ada@example.com`);
   };
@@ -141,7 +144,7 @@ function tracedError(message: string, secrets: readonly string[]) {
   return tracer.trace.steps[0]?.error;
 }
 
-test('an error that quotes 20,000 secrets is traced with its start', () => {
+test('an error that quotes 20,000 secrets is traced in truncated form, with the secrets hidden', () => {
   const secrets = Array.from({ length: 20_000 }, (_, index) => `account-${index}-of-ada`);
   const expected = `Error: ${'[hidden], '.repeat(49)}...`;
   expect(tracedError(secrets.join(', '), secrets)).toBe(expected);
@@ -178,7 +181,7 @@ function tracedWith(error: unknown) {
   return tracer.trace.steps[0];
 }
 
-test('the frame is the first one outside Node.js, node_modules and the message', () => {
+test("the traced stack frame is the first one that is not in Node.js, in node_modules or in the error's message", () => {
   const message = 'remote error\n    at handler (/srv/remote.js:1:1)';
   const frames = [
     'new Promise (<anonymous>)',
@@ -218,21 +221,24 @@ function addedBytes(jobTrace: JobTrace): number {
   return bytes.length - without;
 }
 
-test('a job without a failure or a cancel stores 11 more bytes', () => {
+test('the trace of a job without a failure or a cancel adds 11 bytes to its record', () => {
   expect(addedBytes({ ...UNKNOWN_TRACE, createdAt: DATE })).toBe(11);
 });
 
-test.each([1, 30, 60, 5_000])('with strings of %i characters, it stays within 2 kB', (length) => {
-  const tracer = new JobTracer({ ...UNKNOWN_TRACE, createdAt: DATE }, isSecretName);
-  const text = '😀'.repeat(length);
-  const error = { message: text, stack: `Error\n    at ${text}:1:1` };
-  tracer.cancelled(DATE, text);
-  for (let index = 0; index < 9; index += 1) {
-    tracer.failed({ step: text, key: index + text, attempt: 100_000, error }, DATE, []);
-    expect(addedBytes(tracer.trace)).toBeLessThanOrEqual(2_048);
-    expect(tracer.trace.steps.at(-1)?.key).toMatch(new RegExp(`^${index}`));
-  }
-});
+test.each([1, 30, 60, 5_000])(
+  'a trace stays within 2 kB when its strings have %i characters',
+  (length) => {
+    const tracer = new JobTracer({ ...UNKNOWN_TRACE, createdAt: DATE }, isSecretName);
+    const text = '😀'.repeat(length);
+    const error = { message: text, stack: `Error\n    at ${text}:1:1` };
+    tracer.cancelled(DATE, text);
+    for (let index = 0; index < 9; index += 1) {
+      tracer.failed({ step: text, key: index + text, attempt: 100_000, error }, DATE, []);
+      expect(addedBytes(tracer.trace)).toBeLessThanOrEqual(2_048);
+      expect(tracer.trace.steps.at(-1)?.key).toMatch(new RegExp(`^${index}`));
+    }
+  },
+);
 
 test('a secret of the job is hidden in the idempotency key that a trace shows', async () => {
   const machine = jobOf(failsUntil(2), { ...QUICK, key: () => 'welcome-ann@example.com' });
@@ -240,7 +246,7 @@ test('a secret of the job is hidden in the idempotency key that a trace shows', 
   expect((await trace())?.steps.map(({ key }) => key)).toEqual(['welcome-[hidden]']);
 });
 
-test('the attempt that succeeds after a halt on the first one is counted', async () => {
+test('the trace counts the successful attempt that follows a halt on the first one', async () => {
   const { site, jobs, trace } = await started(jobOf(failsUntil(2), { retries: 0 }));
   await site.run(jobs().retry('j'));
   expect((await trace())?.steps).toMatchObject([{ attempts: 2, failedAttempt: 1 }]);

@@ -3,7 +3,7 @@ import { defineKind } from '../../../src/durable/index.ts';
 import { sequence } from '../../../src/machine.ts';
 import { KindSite } from '../entities/kind-site.ts';
 
-test('a result that hides a field of the input is reported once, and still wins', async () => {
+test('a step result with the name of an input field is reported once, and takes precedence over that field', async () => {
   const machine = sequence()
     .step('user', () => 'Ada')
     .done(({ user }) => user);
@@ -16,7 +16,9 @@ test('a result that hides a field of the input is reported once, and still wins'
   expect((await site.snapshot(kind, 'b')).output.value).toBe('Ada');
 });
 
-test('a start of over 10,000 items is reported', { tags: 'slow' }, async () => {
+test('a `start` part that creates over 10,000 entities causes a warning', {
+  tags: 'slow',
+}, async () => {
   const machine = sequence<{ length: number }>()
     .start('all', 'mails', ({ length }) => Array.from({ length }, () => ({ input: {} })))
     .done();

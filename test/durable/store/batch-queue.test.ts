@@ -55,7 +55,7 @@ describe('a batch queue', () => {
     expect(await later).toBe('c');
   });
 
-  test('has as many statements in flight as its width', async () => {
+  test('has at most `concurrency` statements in flight', async () => {
     const { clock, batches, queue } = newQueue(2);
     for (const item of ['a', 'b', 'c']) {
       void queue.add(item);
@@ -75,7 +75,7 @@ describe('a batch queue', () => {
     expect(batches.map(({ items }) => items)).toEqual([['a'], ['b', 'c']]);
   });
 
-  test('sends many items before the end of their tick while a statement may start', async () => {
+  test('sends a batch before the end of the tick once it has `earlyBatch` items, if a connection is free', async () => {
     const { clock, batches, queue } = newQueue(2, 0, 3);
     const sizes = () => batches.map(({ items }) => items.length);
     for (let index = 0; index < 8; index += 1) void queue.add(`${index}`);
@@ -98,7 +98,7 @@ describe('a batch queue', () => {
     expect(large.batches.map(({ items }) => items.length)).toEqual([8, 8, 1]);
   });
 
-  test('puts at most 10,000 rows into a statement, and more than 2,000 of one item alone', () => {
+  test('puts at most 10,000 rows into a statement, and sends an item with more than 2,000 rows alone', () => {
     const { clock, batches, queue } = newQueue(3);
     for (const rows of [2_000, 2_001, 2_000, 2_000, 2_000, 2_000, 1])
       void queue.add(`${rows} rows`);
@@ -152,7 +152,7 @@ describe('a batch queue', () => {
     expect((await small).join('')).toBe('abcdefgh');
   });
 
-  test('keeps an item that has waited long behind a refused one', async () => {
+  test('still sends an item that has waited long behind one that the store refused', async () => {
     const { clock, batches, queue } = newQueue();
     const bad = Promise.allSettled([queue.add('X')]);
     clock.settle();
@@ -165,7 +165,7 @@ describe('a batch queue', () => {
     expect(await good).toBe('a');
   });
 
-  test('refuses more than 10,000 items and 64 MB at once', async () => {
+  test('immediately refuses an item if more than 10,000 items or 64 MB would be waiting', async () => {
     const many = newQueue();
     for (let index = 0; index < 10_000; index += 1) void many.queue.add('x');
     const refused = { reason: 'overloaded', outcome: 'undone' };
@@ -229,32 +229,35 @@ describe('a batch queue', () => {
   test.each([
     ['the store refuses', new StoreError('test', 'refused', 'undone')],
     ['cannot be encoded', new RangeError('out of range')],
-  ])('finds the item that %s, and stores the others', async (_, error) => {
-    const clock = new TestClock();
-    const sent: string[] = [];
-    const queue = new BatchQueue<string, string>({
-      store: 'test',
-      clock,
-      concurrency: 1,
-      maxBatch: 500,
-      bytesOf: () => 0,
-      run: (items) => {
-        sent.push(items.join(''));
-        if (items.includes('X')) throw error;
-        return Promise.resolve(items);
-      },
-    });
-    const answers = Promise.allSettled([...'abcdXfgh'].map((item) => queue.add(item)));
-    clock.settle();
-    const stored = (value: string) => ({ status: 'fulfilled', value });
-    const expected = [...'abcdXfgh'].map((item) =>
-      item === 'X' ? outcome('refused') : stored(item),
-    );
-    expect(await answers).toEqual(expected);
-    expect(sent).toEqual(['abcdXfgh', 'abcd', 'Xfgh', 'Xf', 'X', 'f', 'gh']);
-  });
+  ])(
+    'bisects a failed batch to find the bad item, and stores the others (the item: %s)',
+    async (_, error) => {
+      const clock = new TestClock();
+      const sent: string[] = [];
+      const queue = new BatchQueue<string, string>({
+        store: 'test',
+        clock,
+        concurrency: 1,
+        maxBatch: 500,
+        bytesOf: () => 0,
+        run: (items) => {
+          sent.push(items.join(''));
+          if (items.includes('X')) throw error;
+          return Promise.resolve(items);
+        },
+      });
+      const answers = Promise.allSettled([...'abcdXfgh'].map((item) => queue.add(item)));
+      clock.settle();
+      const stored = (value: string) => ({ status: 'fulfilled', value });
+      const expected = [...'abcdXfgh'].map((item) =>
+        item === 'X' ? outcome('refused') : stored(item),
+      );
+      expect(await answers).toEqual(expected);
+      expect(sent).toEqual(['abcdXfgh', 'abcd', 'Xfgh', 'Xf', 'X', 'f', 'gh']);
+    },
+  );
 
-  test('retries nothing that fails for another reason', async () => {
+  test('does not retry or bisect a batch that has timed out', async () => {
     const { clock, batches, queue } = newQueue();
     const answers = Promise.allSettled([queue.add('a'), queue.add('b')]);
     clock.settle();

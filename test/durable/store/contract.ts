@@ -1,4 +1,4 @@
-/** What every store of entities does. */
+/** The tests that every store of entities must pass. */
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import {
   type DueEntity,
@@ -107,7 +107,7 @@ export function storeContract(
     return session;
   }
 
-  /** A cluster that no other test knows, and one session of it. */
+  /** Opens a session in a new cluster that no other test uses. */
   async function session(): Promise<StoreSession> {
     cluster = `${newId()}`;
     return opened(cluster);
@@ -139,7 +139,7 @@ export function storeContract(
       });
     });
 
-    test('restores a lost entry with its rank, and puts new ones behind it', async () => {
+    test('restores a lost entry with its original `since`, and orders new entries after it', async () => {
       const on = await session();
       await on.enlist({ ...entry, uid: 'a', since: 2 ** 50, founded: 7 });
       await on.enlist({ ...entry, uid: 'b' });
@@ -147,7 +147,7 @@ export function storeContract(
       expect(await on.nodes()).toMatchObject([{ uid: 'b', since: 2 ** 50 + 1 }]);
     });
 
-    test('keeps clusters apart', async () => {
+    test('is separate for each cluster', async () => {
       await (await session()).enlist({ ...entry, uid: 'a' });
       expect(await (await session()).nodes()).toEqual([]);
     });
@@ -159,7 +159,7 @@ export function storeContract(
     return life;
   }
 
-  /** A lease that owns all shards. */
+  /** Creates a lease that owns all shards. */
   async function owner(on: StoreSession): Promise<LeaseId> {
     const life = await join(on);
     expect(await on.claim(life, await on.shards())).toHaveLength(SHARDS);
@@ -188,14 +188,14 @@ export function storeContract(
     return { on, life, read, write, send, bodies, refuse };
   }
 
-  describe('records', () => {
+  describe('a scan of records', () => {
     async function pages(kind = KIND) {
       const all: (readonly ScannedRecord[])[] = [];
       for await (const page of store.records?.(cluster, kind, systemClock) ?? []) all.push(page);
       return all;
     }
 
-    test('come in key order, without forgotten ones and those of others', async () => {
+    test('returns them in key order, without forgotten ones and those of other kinds or clusters', async () => {
       await (await post()).write('of another cluster');
       const { write } = await post();
       for (const key of ['😀', 'b', '\uffee', 'B', 'gone']) await write(key, { body: text(key) });
@@ -205,7 +205,7 @@ export function storeContract(
       expect(await pages('others')).toEqual([]);
     });
 
-    test('name their clusters, unless all of a cluster are forgotten', async () => {
+    test('`clustersWith` lists the clusters that have records of a kind, ignoring forgotten ones', async () => {
       const clustersOf = (kind: string) => store.clustersWith?.(kind, systemClock);
       await (await post()).write('kept');
       const first = cluster;
@@ -217,7 +217,7 @@ export function storeContract(
       expect(await clustersOf('a kind without records')).toEqual([]);
     });
 
-    test('a page ends at 200 records, or with the one that passes 4 MiB', async () => {
+    test('ends a page at 200 records, or with the record that takes it beyond 4 MiB', async () => {
       const { on, life, write } = await post();
       const keys = Array.from({ length: 201 }, (_, n) => `a${n}`);
       await Promise.all(keys.map((key) => on.write(newRecord(life, key))));
@@ -228,7 +228,7 @@ export function storeContract(
 
   describe('leases', () => {
     test.each([0.5, 1_000_000.25, 2 ** 52 + 1, -3])(
-      'the served version %d comes back exactly',
+      'a lease returns the version %d of a served kind exactly as it was stored',
       async (version) => {
         const on = await session();
         await on.join(7, 'a', [{ kind: KIND, version }], 1);
@@ -264,7 +264,7 @@ export function storeContract(
       expect(await on.end(a, 2)).toBe(true);
     });
 
-    test('end against renew: exactly one of them wins', async () => {
+    test('if `end` and `renew` of a lease race, exactly one of them succeeds', async () => {
       const on = await session();
       const other = await opened(cluster);
       for (let round = 0; round < 20; round += 1) {
@@ -331,7 +331,7 @@ export function storeContract(
       expect(rows.filter(({ life }) => life === b)).toHaveLength(ofB.length);
     });
 
-    test('claim against renew: a shard whose lease is renewed is not taken', async () => {
+    test('if `claim` and `renew` race, the shards of the renewed lease are not taken', async () => {
       const on = await session();
       const a = await owner(on);
       const b = await join(on, 'b');
@@ -363,7 +363,7 @@ export function storeContract(
       expect(await on.give(b, [shard])).toEqual([]);
     });
 
-    test('a shard is marked from its first claim on', async () => {
+    test('a shard has `isMarked` from its first claim on, whoever owns it later', async () => {
       const on = await session();
       const [a, b] = [await join(on, 'a'), await join(on, 'b')];
       const marked = async () =>
@@ -382,7 +382,7 @@ export function storeContract(
   });
 
   describe('records', () => {
-    test('a record is loaded, and then confirmed without its body', async () => {
+    test("a read returns the record's body, but omits it if the caller already has the current tag", async () => {
       const on = await session();
       const life = await owner(on);
       const missing = { isMine: true, tag: null, body: null, columns: null, once: [], inbox: [] };
@@ -400,7 +400,7 @@ export function storeContract(
       expect(plain((await on.read(load(life, 'a', { was: 5 }))).body)).toBe('first');
     });
 
-    test('a late write of the same owner changes nothing', async () => {
+    test('a late write with an outdated tag changes nothing, even from the same owner', async () => {
       const on = await session();
       const life = await owner(on);
       const first = newRecord(life, 'a');
@@ -414,7 +414,7 @@ export function storeContract(
       expect([tag, plain(body)]).toEqual([next.tag, 'next']);
     });
 
-    test('of two writes on the same state one is stored', async () => {
+    test('of two concurrent writes that expect the same tag, exactly one is stored', async () => {
       const on = await session();
       const other = await opened(cluster);
       const life = await owner(on);
@@ -460,7 +460,7 @@ export function storeContract(
       expect((await on.read(load(life, 'a'))).tag).toBeNull();
     });
 
-    test('a forgotten entity is recreated with the tag of its row, and then not cleaned up', async () => {
+    test("a forgotten entity can be re-created by a write that expects its tombstone's tag, and is then not cleaned up", async () => {
       const on = await session();
       const life = await owner(on);
       const forget = newRecord(life, 'a', { body: null });
@@ -545,7 +545,7 @@ export function storeContract(
   });
 
   describe('columns and sizes', () => {
-    test('the columns come with the body, and not with a confirmation', async () => {
+    test('a read returns the columns together with the body, but not if it only confirms the tag', async () => {
       const { on, life, read } = await post();
       const columns = {
         state: 'paid',
@@ -594,16 +594,19 @@ export function storeContract(
         'a message has 67108865 bytes',
         () => ({ sent: [newMessage('a', '', { body: new Uint8Array(64 * MIB + 1) })] }),
       ],
-    ])('a write is refused alone: %s', async (problem, changes) => {
-      const { on, life } = await post();
-      const [good, bad] = await Promise.allSettled([
-        on.write(newRecord(life, 'good')),
-        on.write(newRecord(life, 'bad', changes())),
-      ]);
-      expect(good).toEqual({ status: 'fulfilled', value: true });
-      const message = expect.stringContaining(problem);
-      expect(bad).toMatchObject({ reason: { reason: 'refused', outcome: 'undone', message } });
-    });
+    ])(
+      'an invalid write is refused without affecting others in its batch: %s',
+      async (problem, changes) => {
+        const { on, life } = await post();
+        const [good, bad] = await Promise.allSettled([
+          on.write(newRecord(life, 'good')),
+          on.write(newRecord(life, 'bad', changes())),
+        ]);
+        expect(good).toEqual({ status: 'fulfilled', value: true });
+        const message = expect.stringContaining(problem);
+        expect(bad).toMatchObject({ reason: { reason: 'refused', outcome: 'undone', message } });
+      },
+    );
 
     test('a record of 20 MiB is stored and read beside small ones', {
       tags: sizeTags,
@@ -658,14 +661,14 @@ export function storeContract(
       expect(await bodies('a', { kind: 'others' })).toEqual(['far']);
     });
 
-    test('messages come with a confirmation, too', async () => {
+    test('a read that only confirms the tag also returns the waiting messages', async () => {
       const { on, life, bodies } = await post();
       const record = newRecord(life, 'a', { sent: [newMessage('a', 'to itself')] });
       await on.write(record);
       expect(await bodies('a', { was: record.tag })).toEqual(['to itself']);
     });
 
-    test('an id is not used again when the inbox has been empty', async () => {
+    test('a message id is not reused after the inbox has been empty', async () => {
       const { read, write, send } = await post();
       await send([newMessage('a', '1')]);
       const ran = (await read('a')).inbox.map(({ id }) => id);
@@ -716,7 +719,7 @@ export function storeContract(
       ]);
     });
 
-    test('a write that is not stored changes no message, beside one that is', async () => {
+    test('a rejected write changes no message, even in a batch with a write that is stored', async () => {
       const { on, life, read, write, send, bodies, refuse } = await post();
       await send([newMessage('a', 'dead')]);
       await refuse('a');
@@ -746,7 +749,7 @@ export function storeContract(
       expect(plain((await read('a', { once: ['x'] })).once[0]?.answer)).toBe('kept');
     });
 
-    test('a message for no entity is no dead letter when the entity has begun meanwhile', async () => {
+    test('a message that was refused for a missing entity does not become a dead letter if the entity has been created meanwhile', async () => {
       const { on, life, read, write, send, bodies } = await post();
       await send([newMessage('a', 'early')]);
       const refused = (await read('a')).inbox.map(({ id }) => refusal(id));
@@ -809,9 +812,9 @@ export function storeContract(
     });
   });
 
-  describe('the poll', () => {
+  describe('the poll of the inbox', () => {
     test.each([1, 2, 99])(
-      'finds each key in the shards of this node, %d steps a page',
+      'finds each waiting key in the shards of this node, with a page limit of %d',
       async (limit) => {
         const { on, send } = await post();
         const places = [
@@ -835,7 +838,7 @@ export function storeContract(
       },
     );
 
-    test('takes one step for a key, and one for a shard of another node', async () => {
+    test('counts each key once against its limit, and each shard of another node once', async () => {
       const { on, send } = await post();
       const far = Array.from({ length: 50 }, (_, index) =>
         newMessage(`${index}`, 'm', { shard: 1 }),
@@ -870,7 +873,7 @@ export function storeContract(
       ]);
     });
 
-    test('parked messages leave the frequent poll, and are read as before', async () => {
+    test('lists parked messages separately from the others, while a read still returns both', async () => {
       const { on, send, bodies } = await post();
       const kinds = async () =>
         (await on.waitingKinds()).map(({ kind, isParked }) => `${kind} ${isParked}`).sort();
@@ -894,7 +897,7 @@ export function storeContract(
       expect(await bodies('a')).toEqual(['1', '2', '3']);
     });
 
-    test('a call parks 1,000 messages at most', async () => {
+    test('`park` parks at most 1,000 messages in one call', async () => {
       const { on, send } = await post();
       await send(['a', 'b'].flatMap((key) => Array(600).fill(newMessage(key, 'm'))));
       const places = ['a', 'b'].map((key) => ({ shard: SHARD, key }));
@@ -948,7 +951,7 @@ export function storeContract(
       expect(await page(9, { key: 'a', after })).toEqual(['1']);
     });
 
-    test('are resent intact, once and in order, with the `once` of a user', async () => {
+    test('are resent intact, once and in order, and keep the `once` key that a user gave', async () => {
       const { on, read, send, refuse } = await post();
       await send([newMessage('a', '1', { once: '=x' }), newMessage('a', '2', { once: 'old/1' })]);
       const row = { shard: -1, key: 'a', once: 'y', body: null, event: '{"type":"pay"}' };
@@ -1054,7 +1057,7 @@ export function storeContract(
       expect((await on.deadLetters(KIND, 9)).map(({ error }) => error.length)).toEqual([10_000]);
     });
 
-    test('a call cleans 1,000 rows of each table at most', async () => {
+    test('`clean` deletes at most 1,000 rows of each table in one call', async () => {
       const { on, life, write, send, refuse } = await post();
       await send(Array(1_100).fill(newMessage('a', 'm')));
       await refuse('a');
@@ -1069,7 +1072,7 @@ export function storeContract(
     });
   });
 
-  describe('erasing', () => {
+  describe('a write that erases an entity', () => {
     test('empties the receipts and removes the dead letters of all generations of a key', async () => {
       const { on, read, write, send, refuse } = await post();
       const answer = (id: string) => [{ id, print: 'p', answer: text('secret'), until: 9 }];
@@ -1093,7 +1096,7 @@ export function storeContract(
       expect((await on.deadLetters(KIND, 9)).map(({ body }) => plain(body))).toEqual(['neighbour']);
     });
 
-    test('leaves receipts beyond 1,000 to `clean`, which spares the next generation', async () => {
+    test('leaves receipts beyond the first 1,000 to `clean`, which does not touch those of a re-created entity', async () => {
       const { on, read, write, send, refuse } = await post();
       await send(Array(1_200).fill(newMessage('a', 'm')));
       await refuse('a');
@@ -1116,7 +1119,7 @@ export function storeContract(
     });
   });
 
-  describe('histories', () => {
+  describe('the history in a store', () => {
     const PAGE = { kind: KIND, key: 'o', after: 0, since: 0, limit: 1_000, maxBytes: MIB };
     const steps = (first: number, count: number, body = 'step') =>
       Array.from({ length: count }, (_, n) => ({
@@ -1127,7 +1130,7 @@ export function storeContract(
     const numbers = async (on: StoreSession, changes = {}) =>
       (await on.history({ ...PAGE, ...changes })).map(({ seq }) => seq);
 
-    test('has the transitions of stored writes only, in pages', async () => {
+    test('contains only the transitions of stored writes, and is read in pages', async () => {
       const { on, life, write } = await post();
       await write('o', { history: steps(1, 3) });
       await write('other', { history: steps(1, 9) });
@@ -1151,7 +1154,7 @@ export function storeContract(
       expect(await numbers(on, { key: 'none' })).toEqual([]);
     });
 
-    test('shows only the current generation of a key, and erases the earlier one', async () => {
+    test('shows only the entries of a re-created entity, while `clean` removes those of the erased one', async () => {
       const { on, write } = await post();
       await write('o', { history: steps(1, 1_005) });
       await write('o', { body: null, erases: BORN });
@@ -1164,7 +1167,7 @@ export function storeContract(
       expect(await numbers(on)).toEqual([]);
     });
 
-    test('erases all dead letters of a key at once, and spares later ones', async () => {
+    test('loses all dead letters of a key as soon as the key is erased, but not those that come later', async () => {
       const { on, write, refuse } = await post();
       const send = (count: number) =>
         write('s', { sent: Array.from({ length: count }, () => newMessage('o', 'm')) });
@@ -1180,7 +1183,7 @@ export function storeContract(
       expect((await on.deadLetters(KIND, 100)).map(({ at }) => at)).toEqual([6_000, 6_000]);
     });
 
-    test('erases the transitions of expired entities, and spares the current one', async () => {
+    test('loses the entries of earlier expired entities when their key is erased, but not those of the current entity', async () => {
       const { on, write } = await post();
       for (const born of [6, 8])
         await write('o', { columns: newColumns({ born }), history: steps(1, 1_005) });
@@ -1191,7 +1194,7 @@ export function storeContract(
       expect(await numbers(on)).toEqual([1, 2]);
     });
 
-    test('erases only the history of an expired entity, however long it is', async () => {
+    test('loses all entries of an entity with `erasesHistory`, however many, while its receipts and dead letters stay', async () => {
       const { on, read, write, send, refuse } = await post();
       const once = [{ id: 'pay', print: 'p', answer: text('paid'), until: 9 }];
       await write('other', { history: steps(1, 2) });
@@ -1209,7 +1212,7 @@ export function storeContract(
       expect(await numbers(on)).toEqual([]);
     });
 
-    test('removes old transitions by the latest retention of their kind, in batches', async () => {
+    test('loses old entries in batches, according to the latest retention of their kind', async () => {
       const { on, write } = await post();
       await write('o', { history: steps(1, 1_005) });
       await on.keepHistory('another kind', 1);
@@ -1221,7 +1224,7 @@ export function storeContract(
       expect(await numbers(on)).toEqual([1_004, 1_005]);
     });
 
-    test('counts the expired transitions and dead letters of each kind', async () => {
+    test('is counted by `clean`, which reports the expired transitions and dead letters of each kind', async () => {
       const { on, write, send, refuse } = await post();
       await write('o', { history: steps(1, 3) });
       await send([newMessage('o', 'a'), newMessage('o', 'b')]);
@@ -1234,7 +1237,7 @@ export function storeContract(
       expect(sums).toEqual({ 'orders history': 3, 'orders deadLetters': 2 });
     });
 
-    test('swaps the retention of a kind together with that of its history', async () => {
+    test('has its retention replaced by compare-and-swap, together with the retention of its kind', async () => {
       const { on, write } = await post();
       await write('o', { history: steps(1, 3) });
       const rows = async () => (await on.readRetention([KIND, 'zöe'])).rows;
@@ -1254,7 +1257,7 @@ export function storeContract(
       expect(await on.clean(5_002)).toBe(1);
     });
 
-    test('reads its time, and an ended lease for as long as that owns a shard', async () => {
+    test("has a `readRetention` that returns the store's time and the leases, including an ended one that still owns a shard", async () => {
       const on = await session();
       const [owner, idle, next] = [newId(), newId(), newId()];
       const serves = [{ kind: KIND, version: 1, forgetAfterMs: null }];
@@ -1275,7 +1278,7 @@ export function storeContract(
       );
     });
 
-    test('keeps the feeds that have begun for an entity', async () => {
+    test('is accompanied by a column that lists the feeds that have begun for the entity', async () => {
       const { read, write } = await post();
       await write('o', { columns: newColumns({ feeds: 'sales/search' }) });
       expect((await read('o')).columns?.feeds).toBe('sales/search');
@@ -1297,7 +1300,7 @@ export function storeContract(
       expect((await opened(cluster)).id).toBe(on.id);
     });
 
-    test('a batch stays the same until it has arrived', async () => {
+    test('`pack` returns the same batch until it is told that the batch has arrived', async () => {
       const { on, send, bodies } = await post();
       expect(await on.pack(KIND, null, 100)).toBeNull();
       await send([
@@ -1353,7 +1356,7 @@ export function storeContract(
     test.each([
       ['early keys', () => 'a'],
       ['ever later keys', (round: number) => `z${round}`],
-    ])('a stream of messages to %s holds up no other key', async (_, keyOf) => {
+    ])('a continuous stream of messages to %s does not starve another key', async (_, keyOf) => {
       const { on, send } = await post();
       const large = (key: string) => newMessage(key, '', { body: new Uint8Array(MIB) });
       const keys: string[] = [];
@@ -1382,7 +1385,7 @@ export function storeContract(
       expect((await bodies('a')).join(' ')).toBe('1 2 3 4 5 6 7 8 9 10');
     });
 
-    test('a batch arrives once, and never after a later one of its store', async () => {
+    test('`unpack` applies a batch once, and ignores it after a later batch from the same store', async () => {
       const { on, bodies } = await post();
       await on.unpack(KIND, 'far', batchOf(5, '1'));
       await on.unpack(KIND, 'far', batchOf(5, 'again'));
@@ -1440,20 +1443,23 @@ export function storeContract(
       ['key', { sent: [newMessage('a\0b', 'm')] }],
       ['kind', { sent: [newMessage('a', 'm', { kind: 'x'.repeat(256) })] }],
       ['id of once', { sent: [newMessage('a', 'm', { once: 'half \ud83d' })] }],
-    ])('a %s that no store can hold is refused alone', async (field, changes) => {
-      const on = await session();
-      const life = await owner(on);
-      const [good, bad, another] = await Promise.allSettled([
-        on.write(newRecord(life, 'good')),
-        on.write(newRecord(life, 'bad', changes)),
-        on.write(newRecord(life, 'another')),
-      ]);
-      expect([good, another]).toEqual(Array(2).fill({ status: 'fulfilled', value: true }));
-      expect(bad).toMatchObject({ reason: { code: 'UNSTORABLE_TEXT', field } });
-      expect(await on.list({ kind: KIND, limit: 9 })).toHaveLength(2);
-    });
+    ])(
+      'a write with a %s that no store can hold is refused without affecting the others in its batch',
+      async (field, changes) => {
+        const on = await session();
+        const life = await owner(on);
+        const [good, bad, another] = await Promise.allSettled([
+          on.write(newRecord(life, 'good')),
+          on.write(newRecord(life, 'bad', changes)),
+          on.write(newRecord(life, 'another')),
+        ]);
+        expect([good, another]).toEqual(Array(2).fill({ status: 'fulfilled', value: true }));
+        expect(bad).toMatchObject({ reason: { code: 'UNSTORABLE_TEXT', field } });
+        expect(await on.list({ kind: KIND, limit: 9 })).toHaveLength(2);
+      },
+    );
 
-    test('the longest strings fit together', async () => {
+    test('a record can have the longest allowed cluster name, kind, key and `once` id all together', async () => {
       const on = await opened(noise(255));
       const life = newId();
       const kind = noise(255);
@@ -1476,7 +1482,7 @@ export function storeContract(
       expect(await on.write(newRecord(life, message.key, { ...name, refused }))).toBe(true);
     });
 
-    test('no method sends a string that no store can hold', async () => {
+    test('every method refuses a string that no store can hold', async () => {
       const on = await session();
       const bad = 'a\0b';
       const place = { shard: 0, key: bad };
@@ -1495,7 +1501,7 @@ export function storeContract(
       expect(outcomes).toMatchObject(Array(6).fill({ reason: { code: 'UNSTORABLE_TEXT' } }));
     });
 
-    test('the reason of a halt is stored, whatever is in it', async () => {
+    test('the error of a halt is stored even if it has a NUL or half a surrogate pair, which are replaced', async () => {
       const on = await session();
       const life = await owner(on);
       const columns = newColumns({ halted: 'a\0b\ud83d' });
@@ -1634,7 +1640,7 @@ export function storeContract(
       }
     });
 
-    test('the states of a kind are known without a count', async () => {
+    test('`states` lists the states of a kind without counting its entities', async () => {
       const on = await session();
       await fill(on);
       const living = (await on.states(KIND)).filter((state) => state !== 'forgotten');
@@ -1684,7 +1690,7 @@ export function storeContract(
       return on;
     };
 
-    test('counts what is halted, unreadable, late or refused', async () => {
+    test('count the halted, unreadable and late entities, and the dead letters', async () => {
       const on = await fill();
       expect(await on.trouble(asked)).toEqual({
         halted: 2,
@@ -1701,7 +1707,7 @@ export function storeContract(
       expect(await on.trouble({ ...asked, kind: 'others' })).toEqual({ ...none, groups: [] });
     });
 
-    test('counts each key with a late message once, unless its entity is halted', async () => {
+    test('count each key with a late message once, unless its entity is halted', async () => {
       const { on, read, write, send } = await post();
       await write('halted', { columns: newColumns({ halted: '503', status: 'halted' }) });
       await write('retried');
@@ -1726,14 +1732,14 @@ export function storeContract(
       expect(lateSince).toBeLessThan(sentBefore);
     });
 
-    test('stops at its limits', async () => {
+    test('stop at `maxRows` and `maxGroups`', async () => {
       const on = await fill();
       const oldest = { halted: 2, groups: [{ count: 1, key: 'h2' }], late: 1 };
       expect(await on.trouble({ ...asked, maxRows: 1 })).toMatchObject(oldest);
       expect((await on.trouble({ ...asked, maxGroups: 1 })).groups).toMatchObject([{ count: 2 }]);
     });
 
-    test('counts stuck entities, with or without those whose wait is planned', async () => {
+    test('count the entities that have stayed too long in a state, and report when `maxRows` has cut the count short', async () => {
       const on = await fill();
       const query = { kind: KIND, states: ['open', 'x'], before: 2_000, maxRows: 99 };
       expect(await on.stays(query)).toEqual({ count: 4, isCut: false });
@@ -1741,7 +1747,7 @@ export function storeContract(
       expect(await on.stays(cut)).toEqual({ count: 0, isCut: true });
     });
 
-    test('counts older versions page by page', async () => {
+    test('count the records of older versions page by page', async () => {
       const on = await fill();
       const query = { kind: KIND, version: 3, maxRows: 6 };
       const first = await on.versions({ ...query, after: '' });

@@ -1,4 +1,4 @@
-/** What every store does for feeds. */
+/** The tests that every store must pass for feeds. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   type EntityStore,
@@ -21,7 +21,10 @@ export function feedContract(
   storeOf: () => EntityStore,
   newRecord: (life: number, key: string, changes: Partial<WriteRequest>) => WriteRequest,
 ): void {
-  /** A new cluster, with a table of the program. Each transition is given as `key:text`. */
+  /**
+   * Creates a new cluster with an application table, and queues the given transitions, each written
+   * as `key:text`.
+   */
   async function withSteps(...given: readonly string[]) {
     const store = storeOf();
     const cluster = `${randomId(systemRandom)}`;
@@ -103,7 +106,7 @@ export function feedContract(
       expect([await steps('a'), await written()]).toEqual([[], ['done']]);
     });
 
-    test('are put back with a note, without rolling back their neighbours', async () => {
+    test('can be put back with a note about the failure, without rolling back the others in the transaction', async () => {
       const { session, begin, steps, written } = await withSteps('a:1', 'b:2', 'c:3');
       const waiting = await steps('a', 'b', 'c');
       const tx = await begin();
@@ -118,7 +121,7 @@ export function feedContract(
       expect(await session.waitingKinds()).toEqual([{ kind: QUEUE, isParked: true }]);
     });
 
-    test('are also removed without a write, and stay if only announced or put back', async () => {
+    test('are removed once taken, even if the handler writes nothing, but stay if they were only named as upcoming or were put back', async () => {
       const { begin, steps, written } = await withSteps('a:1', 'b:2', 'c:3', 'd:4', 'e:5');
       const waiting = await steps(...'abcde');
       const tx = await begin();
@@ -147,7 +150,7 @@ export function feedContract(
       expect(await written()).toEqual(['taken']);
     });
 
-    test('are not taken under the name of another entity', async () => {
+    test('cannot be taken with the key of another entity', async () => {
       const { begin, steps } = await withSteps('a:1');
       const [step = NO_STEP] = await steps('a');
       const tx = await begin();
@@ -175,7 +178,7 @@ export function feedContract(
       expect((await lag())[0]?.oldestMs).toBeLessThan(120_000);
     });
 
-    test('end for all entities when the feed leaves their column', async () => {
+    test('end for all entities when `endFeed` removes the feed from their `feeds` column', async () => {
       const { session } = await withSteps();
       const lists = ['old', 'a/old', 'old/a', 'a/old/b', 'older/bold', undefined];
       const records = Array.from({ length: 210 }, (_, n) => {

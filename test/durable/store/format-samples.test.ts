@@ -1,4 +1,7 @@
-/** Databases hold what a release wrote, so a changed sample would test data that nobody has. */
+/**
+ * Users' databases contain what a release wrote, so a changed sample would test data that nobody
+ * has.
+ */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -15,7 +18,7 @@ test.each([
   ['jobs-1/rows.json', 'dd87e40c123e2b8b'],
   ['outputs-1/rows.json', '822482e6f5d3bff3'],
   ['retention-1/rows.json', 'e2c72e4414ed2a8e'],
-])('the sample %s is as it was released', (file, hash) => {
+])('the stored sample %s is unchanged since its release', (file, hash) => {
   const bytes = readFileSync(new URL(file, import.meta.url));
   expect(createHash('sha256').update(bytes).digest('hex').slice(0, 16)).toBe(hash);
 });

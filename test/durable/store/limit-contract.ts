@@ -1,4 +1,4 @@
-/** What every store does for `limit()` and for queued steps. */
+/** The tests that every store must pass for `limit()` and for queued steps. */
 import { describe, expect, test } from 'vitest';
 import { advancedDue, queuedDue } from '../../../src/durable/record/due-times.ts';
 import type {
@@ -40,7 +40,7 @@ export function limitContract(session: () => Promise<StoreSession>, newRecord: N
     });
   });
 
-  test('queued entities are due oldest first, and neither they nor advancing ones are stuck', async () => {
+  test('entities with queued steps are due oldest first, and neither they nor entities that report progress count as stuck', async () => {
     const on = await session();
     const dues = {
       young: queuedDue(1_500),

@@ -1,4 +1,7 @@
-/** Many orders, and searches that each have one narrow condition or soon fill their page. */
+/**
+ * A fixture of many orders, and searches of them that either have one selective condition or fill
+ * their page quickly.
+ */
 import { expect } from 'vitest';
 import { search } from '../../../src/durable/query/search-plan.ts';
 import type { Conditions, Searches } from '../../../src/durable/store/search.ts';

@@ -1,4 +1,4 @@
-/** What every store does for `list` and `count`. */
+/** The tests that every store must pass for `list` and `count`. */
 import { describe, expect, test } from 'vitest';
 import { indexChanges } from '../../../src/durable/entity/kind/indexed-fields.ts';
 import type {
@@ -168,7 +168,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       expect((await store.read(name)).columns?.fields).toBeUndefined();
     });
 
-    test('scan the shapes of records', async () => {
+    test('scan the shapes of records, that is their versions and index names', async () => {
       const { store, put } = await shop();
       await put('a', { fields: of('ann'), version: 2 });
       await put('b', { fields: of('bob'), version: 2 });
@@ -184,7 +184,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       expect([texts, reached]).toEqual([['d 1-', 'e 1:'], null]);
     });
 
-    test('keep one note for the writers of a shape that are gone', async () => {
+    test('drop the notes of departed writers of a record shape once a current writer notes that shape', async () => {
       const { store, put } = await shop();
       expect(await store.shapes('others')).toEqual({ notes: [], isOpen: true });
       await put('a', {}, { notesShape: true });
@@ -192,7 +192,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       const note = { shape: '1:', writer: '7', isGone: false };
       expect(await store.shapes(KIND)).toEqual({ notes: [note], isOpen: false });
       await store.end(LIFE, null);
-      // Its writes count until another lease owns its shards.
+      // A writer counts as present until another lease owns its shards.
       expect((await store.shapes(KIND)).notes).toEqual([note]);
       await store.join(8, 'b', [{ kind: KIND, version: 1 }], 4);
       await store.claim(8, await store.shards());

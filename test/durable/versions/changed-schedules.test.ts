@@ -54,19 +54,22 @@ test('an unchanged schedule is not reported, also when it is overdue', async () 
 test.each([
   [MONTHLY, DAILY, '2027-04-01T06:00Z', '2027-03-03T06:00Z'],
   [DAILY, MONTHLY, '2027-03-03T06:00Z', '2027-04-01T06:00Z'],
-])('a change from %s to %s is reported, and moves no deadline', async (old, next, due, match) => {
-  const { deploy, kindWith } = await deployed(old);
-  const remedy =
-    "to move the deadline, raise version to 2, with migrate: { 1: { reschedule: ['next'] } }";
-  await deploy.serve(kindWith(next));
-  expect(deploy.told).toEqual([
-    expect.stringContaining(`ends at ${due}, but the next match of '${next}' in UTC is ${match}`),
-  ]);
-  expect(await deploy.check(kindWith(next))).toMatchObject({
-    ok: true,
-    warnings: [{ reason: 'changed_schedule', name: 'next', keys: ['sales'], remedy }],
-  });
-});
+])(
+  'a change of a `cron` delay from %s to %s is reported, and does not move the stored deadline',
+  async (old, next, due, match) => {
+    const { deploy, kindWith } = await deployed(old);
+    const remedy =
+      "to move the deadline, raise version to 2, with migrate: { 1: { reschedule: ['next'] } }";
+    await deploy.serve(kindWith(next));
+    expect(deploy.told).toEqual([
+      expect.stringContaining(`ends at ${due}, but the next match of '${next}' in UTC is ${match}`),
+    ]);
+    expect(await deploy.check(kindWith(next))).toMatchObject({
+      ok: true,
+      warnings: [{ reason: 'changed_schedule', name: 'next', keys: ['sales'], remedy }],
+    });
+  },
+);
 
 test('a migration reschedules even a sleeping entity', { tags: 'slow' }, async () => {
   const { deploy, sim, kindWith, runs } = await deployed(MONTHLY);
@@ -108,7 +111,7 @@ test.each([
   expect(linesOf(await deploy.check(next))).toEqual([]);
 });
 
-test('a key that is added to keepAwake is recorded without an event', async () => {
+test('an existing entity whose key is added to `keepAwake` is recorded as kept awake without getting an event', async () => {
   const { deploy, sim, kindWith } = await deployed(MONTHLY, []);
   await sim.settle(deploy.tell('reports', 'sales', ['look']));
   await deploy.serve(kindWith(MONTHLY, ['sales']));

@@ -1,6 +1,6 @@
 /**
- * Changes to the machine of an order, with an entity in each state and work under way. For each,
- * what `check` says is compared with what the next process does.
+ * Changes to the machine of an order, with an entity in each state and work in progress. For each
+ * change, the report of `check` is compared with what the next process does.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -15,7 +15,7 @@ import { fieldsOf } from '../../../src/fields.ts';
 import { step } from '../../../src/machine.ts';
 import { Deploy, haltingIn, kindOf, linesOf } from './deploy.ts';
 
-/** By key, the events that lead there. Each key is named after its state. */
+/** For each entity, the events that lead to its state. Each key is named after that state. */
 const WAYS = {
   open: [],
   nudged: ['wait'],
@@ -143,7 +143,7 @@ interface Change {
   readonly before?: Shape;
   readonly after: Shape;
   readonly migrate?: Migrations[number];
-  /** Findings and warnings. */
+  /** The expected findings and warnings of `check`. */
   readonly says?: readonly string[];
   /** Where the entities that do not halt end, if not as in `ENDS`. */
   readonly ends?: Partial<Record<Key, string>>;
@@ -417,7 +417,7 @@ function pathOf(value: unknown): string {
 }
 
 test.each(CHANGES.map((change, at) => [change.what, change, at] as const))(
-  '%s',
+  '`check` predicts what happens to stored entities after this change: %s',
   async (_, { says = [], ends }, at) => {
     const [name, report, halted = []] = [`k${at}`, reports[at], unreadable[at]];
     expect(report && linesOf(report)).toEqual(says);
@@ -437,7 +437,7 @@ test.each(CHANGES.map((change, at) => [change.what, change, at] as const))(
   },
 );
 
-test('a finding names the count, the state and the part, and its remedy the migration', () => {
+test('a finding of `check` names the count, the state and the missing part, and suggests a migration', () => {
   const about = (what: string) =>
     reports[CHANGES.findIndex((each) => each.what === what)]?.findings;
   expect(about('an invocation is removed, while its actor stays')).toEqual([

@@ -7,7 +7,7 @@ import { Site } from '../entities/site.ts';
 const machine = createMachine({});
 
 test.each(Object.entries({ check, migrateAll }))(
-  '%s names the clusters that have the kind',
+  '%s under a wrong cluster name fails, and names the clusters that have the kind',
   async (_, scan) => {
     const { sim } = await Site.start(() => []);
     const { store } = sim;

@@ -19,7 +19,7 @@ async function stored(kind: LooseKind, event = 'look') {
   return deploy;
 }
 
-describe('a removed step', () => {
+describe('a migration that drops a running step and moves the entity on', () => {
   const scoring = { initial: 'scoring', states: { scoring: { invoke: { src: 'score' } } } };
   const invoke = { src: 'ship', onDone: 'shipped' };
   const next = (shipping: object) => ({ initial: 'shipping', states: { shipping, shipped: {} } });
@@ -38,19 +38,22 @@ describe('a removed step', () => {
     ['a step or a pending delay', true, { invoke }, { after: { 1e9: '.shipped' } }],
     ['a step beside running work', true, { invoke }, { invoke: { src: 'watch' } }],
     ['nothing', true, { invoke: { src: 'ship' } }, {}],
-  ])('before a state that waits for %s: ok is %s', async (_, ok, shipping, root) => {
-    const states = { ...scoring.states, shipped: {} };
-    const deploy = await stored(kindOf('k', chart({ ...scoring, states, ...root })));
-    const report = await deploy.check(
-      kindOf('k', chart({ ...next(shipping), ...root }), { 1: moved }),
-    );
-    expect(report.findings.map(({ reason }) => reason)).toEqual(
-      ok ? ['not_started'] : ['not_started', 'stranded'],
-    );
-    expect(report.ok).toBe(ok);
-  });
+  ])(
+    'to a state that waits for %s: `check` passes only if the entity is not stranded (ok: %s)',
+    async (_, ok, shipping, root) => {
+      const states = { ...scoring.states, shipped: {} };
+      const deploy = await stored(kindOf('k', chart({ ...scoring, states, ...root })));
+      const report = await deploy.check(
+        kindOf('k', chart({ ...next(shipping), ...root }), { 1: moved }),
+      );
+      expect(report.findings.map(({ reason }) => reason)).toEqual(
+        ok ? ['not_started'] : ['not_started', 'stranded'],
+      );
+      expect(report.ok).toBe(ok);
+    },
+  );
 
-  test('strands the parent of a child machine, which only the corrected migration rewrites', async () => {
+  test('inside a child machine strands its parent, which `migrateAll` rewrites only once the migration starts the new step', async () => {
     const parent = (child: object) =>
       chart({ invoke: { src: 'child' } }, { actors: { child: chart(child) } });
     const deploy = await stored(kindOf('k', parent(scoring)));
@@ -67,14 +70,14 @@ describe('a removed step', () => {
     });
   });
 
-  test('differs from a new delay for an entity at rest', async () => {
+  test('is distinguished from a new delay for an idle entity, which is not reported as stranded', async () => {
     const deploy = await stored(kindOf('k', chart(next({}))));
     const report = await deploy.check(kindOf('k', chart(next({ after: { 5: 'shipped' } }))));
     expect(linesOf(report)).toEqual(['not_started 5: a']);
   });
 });
 
-test('a finished entity in an active state is a finding, and still loads', async () => {
+test('a migration that moves a finished entity to an active state is reported by `check`, and the entity still loads as finished', async () => {
   const machine = chart({
     initial: 'open',
     states: { open: { on: { end: 'over' } }, over: { type: 'final' } },
@@ -111,13 +114,16 @@ describe('a migration of the context', () => {
       [],
     ],
     ['a stored NaN', { n: Number.NaN }, (old) => old, []],
-  ])('with %s', async (_, before, context, names) => {
-    const report = await checked(before, context);
-    expect(linesOf(report)).toEqual(names.map((name) => `lost_value ${name}: a`));
-    expect(report.ok).toBe(true);
-  });
+  ])(
+    'gets a `lost_value` warning only if it produces undefined or NaN by mistake (case: %s)',
+    async (_, before, context, names) => {
+      const report = await checked(before, context);
+      expect(linesOf(report)).toEqual(names.map((name) => `lost_value ${name}: a`));
+      expect(report.ok).toBe(true);
+    },
+  );
 
-  test('has a note for a removed field', async () => {
+  test('that removes a field gets a note from `check`', async () => {
     expect(await checked({ n: 1, fax: 2 }, ({ n }) => ({ n }))).toMatchObject({
       warnings: [],
       notes: ['1 will no longer have the field `fax` after the migration'],
@@ -125,11 +131,11 @@ describe('a migration of the context', () => {
   });
 });
 
-describe('an index', () => {
+describe('an index function', () => {
   const indexed = (by: () => string | number): LooseKind =>
     defineKind({ name: 'k', machine: chart({}), input: () => ({}), index: { by } });
 
-  test('that is corrected is rewritten once', async () => {
+  test('that was corrected makes `migrateAll` rewrite the records once', async () => {
     const deploy = await stored(indexed(() => 'ANN'));
     const kind = indexed(() => new Date(0).toISOString());
     expect(await deploy.check(kind)).toMatchObject({ outdated: 1 });
@@ -137,7 +143,7 @@ describe('an index', () => {
     expect(await deploy.migrate(kind)).toMatchObject({ outdated: 0, migrated: 0 });
   });
 
-  test('that reads the clock or fails outdates nothing', async () => {
+  test('that reads the clock, is random or fails does not mark any record as outdated', async () => {
     const deploy = await stored(indexed(() => 'ANN'));
     const [day, year] = [() => Math.floor(Date.now() / 86_400_000), () => new Date().getFullYear()];
     for (const by of [day, year, Math.random, () => Number.NaN])
@@ -161,7 +167,7 @@ describe('an async function', () => {
     ['an unused assign', {}, save, [0, 1]],
     ['other callbacks', { actions: [enqueueActions(later), raise(later)] }, {}, [0, 2]],
     ['an ordinary action', { actions: later }, {}, [0, 0]],
-  ])('as %s', async (_, go, parts, counts) => {
+  ])('as %s gives the expected findings and warnings of `check`', async (_, go, parts, counts) => {
     const { ok, findings, warnings } = await check(kindOf('k', chart({ on: { go } }, parts)), {
       store: memoryStore(),
     });

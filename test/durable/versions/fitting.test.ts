@@ -1,6 +1,6 @@
 /**
- * Stored parts whose names alone do not show where they belong, or whether they are still
- * compatible.
+ * Stored states, delays and invocations whose names alone do not show where they belong in a new
+ * machine, or whether they are still compatible.
  */
 
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -20,7 +20,7 @@ import type { Migrations } from '../../../src/durable/index.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { Deploy, kindOf, linesOf } from './deploy.ts';
 
-/** In the first process, only `quick` ends. */
+/** Builds a machine. With `isFirst`, as before the deploy, only the actor `quick` ever finishes. */
 function machineOf(config: object, isFirst = false): AnyStateMachine {
   const mail = fromPromise(async ({ input }) => (isFirst ? new Promise(() => {}) : input));
   const actors = { mail, quick: fromPromise(async () => {}), deaf: createMachine({}) };
@@ -59,7 +59,7 @@ test.each([
   ['order-v1.2', 'order-v1.3', undefined],
   ['shop', 'shop.work', undefined],
 ])(
-  'history survives a change of id from %s to %s, with a state of the id %s',
+  "a history state survives a change of the machine's id from %s to %s (a state's own id: %s)",
   async (old, next, own) => {
     const of = (id: string) => ({
       id,
@@ -82,30 +82,33 @@ test.each([
 test.each([
   ['atomic', { after: { 900000: {} }, invoke: [{ src: 'mail' }] }],
   ['compound', { initial: 'i', states: { i: { after: { 900000: {} } } } }],
-])('a machine resumes when XState has entered two %s siblings', async (sort, parts) => {
-  const loop = { on: { E: '#m.q.h' } };
-  const a = sort === 'atomic' ? { ...parts, ...loop } : loop;
-  const config = {
-    type: 'parallel',
-    states: {
-      p: { initial: 'x', states: { x: { on: { E: '#m.q.b' } } } },
-      q: { initial: 'a', states: { a, b: parts, h: { type: 'history' } } },
-    },
-  };
-  const plain = createActor(machineOf(config, true)).start();
-  plain.send({ type: 'E' });
-  const { value, _nodes } = plain.getSnapshot();
-  plain.stop();
-  expect(_nodes.map(({ id }: { id: string }) => id)).toEqual(
-    expect.arrayContaining(['m.q.a', 'm.q.b']),
-  );
+])(
+  'an entity resumes from a state in which XState has entered two %s sibling states at once',
+  async (sort, parts) => {
+    const loop = { on: { E: '#m.q.h' } };
+    const a = sort === 'atomic' ? { ...parts, ...loop } : loop;
+    const config = {
+      type: 'parallel',
+      states: {
+        p: { initial: 'x', states: { x: { on: { E: '#m.q.b' } } } },
+        q: { initial: 'a', states: { a, b: parts, h: { type: 'history' } } },
+      },
+    };
+    const plain = createActor(machineOf(config, true)).start();
+    plain.send({ type: 'E' });
+    const { value, _nodes } = plain.getSnapshot();
+    plain.stop();
+    expect(_nodes.map(({ id }: { id: string }) => id)).toEqual(
+      expect.arrayContaining(['m.q.a', 'm.q.b']),
+    );
 
-  const { says, halts, state } = await changed(config, config, ['E']);
-  expect({ says, halts }).toEqual({ says: [], halts: false });
-  expect((await state()).value).toEqual(value);
-});
+    const { says, halts, state } = await changed(config, config, ['E']);
+    expect({ says, halts }).toEqual({ says: [], halts: false });
+    expect((await state()).value).toEqual(value);
+  },
+);
 
-test('a delay keeps its state when another name of a delay looks like its event', async () => {
+test('a stored delay stays with its own state, even if another delay produces the same event type', async () => {
   const s = { id: '5.s', after: { 900000: {} } };
   const config = { type: 'parallel', states: { s, t: { after: { 900000.5: {} } } } };
   expect((await changed(config, config)).says).toEqual([]);
@@ -142,13 +145,16 @@ describe('a delayed event', () => {
     [{ on: { '*': {} } }, 0],
     [{ on: { 'order.expire': undefined } }, 0],
     [{ always: { guard: () => false, target: 'z' } }, 0],
-  ])('for a state with %j is reported %i times', async (parts, count) => {
-    const before = inState({ entry, on: { 'order.expire': 'z' } });
-    const { says, halts, told } = await changed(before, inState(parts));
-    expect(says).toEqual(Array(count).fill('dropped order.expire: a'));
-    expect(told).toEqual(Array(count).fill(expect.stringContaining("event 'order.expire'")));
-    expect(halts).toBe(false);
-  });
+  ])(
+    'is reported as dropped only if the new state cannot handle it (state: %j, reports: %i)',
+    async (parts, count) => {
+      const before = inState({ entry, on: { 'order.expire': 'z' } });
+      const { says, halts, told } = await changed(before, inState(parts));
+      expect(says).toEqual(Array(count).fill('dropped order.expire: a'));
+      expect(told).toEqual(Array(count).fill(expect.stringContaining("event 'order.expire'")));
+      expect(halts).toBe(false);
+    },
+  );
 
   test('is checked against the machine that receives it', async () => {
     const go = { actions: sendTo('kid', { type: 'look' }, { delay: 900_000 }) };
@@ -157,7 +163,7 @@ describe('a delayed event', () => {
   });
 });
 
-describe('invocations of one actor in one state', () => {
+describe('several invocations of one actor in one state', () => {
   const to = (input: string, id?: string) => {
     const log = assign(({ context, event }) => ({
       log: [...context.log, `${input} ${event.output}`].sort(),
@@ -168,7 +174,7 @@ describe('invocations of one actor in one state', () => {
   const START = { 1: { start: { actors: ['mail'] } } };
   const RIGHT = { log: ['admin admin', 'buyer buyer'] };
 
-  test('halt when their number changes', async () => {
+  test('make the entity unreadable if a deploy changes their number', async () => {
     const after = of(to('admin'), to('buyer'));
     const { says, halts } = await changed(of(to('buyer')), after, [], START);
     expect({ says, halts }).toEqual({ says: ['unknown_actor mail: a'], halts: true });
@@ -189,7 +195,7 @@ describe('invocations of one actor in one state', () => {
     expect((await state()).context).toEqual(RIGHT);
   });
 
-  test('keep their order behind a new actor, and `check` warns', async () => {
+  test('keep their order if a new actor is inserted before them, and `check` warns', async () => {
     const both = [to('buyer'), to('admin')];
     const { says, state } = await changed(of(...both), of({ src: 'quick' }, ...both));
     expect(says).toEqual(['ambiguous mail: a', 'not_started quick: a']);
@@ -204,7 +210,7 @@ test('a downgrade reports which completed work it drops', { tags: 'slow' }, asyn
   expect(told.join()).toContain('so a later start would repeat it');
 });
 
-describe('a final state', () => {
+describe('`check` reports an active entity whose state a deploy makes final, only if that would complete its parent, for a final state', () => {
   const region = (type: string, key = 'x') => ({ initial: key, states: { [key]: { type } } });
   const nested = (type: string, onDone: unknown, key = 'x') =>
     inState({ ...region(type, key), onDone });
@@ -246,7 +252,7 @@ describe.each([
   const states = { deposit: mail('deposit', 'rent'), rent: mail('rent', '#m.z') };
   const after = inState({ initial: 'deposit', states });
 
-  test('halts the running invocation, whose result would go to the wrong state', async () => {
+  test('makes the entity unreadable, because the result of the running invocation would go to the wrong state', async () => {
     expect((await changed(before, after)).halts).toBe(true);
   });
 
@@ -262,13 +268,13 @@ test('a delay that XState has started twice is compatible with the unchanged mac
   expect(await changed(config, config, ['again'])).toMatchObject({ says: [], halts: false });
 });
 
-test('a state that is split into two with one actor and new ids halts the work under way', async () => {
+test('splitting a state into two that invoke the same actor under new ids makes an entity with that running invocation unreadable', async () => {
   const mail = (id: string) => ({ invoke: { id, src: 'mail' } });
   const after = inState({ initial: 'deposit', states: { deposit: mail('a'), rent: mail('b') } });
   expect((await changed(inState(mail('pay')), after)).halts).toBe(true);
 });
 
-describe('a running invocation, when other states invoke its actor', () => {
+describe('a running invocation whose actor other states also invoke', () => {
   type Args = { context: Record<string, unknown>; event: { type: string } };
   const value = (name: string) => name;
   const computed = (name: string) => (args: Args) => args.context[name];
@@ -286,7 +292,7 @@ describe('a running invocation, when other states invoke its actor', () => {
     ['functions of the context', computed, HALTS, WARNS, FITS],
     ['functions of the event', ofEvent, WARNS, FITS, WARNS],
     ['missing', () => undefined, WARNS, FITS, WARNS],
-  ])('and inputs are %s,', (_, input, withIds, withoutIds, renamed) => {
+  ])('and whose inputs are %s', (_, input, withIds, withoutIds, renamed) => {
     const old = charge(input('rent'), 'pay');
     const [deposit, rent] = [charge(input('deposit'), 'd'), charge(input('rent'), 'r')];
     const [bare, bareDeposit] = [charge(input('rent')), charge(input('deposit'))];
@@ -308,9 +314,12 @@ describe('a running invocation, when other states invoke its actor', () => {
       ],
       ['given another id', siblings(old, deposit), siblings(rent, deposit), renamed],
       ['joined by a new state', siblings(bare), siblings(bare, bareDeposit), FITS],
-    ])('is %s', async (_, before, after, outcome) => {
-      expect(await changed(before, after)).toMatchObject(outcome);
-    });
+    ])(
+      'is kept, flagged as ambiguous or rejected, as expected, if its invoke is %s',
+      async (_, before, after, outcome) => {
+        expect(await changed(before, after)).toMatchObject(outcome);
+      },
+    );
   });
 
   test.each([
@@ -352,7 +361,7 @@ describe('a running invocation, when other states invoke its actor', () => {
     expect(await changed(siblings(rent), after)).toMatchObject(WARNS);
   });
 
-  test('halts when an invoke with a new id in its own state has its input', async () => {
+  test('makes the entity unreadable if an invoke with a new id in its own state has its input', async () => {
     const invoke = [charge('deposit').invoke, charge('rent', 'r').invoke];
     expect((await changed(siblings(charge('rent')), siblings({ invoke }))).halts).toBe(true);
   });
@@ -388,17 +397,20 @@ test('many delayed events that no state handles are reported once', async () => 
 test.each([
   ['order', 'sale'],
   ['my.order', 'my.sale'],
-])('two invokes of the root keep their results from the id %s to %s', async (old, next) => {
-  const invoke = ['rent', 'deposit'].map((input) => {
-    const actions = assign({
-      log: ({ context, event }) => [...context.log, `${input} ${event.output}`],
+])(
+  "two invokes of the root keep their own results when the machine's id changes from %s to %s",
+  async (old, next) => {
+    const invoke = ['rent', 'deposit'].map((input) => {
+      const actions = assign({
+        log: ({ context, event }) => [...context.log, `${input} ${event.output}`],
+      });
+      return { src: 'mail', input, onDone: { actions } };
     });
-    return { src: 'mail', input, onDone: { actions } };
-  });
-  const { halts, state } = await changed({ id: old, invoke }, { id: next, invoke });
-  expect(halts).toBe(false);
-  expect((await state()).context).toEqual({ log: ['rent rent', 'deposit deposit'] });
-});
+    const { halts, state } = await changed({ id: old, invoke }, { id: next, invoke });
+    expect(halts).toBe(false);
+    expect((await state()).context).toEqual({ log: ['rent rent', 'deposit deposit'] });
+  },
+);
 
 test('`check` warns of a deferred event that no state of the new machine handles', async () => {
   const deploy = new Deploy();

@@ -30,7 +30,7 @@ interface Work {
 
 interface State {
   key: string;
-  /** The event that leads there. */
+  /** The event that leads to this state. */
   readonly way: string;
   readonly isParallel: boolean;
   readonly hasHistory: boolean;
@@ -55,7 +55,7 @@ class Case {
     actors: {} as Record<string, string | null>,
     start: { delays: [] as string[], actors: [] as string[] },
   };
-  /** Each change has its migration. */
+  /** If true, every change comes with its migration. */
   readonly isMended: boolean;
   readonly #random: SeededRandom;
   #id = 'first';
@@ -189,7 +189,9 @@ class Case {
   }
 }
 
-test('`check` predicts which entities halt and which miss new work', { tags: 'full' }, async () => {
+test('for random machines and changes, `check` predicts which entities become unreadable and which miss new work', {
+  tags: 'full',
+}, async () => {
   const deploy = new Deploy();
   const { sim } = deploy;
   onTestFinished(() => sim.dispose());

@@ -1,4 +1,7 @@
-/** What becomes of kept requests and children when their holder changes or is forgotten. */
+/**
+ * What becomes of stored requests and children when the entity that holds them changes or is
+ * forgotten.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine, sendTo, stopChild } from 'xstate';
 import type { EntityRef } from '../../../src/durable/index.ts';
@@ -44,7 +47,7 @@ test('a request kept under another field name fails when its holder is forgotten
   expect((await deploy.state('asker', 'a')).context).toEqual({ reason: 'forgotten' });
 });
 
-test('`check` and `migrateAll` warn of a migration that drops such a request', async () => {
+test('`check` and `migrateAll` warn of a migration that drops a stored `replyTo` from the context', async () => {
   const deploy = await carrying();
   const dropping = kindOf('worker', worker, { 1: { context: () => ({}) } });
   expect(linesOf(await deploy.check(kindOf('worker', worker, { 1: {} })))).toEqual([]);
@@ -56,26 +59,29 @@ test('`check` and `migrateAll` warn of a migration that drops such a request', a
 test.each([
   ['has another state', { child: machineOf({ initial: 'b', states: { b: {} } }) }],
   ['is gone', {}],
-])('`can` of a stopped child whose machine %s is false, and is reported', async (_, actors) => {
-  const deploy = deployed();
-  const config = {
-    context: {},
-    entry: assign({ ref: ({ spawn }) => spawn('child', { id: 'c' }) }),
-    on: {
-      stop: { actions: stopChild('c') },
-      look: {
-        actions: assign({ can: ({ context }) => context.ref.getSnapshot().can({ type: 'go' }) }),
+])(
+  "`can` of a stopped child returns false, with a warning, if after a deploy the child's machine %s",
+  async (_, actors) => {
+    const deploy = deployed();
+    const config = {
+      context: {},
+      entry: assign({ ref: ({ spawn }) => spawn('child', { id: 'c' }) }),
+      on: {
+        stop: { actions: stopChild('c') },
+        look: {
+          actions: assign({ can: ({ context }) => context.ref.getSnapshot().can({ type: 'go' }) }),
+        },
       },
-    },
-  };
-  const child = machineOf({ initial: 'a', states: { a: { on: { go: 'a' } } } });
-  await deploy.serve(kindOf('k', machineOf(config, { child })));
-  await deploy.sim.settle(deploy.tell('k', 'a', ['stop']));
-  await deploy.serve(kindOf('k', machineOf(config, actors)));
-  await deploy.sim.settle(deploy.tell('k', 'a', ['look']));
-  expect((await deploy.state('k', 'a')).context).toMatchObject({ can: false });
-  expect(deploy.told).toEqual([expect.stringContaining("can() of the ended child 'c'")]);
-});
+    };
+    const child = machineOf({ initial: 'a', states: { a: { on: { go: 'a' } } } });
+    await deploy.serve(kindOf('k', machineOf(config, { child })));
+    await deploy.sim.settle(deploy.tell('k', 'a', ['stop']));
+    await deploy.serve(kindOf('k', machineOf(config, actors)));
+    await deploy.sim.settle(deploy.tell('k', 'a', ['look']));
+    expect((await deploy.state('k', 'a')).context).toMatchObject({ can: false });
+    expect(deploy.told).toEqual([expect.stringContaining("can() of the ended child 'c'")]);
+  },
+);
 
 interface Old {
   readonly refs: readonly unknown[];
@@ -145,12 +151,15 @@ test.each([
   ],
   ['makes an address anew', (old: Old) => ({ ...old, account: entity('k', 'b') }), []],
   ['drops a kept replyTo', (old: Old) => ({ ...old, asker: null }), ['dropped replyTo: a']],
-])('`check` judges a migration that %s', async (_, context, lines) => {
-  const { deploy, migrating } = await withReferences();
-  expect(linesOf(await deploy.check(migrating(context)))).toEqual(lines);
-});
+])(
+  '`check` reports a migration only if it copies or drops a reference (the migration %s)',
+  async (_, context, lines) => {
+    const { deploy, migrating } = await withReferences();
+    expect(linesOf(await deploy.check(migrating(context)))).toEqual(lines);
+  },
+);
 
-test('a delayed event for the copy of an address is refused', async () => {
+test('a delayed `sendTo` whose target is a clone of an entity reference is refused', async () => {
   const deploy = deployed();
   const later = sendTo(() => structuredClone(entity('k', 'b')), { type: 'pay' }, { delay: 200 });
   await deploy.serve(kindOf('k', machineOf({ on: { later: { actions: later } } })));
@@ -160,7 +169,7 @@ test('a delayed event for the copy of an address is refused', async () => {
   });
 });
 
-test('`migrateAll` gives a migration the references to outside actors that a node has', async () => {
+test('`migrateAll` passes references to external actors to a migration just as a node does', async () => {
   const deploy = deployed();
   const keep = { actions: assign({ refs: ({ event }) => event.refs }) };
   const machine = machineOf({ context: {}, on: { keep } });
@@ -189,7 +198,7 @@ test('`migrateAll` writes no record whose migration has called a reference', asy
     try {
       (old.account as EntityRef).send({ type: 'look' });
     } catch {
-      // As a child machine would, with `onError`.
+      // The error is swallowed, as a child machine with `onError` would swallow it.
     }
     return old;
   });

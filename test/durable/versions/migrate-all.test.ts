@@ -143,7 +143,7 @@ describe('migrateAll', () => {
     expect(await rowsOf(deploy)).toMatchObject([{ state: 'late' }, { state: 'late' }]);
   });
 
-  test('starts a child machine and an ask, whose work a node then does once', async () => {
+  test('starts a new child machine and a new `askEntity`, whose work a node later runs once', async () => {
     const deploy = deployed();
     let greetings = 0;
     const clerk = createMachine(
@@ -309,12 +309,12 @@ describe('migrations', () => {
     [{ context: {} }, 'migrate[1].context must be a function'],
     [{ start: { delays: 'a' } }, 'migrate[1].start.delays must be a list of names'],
     [{ children: { a: { delays: { b: 5 } } } }, 'migrate[1].children.a.delays.b must be'],
-  ])('the wrong shape %j is refused', (migration: object, message) => {
+  ])('refuse the invalid shape %j', (migration: object, message) => {
     expect(() => kindOf('a', counterOf('n'), { 1: migration })).toThrow(message);
   });
 });
 
-test('a late `stop` of an old handle leaves the next version of the kind alone', async () => {
+test('a late `stop` of an old handle does not stop the next version of the kind', async () => {
   const deploy = await counters(1);
   const { cluster } = deploy.sim.node('n1');
   const old = entities(cluster, FIRST);

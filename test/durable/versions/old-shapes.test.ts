@@ -1,4 +1,7 @@
-/** `check` warns of old shapes that a migration of the context leaves in inputs and events. */
+/**
+ * `check` warns if a migration changes the shape of the context, but leaves the old shape in stored
+ * inputs and events.
+ */
 import { describe, expect, test } from 'vitest';
 import { check, defineKind } from '../../../src/durable/index.ts';
 import { step } from '../../../src/machine.ts';
@@ -36,13 +39,13 @@ async function warningsOf(input: unknown, migration: unknown, event?: object) {
 }
 
 describe('a migration of the context', { tags: 'slow' }, () => {
-  test('that leaves an old shape in the input of a step', async () => {
+  test('causes a warning if it leaves the old shape in the input of a running step', async () => {
     expect(await warningsOf(ofContext, { context: reshaped })).toEqual([
       "changed_shape: 1 in `publishing` runs `publish` with another shape of `input.parts[]` than the new code computes; add to migrate[1]: inputs: { 'publish': (old) => NEW_INPUT }",
     ]);
   });
 
-  test('that is a function', async () => {
+  test("causes the same warning about a step's input if it is written as a function", async () => {
     const migration = ({ value, context }: { value: unknown; context: Old }) => ({
       value,
       context: reshaped(context),
@@ -52,7 +55,7 @@ describe('a migration of the context', { tags: 'slow' }, () => {
     ]);
   });
 
-  test('that changes a shape beside an input that reads the event', async () => {
+  test("causes a warning if it changes a shape while a running step's input, which reads the event, cannot be recomputed", async () => {
     expect(await warningsOf(ofEvent, { context: reshaped })).toEqual([
       expect.stringContaining('cannot be compared, and `context.parts[]` has changed its shape'),
     ]);
@@ -66,7 +69,7 @@ describe('a migration of the context', { tags: 'slow' }, () => {
     expect(await warningsOf(input, migration)).toEqual([]);
   });
 
-  test('counts the waiting events that have a payload', async () => {
+  test('causes a warning for each deferred or delayed event that has a payload', async () => {
     const migration = { context: widened };
     expect(await warningsOf(ofContext, migration, { type: 'edit', parts: ['hi'] })).toEqual([
       expect.stringMatching(/^waiting_event: 1 has a deferred or delayed event `edit`/),

@@ -107,9 +107,12 @@ test.each([
     pay("notify('bob')"),
     AMBIGUOUS,
   ],
-])('no action runs in its place if %s', async (_, before, after, says) => {
-  expect(await outcomeOf(before, after)).toEqual({ ran: [], says: [says] });
-});
+])(
+  'a pending inline action is not replaced by a wrong one, and its entity is unreadable, if %s',
+  async (_, before, after, says) => {
+    expect(await outcomeOf(before, after)).toEqual({ ran: [], says: [says] });
+  },
+);
 
 test.each([
   ['minified code without strings or properties', pay('() => charge()'), pay('()=>a()'), ['a']],
@@ -119,11 +122,14 @@ test.each([
     pay("'look'", "notify('ann')", "notify('bob')"),
     ['ann', 'bob'],
   ],
-])('check warns of %s', async (_, before, after, ran) => {
-  expect(await outcomeOf(before, after)).toEqual({ ran, says: [BY_POSITION] });
-});
+])(
+  '`check` warns that only its position identifies a pending action in %s',
+  async (_, before, after, ran) => {
+    expect(await outcomeOf(before, after)).toEqual({ ran, says: [BY_POSITION] });
+  },
+);
 
-test('an action of setup with the reported name runs in place of a changed one', async () => {
+test('a named action that has the name reported by `check` runs in place of a pending inline action that has changed', async () => {
   const deploy = await crashed(pay('() => charge()'));
   const ran: string[] = [];
   const log = (text: string) => ran.push(text);

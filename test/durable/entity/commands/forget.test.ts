@@ -8,7 +8,7 @@ const machine = createMachine({
   states: { open: { on: { close: 'closed' } }, closed: { type: 'final' } },
 });
 
-test('a finished entity is forgotten after a while, also when it sleeps', {
+test('a finished entity is deleted after `forgetAfterMs`, even if it is asleep by then', {
   tags: 'slow',
 }, async () => {
   const times = { idleMs: 50, forgetAfterMs: 300 };
@@ -24,7 +24,7 @@ test('a finished entity is forgotten after a while, also when it sleeps', {
   expect(await stored()).toEqual([]);
 });
 
-test('it is forgotten in time, although it would sleep much later', async () => {
+test('a finished entity is deleted after `forgetAfterMs`, even if its idle time is much longer', async () => {
   const service = await Service.start({
     nodes: ['n1'],
     kinds: () => [{ name: 'orders', machine, forgetAfterMs: 2_000 }],
@@ -38,7 +38,7 @@ test('it is forgotten in time, although it would sleep much later', async () => 
   expect(await simulation.settle(order.snapshot())).toBeUndefined();
 });
 
-test('a retried event runs nothing after a forget, which has erased its reply', {
+test('after `forget`, a repeated `once` key runs nothing and resolves to undefined, because its reply was erased', {
   tags: 'slow',
 }, async () => {
   const service = await Service.start({ kinds: () => [{ name: 'counters', machine: counter }] });

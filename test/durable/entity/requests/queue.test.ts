@@ -3,7 +3,10 @@ import { RetryCommand } from '../../../../src/durable/entity/commands/retry.ts';
 import type { Outcome } from '../../../../src/durable/entity/requests/outcome.ts';
 import { type Caller, Queue } from '../../../../src/durable/entity/requests/queue.ts';
 
-/** A queue whose inbox is read, and the outcomes of its requests by their ids. */
+/**
+ * Creates a queue that has read its inbox, with one request for each id, and collects their
+ * outcomes by id.
+ */
 function begin(givenUpAtById: Readonly<Record<string, number>>) {
   const queue = new Queue();
   const outcomes: Record<string, Outcome> = {};
@@ -18,7 +21,7 @@ function begin(givenUpAtById: Readonly<Record<string, number>>) {
   return { queue, outcomes };
 }
 
-test('reports correctly whether an abandoned request may have run', () => {
+test("a request that times out in the queue has `delivered: 'maybe'` only if it was part of a write with an unknown outcome", () => {
   const { queue, outcomes } = begin({ tried: 100, never: 100, patient: 101 });
   const away = new Error('away');
   queue.inFlight = 1;
@@ -36,7 +39,7 @@ test('reports correctly whether an abandoned request may have run', () => {
   ]);
 });
 
-test('a request in the in-flight write does not expire, and may have run if its entity moves', () => {
+test('a request whose write is in flight does not time out, and is marked `mayHaveRun` if its entity moves', () => {
   const { queue, outcomes } = begin({ running: 100, patient: 101 });
   queue.inFlight = 1;
   queue.expire(100, undefined);
@@ -55,7 +58,7 @@ function addRetry(queue: Queue, id: string, caller: Caller) {
   queue.add(request, caller, new RetryCommand(request, { queue } as never, caller));
 }
 
-test('a retry that has begun may have repeated a step if its entity moves', () => {
+test('a confirmed retry that has begun is marked `mayHaveRun` if its entity moves, and a waiting one is not', () => {
   const queue = new Queue();
   const outcomes: Outcome[] = [];
   const settle = (outcome: Outcome) => void outcomes.push(outcome);
@@ -66,7 +69,7 @@ test('a retry that has begun may have repeated a step if its entity moves', () =
   expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
 });
 
-test('a retry that was queued before a halt repeats no step at the next owner either', () => {
+test('a confirmed retry that was queued before a halt is marked `mayHaveRun` on a move, so that the next owner repeats no step', () => {
   const queue = new Queue();
   const outcomes: Outcome[] = [];
   const settle = (outcome: Outcome) => void outcomes.push(outcome);

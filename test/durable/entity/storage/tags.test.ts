@@ -5,7 +5,7 @@ import { MemoryTables } from '../../../../src/durable/store/memory/memory-tables
 import { counter } from '../../entities/machines.ts';
 import { Service } from '../../entities/service.ts';
 
-test('each write has a tag of its own, also after a refused write and after a sleep', async () => {
+test('each write has a unique compare-and-swap tag, also after a refused write and after a sleep', async () => {
   const tags: number[] = [];
   class RefusingEverySecond extends MemoryTables {
     override write(request: WriteRequest): boolean {

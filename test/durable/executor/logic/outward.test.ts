@@ -10,7 +10,7 @@ function nested(levels: number, leaf: unknown): unknown {
   return levels === 0 ? leaf : [nested(levels - 1, leaf)];
 }
 
-test('arrays and objects are copied, with the reference in place of the root actor', () => {
+test("`outward` copies arrays and objects, and replaces the root actor with the entity's reference", () => {
   const mark = Symbol('mark');
   const value = { list: [{ from: root }], same: { n: 1 }, [mark]: 2 };
   const sent = outward(value, root, self);
@@ -18,20 +18,20 @@ test('arrays and objects are copied, with the reference in place of the root act
   expect(sent.same).not.toBe(value.same);
 });
 
-test('sets, maps and objects without a prototype are passed on as they are', () => {
+test('`outward` does not copy sets, maps, or objects without a prototype', () => {
   for (const part of [new Set([1]), new Map([[1, 2]]), Object.create(null)]) {
     expect(outward({ part }, root, self).part).toBe(part);
   }
 });
 
-test('a child actor is refused with its path', () => {
+test('`outward` refuses a child actor, and names its path', () => {
   const { child } = root.getSnapshot().children;
   expect(() => outward({ list: [1, { child }] }, root, self)).toThrow(
     /list\[1\]\.child.* is a child of the entity/,
   );
 });
 
-test('an object below 64 levels is refused, and so is a cycle', () => {
+test('`outward` refuses a value that is nested more than 64 levels deep, and a cycle', () => {
   expect(outward(nested(64, [root]), root, self)).toEqual(nested(64, [self]));
   expect(() => outward(nested(65, []), root, self)).toThrow('is nested too deeply');
   expect(() => outward(nested(65, new Date()), root, self)).toThrow('is nested too deeply');

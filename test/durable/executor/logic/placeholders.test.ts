@@ -11,7 +11,7 @@ function nested(levels: number, leaf: unknown): unknown {
   return levels === 0 ? leaf : { next: nested(levels - 1, leaf) };
 }
 
-test('placeholders are replaced in arrays, sets, and the keys and values of maps', () => {
+test('`withActors` replaces placeholders in arrays, sets, and the keys and values of maps', () => {
   expect(withIds([child, new Set([child]), new Map([[child, [child]]])])).toEqual([
     'child',
     new Set(['child']),
@@ -19,7 +19,7 @@ test('placeholders are replaced in arrays, sets, and the keys and values of maps
   ]);
 });
 
-test('an unchanged object is shared with the stored value, and a set or map is not', () => {
+test('`withActors` reuses an object that has no placeholders, but always copies a set or a map', () => {
   const stored = { same: { list: [1] }, set: new Set([1]), map: new Map([[1, 2]]) };
   const restored = withIds(stored);
   expect(restored.same).toBe(stored.same);
@@ -27,17 +27,17 @@ test('an unchanged object is shared with the stored value, and a set or map is n
   expect(restored.map).not.toBe(stored.map);
 });
 
-test('an object without a prototype is searched, and gains none', () => {
+test('`withActors` replaces placeholders in an object without a prototype, and does not give it one', () => {
   const restored = withIds(Object.assign(Object.create(null), { child }));
   expect([restored.child, restored.constructor]).toEqual(['child', undefined]);
 });
 
-test('no depth or size leaves a placeholder', () => {
+test('`withActors` replaces placeholders at any depth and in very long arrays', () => {
   expect(withIds(nested(200, child))).toEqual(nested(200, 'child'));
   expect(withIds([...Array(70_000).fill(0), [child]]).at(-1)).toEqual(['child']);
 });
 
-test('a cycle throws', () => {
+test('`withActors` throws a RangeError for a cyclic value', () => {
   const cycle = new Set<unknown>([child]);
   cycle.add({ cycle });
   expect(() => withIds(cycle)).toThrow(RangeError);

@@ -77,7 +77,7 @@ describe('a guard that returns a promise', () => {
   });
 });
 
-test('the machine has its own functions again after a transition, even if it threw', async () => {
+test('the guards and actions that are wrapped to detect mistakes are restored after a transition, even if it threw', async () => {
   const fails = () => {
     throw new Error('no card');
   };

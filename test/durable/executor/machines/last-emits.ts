@@ -45,6 +45,6 @@ export const lastEmits: Entry = {
       },
     });
   },
-  // Another process does not have the listeners.
+  // The listeners are not stored, so the next process does not have them.
   beginsAnew: true,
 };

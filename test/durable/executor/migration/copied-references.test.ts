@@ -32,7 +32,7 @@ test.each<[string, (part: unknown) => unknown]>([
   ['an instance of a class', (part) => new Box(part)],
   ['a cycle', cycleWith],
   ['a very deep value', chainTo],
-])('a copy of a reference is found in %s', (_, around) => {
+])('`watchReferences` detects a cloned actor reference inside %s', (_, around) => {
   const hasCopy = watchReferences(around(child));
   expect(hasCopy(around(child))).toBe(false);
   expect(hasCopy(around(structuredClone(child)))).toBe(true);

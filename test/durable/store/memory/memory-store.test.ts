@@ -13,7 +13,8 @@ describe('the store in memory', () => {
 });
 
 /**
- * A session on a virtual clock whose lease owns the shard. The fate applies to writes from then on.
+ * A session on a virtual clock whose lease owns the shard. `fate` is the simulated delay or loss of
+ * each write.
  */
 async function ownedSession(fate: StatementFate | null) {
   const world = new TestClock();
@@ -47,7 +48,7 @@ describe('on a virtual clock the store in memory', () => {
     expect(world.now()).toBe(0);
   });
 
-  test('may be slow', async () => {
+  test('can simulate slow writes', async () => {
     const { world, session } = await ownedSession({ delayMs: 300, replyMs: 200 });
     let answer: boolean | null = null;
     const written = session.write(newRecord(LIFE, 'a')).then((value) => {
@@ -61,7 +62,7 @@ describe('on a virtual clock the store in memory', () => {
     expect(answer).toBe(true);
   });
 
-  test('may be unavailable', async () => {
+  test('can simulate an outage', async () => {
     const { session } = await ownedSession({ lost: 'refused' });
     const refused = { reason: 'unreachable', outcome: 'undone' };
     await expect(session.write(newRecord(LIFE, 'a'))).rejects.toMatchObject(refused);
@@ -72,7 +73,7 @@ describe('on a virtual clock the store in memory', () => {
   test.each([
     ['reply', true],
     ['request', false],
-  ] as const)('may lose the %s of a write', async (lost, isStored) => {
+  ] as const)('can simulate losing the %s of a write', async (lost, isStored) => {
     const { world, session } = await ownedSession({ lost });
     const record = newRecord(LIFE, 'a');
     const failed = expect(session.write(record)).rejects.toMatchObject(unknown);
@@ -109,18 +110,18 @@ describe('on a virtual clock the store in memory', () => {
     ]);
   });
 
-  test('knows the next due time', async () => {
+  test('returns the next due time after a given time', async () => {
     const { world, store, session } = await ownedSession(null);
     for (const due of [30, 10, 20])
       await run(world, session.write(newRecord(LIFE, `${due}`, { due })));
     expect([0, 10, 29, 30].map((after) => store.nextDue(after))).toEqual([10, 20, 30, null]);
   });
 
-  test('stores a late write when its node is gone', async () => {
+  test('stores a delayed write even if its node has stopped meanwhile', async () => {
     const { world, node, store, session } = await ownedSession({ delayMs: 5_000 });
     const record = newRecord(LIFE, 'a');
     void session.write(record);
-    // The statement is sent at the end of the storing call.
+    // The statement is sent only after the call of `write` has returned.
     await Promise.resolve();
     node.stop();
     world.advance(5_000);
@@ -128,7 +129,7 @@ describe('on a virtual clock the store in memory', () => {
     expect(await storedTag(world, other)).toBe(record.tag);
   });
 
-  test('may restart: in-flight statements end without a reply', async () => {
+  test('can simulate a restart, in which statements in flight fail with an unknown outcome', async () => {
     const { world, store, session } = await ownedSession({ delayMs: 100 });
     const written = session.write(newRecord(LIFE, 'a'));
     store.restart();
@@ -138,7 +139,7 @@ describe('on a virtual clock the store in memory', () => {
   });
 });
 
-test('a later write changes no body that was read, whatever their lengths', async () => {
+test('the memory store does not change a body that it has returned when a later write replaces it, whatever their lengths', async () => {
   const { world, session } = await ownedSession(null);
   const name = { ...SHARD, key: 'a', life: LIFE };
   const written = [40, 39, 44, 400, 3].map((length) => new Array(length).fill(length % 256));

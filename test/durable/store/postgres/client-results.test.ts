@@ -12,7 +12,7 @@ import { usePostgres } from './lab.ts';
 describePostgres('the result of a database client', () => {
   const lab = usePostgres();
 
-  test('is stored, unless its query has not run', async () => {
+  test("is stored as a step's result, but a query that was never executed halts the job", async () => {
     const pool = lab.pool(await lab.database());
     lab.atEnd(() => pool.end());
     await pool.query('create table audit (n int)');

@@ -33,7 +33,10 @@ describePostgres('pages of due entities', () => {
       }
       return found;
     };
-    /** A server process reports its counts when it ends. */
+    /**
+     * Ends the session and returns the index rows that it has read. A server process reports its
+     * statistics when it ends.
+     */
     const readRows = async () => {
       await session.close();
       await expect.poll(() => lab.backends(database)).toBe(0);
@@ -53,13 +56,13 @@ describePostgres('pages of due entities', () => {
     ['are due shard after shard', 'n % 64 * 1000 + n / 64'],
   ];
 
-  test.each(CASES)('cost a few times their size, if all %s', async (_, due) => {
+  test.each(CASES)('read only a small part of the table, if all entities %s', async (_, due) => {
     const { pages, readRows } = await filled(due, 64);
     expect(await pages(3)).toHaveLength(3 * PAGE);
     expect(await readRows()).toSatisfy((rows) => rows >= 3 * PAGE && rows < ROWS / 3);
   });
 
-  test.each(CASES)('have each entity once, and in order, if all %s', async (_, due) => {
+  test.each(CASES)('contain each entity once and in order, if all entities %s', async (_, due) => {
     const { database, pages } = await filled(due, 64, 1_050);
     const all = 'select key from chartmesh.chartmesh_entity order by due, shard, key';
     expect((await pages(11)).map(({ key }) => [key])).toEqual(await lab.sql(database, all));

@@ -13,7 +13,7 @@ const kind = defineKind({
   feeds: ['audit'],
 });
 
-describePostgres('few connections', () => {
+describePostgres('on a database that allows few connections', () => {
   const lab = usePostgres();
 
   async function newRole(limit: number) {
@@ -69,7 +69,7 @@ describePostgres('few connections', () => {
     expect(await (await lab.open(options)).shards()).toEqual([]);
   });
 
-  test('statements share the open connections if the server has no more', async () => {
+  test('statements share the open connections if the server allows no more', async () => {
     const session = await lab.open(await newRole(2));
     await session.nodes();
     await session.shards();
@@ -77,7 +77,7 @@ describePostgres('few connections', () => {
     expect(await Promise.all(calls.flat())).toEqual(Array(20).fill([]));
   });
 
-  test('slow polls leave a shared connection to other statements', async () => {
+  test('slow polls of the inbox do not occupy every connection, so other statements still run', async () => {
     const options = await newRole(15);
     const session = await lab.open(options);
     const blocker = await lab.client(options);

@@ -181,7 +181,7 @@ describePostgres('a connection string', () => {
   const urlOf = ({ database = 'postgres', user = 'test' }: pg.ClientConfig, query = '') =>
     `postgres://${user}:hunter2@localhost/${database}?host=${lab.server.options.host}&${query}`;
 
-  test('that asks a server without TLS for it gets no unencrypted connection', async () => {
+  test('that requires TLS is refused by a server without TLS, instead of connecting unencrypted', async () => {
     const url = urlOf({}, 'sslmode=verify-full');
     const remedy = 'on a trusted network, set sslmode=disable in the URL';
     await expect(LocalNode.start({ store: postgresStore(url) })).rejects.toThrow(remedy);
@@ -203,7 +203,7 @@ describePostgres('a connection string', () => {
     await expect(own).rejects.toThrow('no connection within 20 ms');
   });
 
-  test('with connect_timeout outwaits a database that needs longer than 3 s to wake', async () => {
+  test('with `connect_timeout` waits for a database that needs longer than 3 s to wake', async () => {
     const relay = await lab.relay();
     const url = urlOf(await lab.database(), `port=${relay.options.port}`);
     const impatient = lab.open(postgresStore(url));
@@ -213,7 +213,7 @@ describePostgres('a connection string', () => {
     await node.cluster.stop();
   });
 
-  test('whose schema hides the entities of the cluster warns before creating tables', async () => {
+  test('causes a warning if its `schema` has no tables while another schema has entities of the cluster', async () => {
     const database = await lab.database();
     const url = urlOf(database, 'schema=shop');
     const before = await LocalNode.start({

@@ -21,7 +21,8 @@ export function read(session: StoreSession, key: string, more: Partial<ReadReque
 }
 
 /**
- * Adds a write without a lease to each tick's writes, so that they take the statement for batches.
+ * Adds a dummy write without a lease to the writes of each tick, so that the store uses its
+ * statement for batches instead of the one for a lone write.
  */
 export function batching(store: EntityStore): EntityStore {
   const openUnchanged = store.open.bind(store);

@@ -20,7 +20,7 @@ const COMBINATIONS = PARTS.reduce<Partial<WriteRequest>[]>(
   [{ due: 1_234.5 }],
 );
 
-test('ordinary writes share 32 texts', () => {
+test('ordinary lone writes use one of only 32 SQL strings', () => {
   const texts = [null, 1, 2].flatMap((was) =>
     COMBINATIONS.map(
       (parts) => loneStatement('shop', newRecord(LIFE, 'a', { ...parts, was }))?.text,
@@ -41,11 +41,11 @@ test.for<Partial<WriteRequest>>([
   { erases: 0 },
   { erasesHistory: true },
   { notesShape: true },
-])('a write with %o needs the general statement', (parts) => {
+])('a write with %o needs the general batch statement', (parts) => {
   expect(loneStatement('shop', newRecord(LIFE, 'a', parts))).toBeNull();
 });
 
-describePostgres('both write statements', () => {
+describePostgres('the statements for a lone write and for a batch', () => {
   const lab = usePostgres();
 
   async function rowsAfterWrites(isBatched: boolean) {

@@ -54,7 +54,7 @@ describePostgres('a message whose commit is lost between the read and the write'
     expect((await account.snapshot())?.context).toEqual({ cents });
   });
 
-  test('is not confused with a row of plain SQL whose time is no safe integer', async () => {
+  test('is not wrongly suspected for a plain SQL row whose time is not a safe integer, so that row still runs', async () => {
     const database = await lab.database();
     const { cluster } = await LocalNode.start({ store: postgresStore(lab.pool(database)) });
     const account = await entities(cluster, defineKind({ name: 'accounts', machine })).create('a');

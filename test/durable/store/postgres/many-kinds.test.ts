@@ -20,7 +20,7 @@ const SMALL_STATEMENTS = `
 describePostgres('a node with many kinds', () => {
   const lab = usePostgres();
 
-  test('creates and claims their shards in pieces', async () => {
+  test('creates and claims their shards in statements of at most 1,024 shards', async () => {
     const database = await lab.database();
     const store = postgresStore(lab.pool(database));
     const { cluster } = await LocalNode.start({ nodeName: 'a', store, leaseMs: 60_000 });

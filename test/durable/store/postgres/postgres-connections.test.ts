@@ -43,7 +43,7 @@ describePostgres('connections to PostgreSQL', () => {
       ].map(outcomeOf),
     );
 
-  test('a node has five, and each goes through `onConnect` and the listeners', async () => {
+  test("a node opens five connections, and each goes through the pool's `onConnect` and `connect` listeners", async () => {
     const database = await lab.database();
     const calls = { onConnect: 0, listener: 0 };
     const onConnect = () => void calls.onConnect++;
@@ -211,7 +211,7 @@ describePostgres('connections to PostgreSQL', () => {
     await expect.poll(write).toBe(true);
   }
 
-  test('commits that wait for a standby take no further connections', () =>
+  test('commits that wait for an unavailable synchronous standby do not pile up further connections', () =>
     expectFewWithoutStandby({}));
 
   /** The clients of a session that has written once, and how many statements each has prepared. */
@@ -239,7 +239,7 @@ describePostgres('connections to PostgreSQL', () => {
       expect((await prepare(await lab.server.startBouncer())).most).toBe(0);
     });
 
-    test('commits that wait for a standby take no further connections', async () =>
+    test('commits that wait for an unavailable synchronous standby do not pile up further connections', async () =>
       expectFewWithoutStandby(await lab.server.startBouncer()));
   });
 

@@ -8,7 +8,7 @@ import { usePostgres } from './lab.ts';
 const FILE = readFileSync(new URL('../../../../sql/postgres-limits.sql', import.meta.url), 'utf8');
 const SWAP = { name: 'mail', was: null, tag: 1, body: Buffer.of(1) };
 
-test('the package has the table as a file', () => {
+test('sql/postgres-limits.sql equals the schema that nodes create for limits', () => {
   expect(FILE).toBe(LIMIT_SCHEMA);
 });
 

@@ -17,7 +17,7 @@ const FILE = readFileSync(new URL('../../../../sql/postgres-links.sql', import.m
 const clusterSecret = 'the secret of a shop without a network';
 const ADD = { type: 'add' } as const;
 
-test('the shipped file is the script that nodes run', () => {
+test('sql/postgres-links.sql equals the script that nodes run', () => {
   expect(FILE).toBe(LINKS_SCHEMA);
 });
 
@@ -32,7 +32,10 @@ describePostgres('links through PostgreSQL', () => {
       ...more,
     });
 
-  /** `ask` always crosses the link. */
+  /**
+   * Starts one node that serves a counter and one that asks it, so that `ask` always crosses the
+   * link.
+   */
   async function pair(database: pg.PoolConfig, a = {}, b = a) {
     const [server, asker] = [await start(database, a), await start(database, b)];
     entities(server.cluster, counters);
@@ -77,7 +80,7 @@ describePostgres('links through PostgreSQL', () => {
     expect(await lab.backends(database)).toBe(2);
   });
 
-  test('a guest without a route falls back by itself, and warns once', async () => {
+  test('are used automatically by a guest that has no TCP route to a node, which warns once', async () => {
     const database = await lab.database();
     entities((await start(database, { links: 'auto' })).cluster, counters);
     const said: string[] = [];
@@ -174,7 +177,7 @@ describePostgres('links through PostgreSQL', () => {
     expect(await (await pair({ ...database, user })).ask()).toBe(1);
   });
 
-  test('work while a commit in another database holds up NOTIFY', async () => {
+  test('keep working while a commit in another database blocks NOTIFY', async () => {
     const database = await lab.database();
     const { ask } = await pair(database);
     expect(await ask()).toBe(1);
@@ -203,7 +206,7 @@ describePostgres('links through PostgreSQL', () => {
   });
 
   describePgBouncer('behind PgBouncer', () => {
-    test('poll, and leave no subscription on a shared connection', async () => {
+    test('use polling, and leave no LISTEN on a shared connection', async () => {
       const options = { ...(await lab.server.startBouncer()), ...(await lab.database()) };
       const { ask } = await pair(options);
       expect([await ask(), await ask()]).toEqual([1, 2]);

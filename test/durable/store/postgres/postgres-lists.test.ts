@@ -35,7 +35,7 @@ function stepsIn(step: Step): readonly Step[] {
   return [step, ...(step.Plans ?? []).flatMap(stepsIn)];
 }
 
-describePostgres('of 100,000 entities', () => {
+describePostgres('among 100,000 entities in PostgreSQL', () => {
   let server: PostgresServer;
   let client: pg.Client;
 
@@ -45,8 +45,8 @@ describePostgres('of 100,000 entities', () => {
     await client.connect();
     await client.query(POSTGRES_SCHEMA);
     await client.query(FILL);
-    // As the server does by itself within a minute.
-    // One vacuum can leave a few pages without the mark all-visible, as when they are pinned.
+    // Vacuums the table, as autovacuum would within a minute. One vacuum can leave a few pages not
+    // marked all-visible, for example if they are pinned, so it is repeated.
     await vi.waitFor(async () => {
       await client.query('vacuum analyze chartmesh_entity');
       const pages =
@@ -131,7 +131,7 @@ describePostgres('of 100,000 entities', () => {
     expect(await reads(...statement)).toEqual({ all: ENTITIES, inTable: 0 });
   });
 
-  test('a count along a whole index is one statement, which reads no more than its steps', async () => {
+  test('a count along a whole index is one statement, which reads no more rows than its step limit', async () => {
     const read: number[] = [];
     const searches = new PostgresSearches('shop', async (text, values) => {
       read.push((await reads(text, values)).all);

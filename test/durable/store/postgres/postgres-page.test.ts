@@ -35,7 +35,7 @@ describePostgres('docs/production/databases.md', () => {
   const shell = (script: string, { database }: { readonly database: string }) =>
     lab.server.shell(script, { PGDATABASE: database });
 
-  test('has commands after which the program runs with a role that may create nothing', async () => {
+  test('has commands that let the program run with a role that may not create tables', async () => {
     const database = await lab.database();
     const { host } = lab.server.options;
     cpSync(new URL('sql', root), `${host}/node_modules/chartmesh/sql`, { recursive: true });
@@ -56,7 +56,7 @@ describePostgres('docs/production/databases.md', () => {
     expect(await lab.sql(database, 'select key from chartmesh.chartmesh_entity')).toEqual([['a']]);
   });
 
-  test('has a backup, whose restore brings back the entities with all their work', async () => {
+  test('has backup commands whose restore brings back the entities, their timers and their inboxes', async () => {
     const database = await lab.database();
     const commands = blockOf('docs/production/databases.md', 'pg_restore');
     const [dump = '', restore = ''] = commands.split('\n');
@@ -120,35 +120,38 @@ describePostgres('docs/production/databases.md', () => {
   test.each([
     ['on the id of a message', 1, () => blockOf(REFERENCE, 'select setval')],
     ['between the ids of messages', 2, (hint: string) => hint.split('tables: ')[1] ?? ''],
-  ])('a sequence that is %s is refused until it is set', async (_, next, remedyOf) => {
-    const database = await lab.database();
-    const user = await lab.role();
-    const sent = [1, 2, 3].map((n) => ({ ...SHARD, key: 'b', once: null, body: Buffer.of(n) }));
-    const running = await lab.owned(storeIn(database));
-    await running.write(newRecord(LIFE, 'a', { sent }));
-    await lab.sql(
-      database,
-      `grant usage on schema chartmesh to ${user};
+  ])(
+    'an inbox id sequence that was reset to a value %s is refused until it is corrected',
+    async (_, next, remedyOf) => {
+      const database = await lab.database();
+      const user = await lab.role();
+      const sent = [1, 2, 3].map((n) => ({ ...SHARD, key: 'b', once: null, body: Buffer.of(n) }));
+      const running = await lab.owned(storeIn(database));
+      await running.write(newRecord(LIFE, 'a', { sent }));
+      await lab.sql(
+        database,
+        `grant usage on schema chartmesh to ${user};
       grant select, insert, update, delete on all tables in schema chartmesh to ${user};
       delete from chartmesh.chartmesh_inbox where id = 2`,
-    );
-    const restart = `alter table chartmesh.chartmesh_inbox alter id restart ${next}`;
-    await lab.sql(database, restart);
-    const overtaking = newRecord(LIFE, 'c', { sent: sent.slice(1, 2) });
-    await expect(running.write(overtaking)).rejects.toMatchObject({
-      reason: 'failed',
-      message: expect.stringContaining('sequence of chartmesh_inbox is behind'),
-    });
-    await lab.sql(database, restart);
-    const store = storeIn({ ...database, user });
-    const error = await lab.open(store).catch((error) => error);
-    expect(error).toMatchObject({ code: 'STORE_SETUP', reason: 'sequence' });
-    await lab.sql(database, remedyOf(error.hint));
-    const session = await lab.open(store);
-    await session.write(overtaking);
-    const { inbox } = await read(session, 'b', { inbox: 9 });
-    expect(inbox.map(({ body }) => body?.[0])).toEqual([1, 3, 2]);
-  });
+      );
+      const restart = `alter table chartmesh.chartmesh_inbox alter id restart ${next}`;
+      await lab.sql(database, restart);
+      const overtaking = newRecord(LIFE, 'c', { sent: sent.slice(1, 2) });
+      await expect(running.write(overtaking)).rejects.toMatchObject({
+        reason: 'failed',
+        message: expect.stringContaining('sequence of chartmesh_inbox is behind'),
+      });
+      await lab.sql(database, restart);
+      const store = storeIn({ ...database, user });
+      const error = await lab.open(store).catch((error) => error);
+      expect(error).toMatchObject({ code: 'STORE_SETUP', reason: 'sequence' });
+      await lab.sql(database, remedyOf(error.hint));
+      const session = await lab.open(store);
+      await session.write(overtaking);
+      const { inbox } = await read(session, 'b', { inbox: 9 });
+      expect(inbox.map(({ body }) => body?.[0])).toEqual([1, 3, 2]);
+    },
+  );
 
   test('the inbox has an autovacuum threshold of 5,000 dead rows', async () => {
     const database = await lab.database();

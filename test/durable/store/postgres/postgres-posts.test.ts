@@ -43,7 +43,7 @@ describePostgres('concurrent posts', () => {
     expect(await sql(BODIES)).toEqual(['a call', 'b call', 'c call', 'd call']);
   });
 
-  test('do not fail with one that the database refuses', async () => {
+  test('succeed even if the database refuses one of them', async () => {
     const { session, sql } = await open();
     await sql("alter table chartmesh_inbox add check (key <> 'b')");
     const posts = [...'abcd'].map((key) => session.post(post(key, 'call')));

@@ -11,7 +11,7 @@ select sum(seq_tup_read + (
   select sum(idx_tup_read) from pg_stat_user_indexes i where i.relid = t.relid))
 from pg_stat_user_tables t where relname in ('chartmesh_entity', 'chartmesh_field')`;
 
-describePostgres('a page reads the narrowest index', () => {
+describePostgres('a page of a list reads the narrowest index', () => {
   const lab = usePostgres();
 
   test.each([

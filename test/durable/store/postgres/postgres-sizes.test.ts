@@ -84,7 +84,7 @@ describePostgres('sizes in PostgreSQL', () => {
     expect(await session.waitingKinds()).toEqual([]);
   });
 
-  test('erasing empties the history too, and `clean` does the rest', async () => {
+  test('erasing an entity deletes part of a long history, and `clean` deletes the rest', async () => {
     const database = await lab.database();
     const session = await lab.owned(database);
     await lab.sql(

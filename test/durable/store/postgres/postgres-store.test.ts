@@ -13,7 +13,7 @@ test.each([
   ['nothing', undefined],
   ['its options', { host: 'db' }],
   ['a client', new pg.Client()],
-])('%s instead of a pool is refused', (_, pool) => {
+])('`postgresStore` refuses %s in place of a pool', (_, pool) => {
   const problem = expect.objectContaining({ code: 'STORE_SETUP', reason: 'invalid' });
   expect(() => Reflect.apply(postgresStore, null, [pool])).toThrow(problem);
 });
@@ -29,7 +29,7 @@ describePostgres('the store in PostgreSQL', () => {
     storeContract(async () => batching(storeOf({})), ['full']);
   });
 
-  test('a post to a cluster without shards counts as late in a cluster that has its kind', async () => {
+  test('a post to an unknown cluster name counts as late in a cluster that serves its kind', async () => {
     const database = await lab.database();
     const session = await lab.owned(database);
     await lab.sql(database, STRAY_POSTS);
@@ -55,7 +55,7 @@ describePostgres('the store in PostgreSQL', () => {
     test.each([
       ['off', 'on'],
       ['local', 'local'],
-    ])('with synchronous_commit %s a commit waits as with %s', async (given, used) => {
+    ])('with `synchronous_commit` set to %s, the store commits with %s', async (given, used) => {
       const options = `-c synchronous_commit=${given}`;
       const dialer = new Dialer(new pg.Pool({ ...lab.server.options, options }));
       const connections = new Connections({ dialer, max: 1, clock: systemClock, schema: null });
@@ -208,7 +208,7 @@ describePostgres('the store in PostgreSQL', () => {
       ]);
     });
 
-    test('an error with such a string is stored with escapes', async () => {
+    test('an error message that the database cannot encode is stored with escapes', async () => {
       const latin = "encoding 'latin1' locale 'C' template template0";
       const session = await lab.owned(await lab.database(latin));
       const sent = [{ ...SHARD, key: 'b', once: null, body: Buffer.of(1) }];

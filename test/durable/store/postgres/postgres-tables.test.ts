@@ -26,12 +26,12 @@ const SCHEMAS = `select schemaname, count(*) from pg_tables where tablename like
 const grant = (role: string) =>
   `grant select, insert, update, delete on all tables in schema public to ${role}`;
 
-test('the package has the tables as a file', () => {
+test('sql/postgres.sql equals the schema that nodes create', () => {
   expect(FILE).toBe(POSTGRES_SCHEMA);
 });
 
-// Nothing changes the tables that a released format has made. Only the comments may differ.
-test('the newest format has the tables of this release', () => {
+// The tables of a released format must never change. Only the SQL comments may differ.
+test('the tables of this release equal those of the newest stored format', () => {
   const released = readFileSync(new URL('../format-2/postgres.sql', import.meta.url), 'utf8');
   const withoutComments = (sql: string) => sql.replace(/^ *--.*\n| +-- .*$/gm, '');
   expect(withoutComments(FILE)).toBe(withoutComments(released));
@@ -84,7 +84,7 @@ describePostgres('the tables in PostgreSQL', () => {
     await expectToWork({ ...database, user });
   });
 
-  test('the file waits for no lock the second time, and leaves the settings as they were', async () => {
+  test("the SQL file waits for no lock when it runs again, and leaves the session's settings unchanged", async () => {
     const database = await lab.database();
     await lab.sql(database, EMPTY_FORMAT_1);
     const client = await lab.client(database);
@@ -147,14 +147,14 @@ describePostgres('the tables in PostgreSQL', () => {
       expect(await lab.sql(database, file)).toEqual(before);
     });
 
-    test('get the new tables beside them, not in the first schema of the path', async () => {
+    test('get the new tables in their own schema, not in the first schema of the search_path', async () => {
       const database = await lab.database();
       await lab.sql(database, `${FORMAT_1}; create schema test`);
       await expectSample(await lab.open(database));
       expect(await lab.sql(database, SCHEMAS)).toEqual([['public', '13']]);
     });
 
-    test('need their owner, whose upgrade passes the rights on to the new tables', async () => {
+    test('can be upgraded only by their owner, and the new tables inherit their grants', async () => {
       const [owner, user] = [await lab.role(), await lab.role()];
       const database = await lab.database(`owner ${owner}`);
       await lab.sql({ ...database, user: owner }, `${EMPTY_FORMAT_1}; ${grant(user)}`);
@@ -194,7 +194,7 @@ describePostgres('the tables in PostgreSQL', () => {
       await expectSample(await opened);
     });
 
-    test('give a node of format 1 no marked shard, but the others of its claim', async () => {
+    test('let a node of format 1 claim only the shards that no newer node has marked', async () => {
       const database = await lab.database();
       await lab.sql(database, EMPTY_FORMAT_1);
       const session = await lab.open(database);
@@ -258,7 +258,7 @@ describePostgres('the tables in PostgreSQL', () => {
       [{ schema: 'pg_temp' }],
       [{ shema: 'apart' }],
       ['apart'],
-    ])('%j is refused', (options) => {
+    ])('are refused for the invalid options %j', (options) => {
       const problem = expect.objectContaining({ code: 'STORE_SETUP', reason: 'invalid' });
       expect(() => Reflect.apply(postgresStore, null, [lab.pool({}), options])).toThrow(problem);
     });
@@ -283,7 +283,7 @@ describePostgres('the tables in PostgreSQL', () => {
       ]);
     });
 
-    test('stay where a release without listeners has put them, with a warning', async () => {
+    test('stay in the schema where a release that ignored listeners created them, with a warning', async () => {
       const database = await lab.database();
       await lab.sql(database, `${FORMAT_1}; create schema staging`);
       const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();

@@ -89,7 +89,8 @@ describePostgres('PostgreSQL', () => {
     for (const plan of plans) {
       expect(plan).toMatch(/Index (Only )?Scan (Backward )?using chartmesh_(field|entity)_pkey/);
       expect(plan).not.toMatch(/Seq Scan|Sort|Bitmap/);
-      // The first line of buffers has the sum. The tables and their indexes have over 30,000.
+      // The first `Buffers` line of the plan has the total. The tables and their indexes have over
+      // 30,000 pages.
       const [, hit = 0, read = 0] =
         /Buffers: shared(?: hit=(\d+))?(?: read=(\d+))?/.exec(plan) ?? [];
       expect(Number(hit) + Number(read), plan).toSatisfy((pages) => pages > 0 && pages < 400);
@@ -98,7 +99,9 @@ describePostgres('PostgreSQL', () => {
 });
 
 describeSqlite('SQLite', () => {
-  test('seeks in the primary keys, and sorts nothing', { timeout: FILL_MS }, async () => {
+  test('reads sorted pages by seeking in the primary keys, and sorts nothing', {
+    timeout: FILL_MS,
+  }, async () => {
     const file = newFile();
     const database = await openDatabase(file);
     onTestFinished(() => void database.close());

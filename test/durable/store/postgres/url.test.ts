@@ -11,7 +11,7 @@ test('the same connection string and schema give the same store', () => {
 });
 
 test.each(['', 'shop.db', 'mysql://ann:secret@127.0.0.1/shop', 'postgres://ann:secret#1@db/shop'])(
-  'the string %j is refused without repeating it',
+  'the invalid connection string %j is refused without quoting it',
   (text) => {
     expect(() => postgresStore(text)).toThrow('the connection string is not a URL');
     expect(() => postgresStore(text)).not.toThrow('secret');
@@ -44,12 +44,12 @@ test.each([
   'postgres://ann:secret@one:5432,two:5432/shop',
   'postgres://ann:secret@one,two/shop?target_session_attrs=read-write',
   'postgresql://[::1]:5432,[::2]:5432/shop',
-])('%s is refused for its hosts', (text) => {
+])('the URL %s is refused because it has several hosts', (text) => {
   expect(() => postgresStore(text)).toThrow('the URL has several hosts');
   expect(() => postgresStore(text)).not.toThrow('secret');
 });
 
-test('a comma in a password or a parameter is no second host', () => {
+test('a comma in a password or a parameter is not mistaken for a second host', () => {
   expect(parseUrl('postgres://ann:a,b@one/shop?options=a,b')?.label).toBe('postgres://one/shop');
   expect(() => postgresStore('postgres://ann:a,b/c@one/shop')).toThrow('is not a URL');
 });

@@ -78,7 +78,7 @@ describePostgres('a post in a transaction', () => {
     expect(await next.items('a')).toEqual([0, 1, 2, 3]);
   });
 
-  test('keeps its order with a creation, whose refusal is a dead letter', async () => {
+  test('keeps its order with creations, and a conflicting creation becomes a dead letter', async () => {
     const { tabs, tx, items } = await start();
     await Promise.all([
       tabs.create('b', ANN, { tx, by: 'ann' }),
@@ -235,7 +235,7 @@ describePostgres('a post in a transaction', () => {
     await expect(tabs.discard({ all: true })).rejects.toMatchObject({ reason: 'not_allowed' });
   });
 
-  test('from such a guest stays out of a transaction that begins while a node is asked', async () => {
+  test('from a guest without the store stays out of a transaction that begins while the guest is asking a node for the tables', async () => {
     const { seed, tx, items } = await start();
     const guest = await createGuest({ seeds: [seed] });
     lab.atEnd(() => guest.stop());
@@ -265,7 +265,7 @@ describePostgres('a post in a transaction', () => {
     await expect.poll(() => next.items('a')).toEqual([1, 2]);
   });
 
-  test('keeps the order of calls that each adapt the transaction, in a schema with `$1`', async () => {
+  test('keeps its order if each call wraps the transaction with `fromDrizzle`, even in a schema whose name contains `$1`', async () => {
     const { database, tabs, items } = await start({ schema: 'shop$1' });
     const db = drizzle(await lab.client(database));
     await db.transaction((trx) =>
@@ -278,7 +278,7 @@ describePostgres('a post in a transaction', () => {
     expect(fromDrizzle(db, sql)).toBe(fromDrizzle(db, sql));
   });
 
-  test('refuses an adapter of a client in place of its transaction, or of something else', async () => {
+  test('is refused if the adapter wraps the database instead of a transaction, or something else entirely', async () => {
     const { database, tab } = await start();
     const tx = fromDrizzle(drizzle(await lab.client(database)), sql);
     await expect(tab.post(add(1), { tx })).rejects.toMatchObject({ reason: 'not_open' });

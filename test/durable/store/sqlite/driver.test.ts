@@ -22,7 +22,9 @@ import { newMessage, newRecord, storeContract } from '../contract.ts';
 const require = createRequire(import.meta.url);
 const READ = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
 
-/** Each with options that change what its statements take and return. */
+/**
+ * Each driver is opened with non-default options that change what its statements take and return.
+ */
 const DRIVERS: Record<string, (file: string) => SqliteDatabase> = {
   'node:sqlite': (file) => {
     const options = { readBigInts: true, returnArrays: true, allowBareNamedParameters: false };
@@ -70,7 +72,7 @@ function patientClock() {
 }
 
 describeSqlite('the store on a database in memory', () => {
-  describe('as a store', { tags: 'slow' }, () => {
+  describe('passes the store contract:', { tags: 'slow' }, () => {
     storeContract(async () => sqliteStore(await openDatabase(':memory:')));
   });
 });
@@ -148,7 +150,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect(await written).toBe(true);
   });
 
-  test('reads no stale data while the application iterates', async () => {
+  test('reads no stale data while the application iterates over a query on the same connection', async () => {
     const { file, database, store } = application();
     const { clock, waiting } = patientClock();
     const session = await ownerOf(store, clock);

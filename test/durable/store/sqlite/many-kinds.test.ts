@@ -29,7 +29,7 @@ async function statementsWith(shards: number): Promise<number> {
 }
 
 describeSqlite('SQLite with several kinds', () => {
-  test('runs no statement for each shard', async () => {
+  test('runs the same number of statements for 256 shards as for one', async () => {
     const few = await statementsWith(1);
     expect(few).toBeGreaterThan(9);
     expect(await statementsWith(256)).toBe(few);

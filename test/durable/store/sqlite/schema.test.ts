@@ -44,7 +44,7 @@ describeSqlite('a file of format 1', () => {
     expect(database.prepare('select * from chartmesh_format').all({})).toEqual([{ format: 1 }]);
   });
 
-  test('gives no marked shard to a process of format 1', async () => {
+  test('does not let a process of format 1 take a shard that a newer node has marked', async () => {
     const { store, database } = await fileWith(sampleOf('sqlite'));
     const hand = database.prepare(
       'update chartmesh_shard set life = :life, epoch = epoch + 1 where shard = :shard',
@@ -95,7 +95,7 @@ describeSqlite('a file of format 2', () => {
     expect(await (await sessionOf(store)).nodes()).toEqual([]);
   });
 
-  // Nothing changes the tables that a released format has made.
+  // The tables of a released format must never change.
   test('has the tables of this release', async () => {
     const sample = await fileWith(readFileSync(FORMAT_2, 'utf8'));
     const fresh = await fileWith('');

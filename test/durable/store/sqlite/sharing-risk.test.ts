@@ -17,10 +17,13 @@ test.each([
   ['3.51.3', false],
   ['3.51.10', false],
   ['3.100.0', false],
-])('SQLite %s is at risk: %s', (version, isAtRisk) => {
-  const connection: Connection = Object({ all: () => [{ version }] });
-  expect(sharingRiskOf(connection) !== undefined).toBe(isAtRisk);
-});
+])(
+  'sharing a file between processes is flagged as risky for SQLite %s: %s',
+  (version, isAtRisk) => {
+    const connection: Connection = Object({ all: () => [{ version }] });
+    expect(sharingRiskOf(connection) !== undefined).toBe(isAtRisk);
+  },
+);
 
 test('two nodes that share a file with libsql each warn once', { tags: 'slow' }, async () => {
   const Database = createRequire(import.meta.url)('libsql');

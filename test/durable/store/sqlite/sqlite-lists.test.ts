@@ -70,8 +70,11 @@ describeSqlite('the counts of a kind', () => {
       COUNT_HALTED,
       [`${SEARCH} INDEX chartmesh_entity_halted (cluster=? AND kind=?)`],
     ],
-  ])('%s read rows only of forgotten or halted entities', async (_, count, searches) => {
-    const steps = await reads(count);
-    expect(steps.filter((step) => /^(SEARCH|SCAN) chartmesh/.test(step))).toEqual(searches);
-  });
+  ])(
+    '%s use only an index, or read only the rows of forgotten or halted entities',
+    async (_, count, searches) => {
+      const steps = await reads(count);
+      expect(steps.filter((step) => /^(SEARCH|SCAN) chartmesh/.test(step))).toEqual(searches);
+    },
+  );
 });

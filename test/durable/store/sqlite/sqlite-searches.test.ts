@@ -9,8 +9,10 @@ import { expectCounts, expectPage, fill, NARROW, ORDERS } from '../narrow-search
 const BY_KEY = 'sqlite_autoindex_chartmesh_entity_1 (cluster=? AND kind=? AND key';
 const BY_VALUE = 'PRIMARY KEY (cluster=? AND kind=? AND field=? AND value=? AND key>?';
 
-describeSqlite('a page', () => {
-  test('takes few steps, each along the index that it names', { tags: 'slow' }, async () => {
+describeSqlite('a page of a list', () => {
+  test('examines few rows, and each of its statements uses the intended index', {
+    tags: 'slow',
+  }, async () => {
     const file = newFile();
     const session = await ownerOf(sqliteStore(file));
     const database = await openDatabase(file);

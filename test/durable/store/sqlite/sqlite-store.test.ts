@@ -35,7 +35,7 @@ const setupProblem = (reason: string, hint: string) => ({
   hint: expect.stringContaining(hint),
 });
 
-describe('the file', () => {
+describe('the file argument of `sqliteStore`', () => {
   const file = join(folder, 'with space.db');
   const store = sqliteStore(file);
 
@@ -59,7 +59,7 @@ describe('the file', () => {
     await expect(open()).rejects.toMatchObject({ hint: expect.stringContaining(hint) });
   });
 
-  test('needs a folder', async () => {
+  test('must be in an existing folder', async () => {
     const missing = join(folder, 'missing');
     const problem = setupProblem('file', `mkdir -p "${missing}"`);
     const opened = sqliteStore(join(missing, 'a.db')).open('shop', systemClock);
@@ -206,7 +206,7 @@ describeSqlite('the store in a file of SQLite', () => {
     expect(inbox).toMatchObject([{ id: 1, once: null, body: null, event: '{"type":"pay"}' }]);
   });
 
-  test('a post to a cluster without shards counts as late in a cluster that has its kind', async () => {
+  test('a post to an unknown cluster name counts as late in a cluster that serves its kind', async () => {
     const session = await owned('stray.db');
     const database = await openDatabase(join(folder, 'stray.db'));
     database.exec(STRAY_POSTS);
@@ -232,7 +232,7 @@ describeSqlite('the store in a file of SQLite', () => {
     database.close();
   });
 
-  describe('the disk', () => {
+  describe('syncing to the disk', () => {
     let disk: FileHandle;
     beforeEach(async () => {
       const file = await openFile(join(folder, 'any'), 'w');
@@ -244,31 +244,34 @@ describeSqlite('the store in a file of SQLite', () => {
     test.each([
       ['its process tells', 'disk.db', false],
       ['another process tells', 'disk-of-two.db', true],
-    ])('has a write before it is confirmed, and before %s of it', async (_, file, isOther) => {
-      const session = await owned(file);
-      const reader = isOther ? await open(file) : session;
-      const steps: string[] = [];
-      let finish = () => {};
-      const finished = new Promise<void>((resolve) => {
-        finish = resolve;
-      });
-      const datasync = vi.spyOn(disk, 'datasync').mockReturnValue(finished);
-      const written = session.write(newRecord(LIFE, 'a')).then(() => steps.push('written'));
-      await expect.poll(() => datasync.mock.calls.length).toBe(1);
-      const request = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
-      const looked = vi.spyOn(WalFile.prototype, 'detectCommits');
-      const read = reader.read(request).then(({ tag }) => steps.push(`read ${tag !== null}`));
-      // A reply that does not wait for the disk would come in the tick of the transaction.
-      await expect.poll(() => looked.mock.calls.length).toBe(1);
-      await setImmediate();
-      steps.push('on the disk');
-      finish();
-      await Promise.all([written, read]);
-      expect(steps.toSorted()).toEqual(['on the disk', 'read true', 'written']);
-      expect(steps[0]).toBe('on the disk');
-    });
+    ])(
+      'comes before a write is confirmed, and before %s a reader about it',
+      async (_, file, isOther) => {
+        const session = await owned(file);
+        const reader = isOther ? await open(file) : session;
+        const steps: string[] = [];
+        let finish = () => {};
+        const finished = new Promise<void>((resolve) => {
+          finish = resolve;
+        });
+        const datasync = vi.spyOn(disk, 'datasync').mockReturnValue(finished);
+        const written = session.write(newRecord(LIFE, 'a')).then(() => steps.push('written'));
+        await expect.poll(() => datasync.mock.calls.length).toBe(1);
+        const request = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
+        const looked = vi.spyOn(WalFile.prototype, 'detectCommits');
+        const read = reader.read(request).then(({ tag }) => steps.push(`read ${tag !== null}`));
+        // A reply that does not wait for the disk would come in the tick of the transaction.
+        await expect.poll(() => looked.mock.calls.length).toBe(1);
+        await setImmediate();
+        steps.push('on the disk');
+        finish();
+        await Promise.all([written, read]);
+        expect(steps.toSorted()).toEqual(['on the disk', 'read true', 'written']);
+        expect(steps[0]).toBe('on the disk');
+      },
+    );
 
-    test('has the pages of a checkpoint before the next writes, on macOS, too', async () => {
+    test('includes the pages of a checkpoint, with a full fsync on macOS', async () => {
       const connection = Connection.open(await loadDriver(), join(folder, 'checkpoint.db'));
       connection.exec(`pragma journal_mode = wal; create table ${connection.schema}.any (id)`);
       const wal = await WalFile.open(connection, systemClock);
@@ -278,7 +281,7 @@ describeSqlite('the store in a file of SQLite', () => {
       connection.close();
     });
 
-    test('may take longer for a large record, and so for the writes behind it', {
+    test('gets a longer timeout for a large record, and so do the writes behind it', {
       tags: 'slow',
     }, async () => {
       const delays: number[] = [];
@@ -292,7 +295,7 @@ describeSqlite('the store in a file of SQLite', () => {
       expect(delays.slice(-3)).toEqual([1_000, 2_000, 2_000]);
     });
 
-    test('may hang, which leaves the outcome of the write unknown', {
+    test('that hangs makes the write time out with an unknown outcome', {
       tags: 'slow',
     }, async () => {
       const session = await owned('still.db');
@@ -309,7 +312,7 @@ describeSqlite('the store in a file of SQLite', () => {
       expect(await session.write(newRecord(LIFE, 'b'))).toBe(true);
     });
 
-    test('is not trusted after a failure', async () => {
+    test('that has failed once makes all later operations fail', async () => {
       const session = await owned('broken.db');
       vi.spyOn(disk, 'datasync').mockRejectedValueOnce(new Error('EIO'));
       const failed = { reason: 'failed', outcome: 'unknown', cause: { message: 'EIO' } };

@@ -521,7 +521,7 @@ export function storeContract(
       expect(await one.clean(9 * HOUR_MS)).toBe(0);
     });
 
-    test('a thousand requests in one tick each get their own reply', async () => {
+    test('1,200 requests in one tick each get their own reply', async () => {
       const on = await session();
       const life = await owner(on);
       const keys = Array.from({ length: 1_200 }, (_, index) => `key ${index}`);

@@ -6,15 +6,18 @@
 /** The settings of the phi accrual failure detector, which the option `phiAccrual` enables. */
 export interface PhiOptions {
   /** The suspicion at which a node is down. 8 means one mistake in 10^8 heartbeats. */
-  readonly threshold: number;
+  readonly threshold?: number;
   /** The silence above the mean which never counts. */
-  readonly acceptablePauseMs: number;
+  readonly acceptablePauseMs?: number;
   /** The lowest standard deviation. Very regular heartbeats must not make the detector hasty. */
-  readonly minStdDevMs: number;
+  readonly minStdDevMs?: number;
 }
 
+/** The options with all defaults applied. */
+export type PhiSettings = Required<PhiOptions>;
+
 /** The defaults of Akka. */
-export const PHI_DEFAULTS: PhiOptions = {
+export const PHI_DEFAULTS: PhiSettings = {
   threshold: 8,
   acceptablePauseMs: 3_000,
   minStdDevMs: 100,
@@ -26,7 +29,7 @@ export interface Arrivals {
 }
 
 /** The silence after which phi reaches the threshold. */
-export function phiLimitMs({ meanMs, stdDevMs }: Arrivals, options: PhiOptions): number {
+export function phiLimitMs({ meanMs, stdDevMs }: Arrivals, options: PhiSettings): number {
   const { threshold, acceptablePauseMs, minStdDevMs } = options;
   return meanMs + acceptablePauseMs + deviationsAt(threshold) * Math.max(stdDevMs, minStdDevMs);
 }

@@ -1,5 +1,5 @@
 /** Bounds on the silence limit that phi accrual learns from the intervals of heartbeats. */
-import type { PhiOptions } from '../../src/membership/phi.ts';
+import type { PhiSettings } from '../../src/membership/phi.ts';
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { pick } from './draw.ts';
 
@@ -10,7 +10,7 @@ const TOLERANCE = 0.01;
 /** Heartbeats of a new link: the first one may follow the greeting at once. */
 const STEADY = { leastMean: 0.5, mostMean: 1.2, mostStdDev: 0.6 } as const;
 
-export interface Rhythm extends PhiOptions {
+export interface Rhythm extends PhiSettings {
   readonly threshold: keyof typeof DEVIATIONS;
 }
 

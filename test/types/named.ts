@@ -27,6 +27,7 @@ const kind = defineKind({ name: 'orders', machine });
 export const lifecycle: Lifecycle = Cluster.actor;
 export const peer: PeerActor | undefined = Cluster.peerActor('a@127.0.0.1:4001');
 export const configOf = (phiAccrual: PhiOptions): ClusterConfig => ({ nodeName: 'a', phiAccrual });
+export const phi: PhiOptions = { threshold: 8 };
 export const reasonOf = (error: StoreError): StoreErrorReason => error.reason;
 export const historyOf = (page: HistoryPage) => entities(Cluster, kind).get('o-1').history(page);
 

@@ -12,7 +12,7 @@ import { CLUSTER_DEFAULTS, FIXED, LIMITS, type Limits } from '../../limits.ts';
 import { isWildcard, parseSeed, type Seed } from '../../membership/address.ts';
 import { bareHost, hostProblem } from '../../membership/host.ts';
 import { nodeNameProblem, similarNodeName } from '../../membership/node-name.ts';
-import { PHI_DEFAULTS, type PhiOptions } from '../../membership/phi.ts';
+import { PHI_DEFAULTS, type PhiSettings } from '../../membership/phi.ts';
 import type { ClusterStore, Logger } from '../../ports.ts';
 
 export type Inspector = Observer<InspectionEvent> | ((event: InspectionEvent) => void);
@@ -176,7 +176,7 @@ const phiAccrual = v.pipe(
     ],
     phiRule,
   ),
-  v.transform((value): PhiOptions | null => {
+  v.transform((value): PhiSettings | null => {
     if (typeof value === 'boolean') return value ? PHI_DEFAULTS : null;
     return value;
   }),

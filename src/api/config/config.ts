@@ -261,7 +261,7 @@ export interface ClusterConfig {
    * 10^8. With the defaults, a steady heartbeat of 1 s gives a timeout of 4.5 s. The other stages
    * of failure detection still use the fixed heartbeat timeout.
    */
-  readonly phiAccrual?: boolean | Partial<PhiOptions> | undefined;
+  readonly phiAccrual?: boolean | PhiOptions | undefined;
   /**
    * By default (false), guests can only read, send and ask. If true, they may also start, stop,
    * name and link actors of this node, and retry, repair or forget its entities.

@@ -1,7 +1,7 @@
 import type { Metadata } from '../../codec/metadata.ts';
 import type { Limits } from '../../limits.ts';
 import type { Seed } from '../../membership/address.ts';
-import type { PhiOptions } from '../../membership/phi.ts';
+import type { PhiSettings } from '../../membership/phi.ts';
 import type { ClusterStore } from '../../ports.ts';
 
 /** The validated configuration of a node, with all defaults applied. */
@@ -49,7 +49,7 @@ export interface NodeConfig {
   /** Whether the node delays the nodeUp of a flapping peer. */
   readonly flapDamping: boolean;
   /** The phi accrual failure detector. If null, the fixed `silenceLimitMs` applies. */
-  readonly phiAccrual: PhiOptions | null;
+  readonly phiAccrual: PhiSettings | null;
   /** Whether received bytes are reported to the port `collector`. */
   readonly collectGarbage: boolean;
   readonly limits: Limits;

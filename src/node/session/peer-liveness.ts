@@ -8,14 +8,14 @@ import {
   type Tolerance,
   type Verdict,
 } from '../../membership/liveness.ts';
-import { ArrivalHistory, type PhiOptions, phiLimitMs } from '../../membership/phi.ts';
+import { ArrivalHistory, type PhiSettings, phiLimitMs } from '../../membership/phi.ts';
 
 /** The silence limit: fixed for all peers, or learned from each peer's heartbeat intervals. */
 export interface LivenessRules {
   readonly heartbeatIntervalMs: number;
   readonly silenceLimitMs: number;
   /** The phi accrual failure detector. If null, the fixed `silenceLimitMs` applies. */
-  readonly phi: PhiOptions | null;
+  readonly phi: PhiSettings | null;
 }
 
 const NO_PAUSES: Pauses = { longestMs: 0, sumMs: 0 };

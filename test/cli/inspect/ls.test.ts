@@ -91,3 +91,10 @@ test('`ls` says when a store may have more stuck entities than it has counted', 
     ...['', '7', '200+', '200'],
   ]);
 });
+
+test('`ls rooms` is refused with the command that lists rooms', async () => {
+  await expect(ls.run(Object({ target: 'rooms' }))).rejects.toMatchObject({
+    code: 'WRONG_USAGE',
+    hint: expect.stringContaining('use `chartmesh ls actors KIND`'),
+  });
+});

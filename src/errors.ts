@@ -159,7 +159,8 @@ export class ClusterStartError extends ReasonError<ClusterStartReason> {
 
   constructor(reason: ClusterStartReason, detail: string, options?: Cause) {
     const cause = options?.cause;
-    // A store that is set up wrongly knows its own remedy, and fails again on a retry.
+    // For a misconfigured store, use the hint of the store's own error, and mark the failure as not
+    // retryable.
     const advice =
       reason === 'store' && ClusterError.is(cause) && cause.code === 'STORE_SETUP'
         ? { hints: { ...START_ADVICE.hints, store: cause.hint }, retryable: [] }

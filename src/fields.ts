@@ -10,7 +10,10 @@ export function isPlainPrototype(prototype: object | null): boolean {
   return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, 'isPrototypeOf');
 }
 
-/** An object literal, or an object without a prototype: no array, and no instance of a class. */
+/**
+ * Whether the value is an object literal, or an object without a prototype. Arrays and instances of
+ * classes are not plain.
+ */
 export function isPlain(value: unknown): value is Readonly<Record<PropertyKey, unknown>> {
   return (
     typeof value === 'object' && value !== null && isPlainPrototype(Object.getPrototypeOf(value))

@@ -102,8 +102,9 @@ export const LIMITS = {
    */
   maxHelloEntries: 8,
   /**
-   * View entries sent per half heartbeat interval to repair differing digests (at least one full
-   * view). In a cluster of eight all nodes can send at once; a hundred nodes take turns.
+   * View entries that a node sends per half heartbeat interval to peers whose view has a different
+   * digest (at least one full view). In a cluster of eight, all nodes can send at the same time; in
+   * one of a hundred, they take turns.
    */
   maxOfferedEntries: 64,
   /** Entries in one gossip message. */
@@ -149,9 +150,15 @@ export const FIXED = {
   maxMetadataBytes: 1_024,
   /** A node warns after this long without any peer. Nodes started together connect sooner. */
   aloneAfterMs: 60_000,
-  /** A node warns after waiting this long for `waitForNodes`, before a platform gives up on it. */
+  /**
+   * A node warns after waiting this long for `waitForNodes`, so that the warning appears before a
+   * hosting platform gives up on the start.
+   */
   waitingWarningMs: 10_000,
-  /** How long a node with `waitForNodes` redials a lost node faster. A restart takes less. */
+  /**
+   * For how long after losing a node, a node with `waitForNodes` redials it at a faster rate. A
+   * restart of that node takes less time.
+   */
   fastRedialsMs: 600_000,
   /**
    * How long `stopOnSignals` waits for HTTP requests. With a hand-over of 5 s, that fits into the
@@ -163,7 +170,10 @@ export const FIXED = {
    * node is leaving. A frozen peer must not use up the platform's grace period.
    */
   leavingNoticeMs: 250,
-  /** How much longer they stay open, for requests that a peer had routed but not yet sent. */
+  /**
+   * How much longer `stopOnSignals` keeps HTTP servers open after that, for requests that a peer
+   * had already routed to this node but not yet sent.
+   */
   routedRequestsMs: 100,
   /** How long a process may outlive its node after a signal, until `stopOnSignals` warns. */
   exitWarningMs: 3_000,
@@ -211,7 +221,8 @@ export const FIXED = {
   maxTimerMs: 2 ** 31 - 1,
   /**
    * The next dial starts at most this long after a TCP connect, so a hanging handshake blocks no
-   * other dial. A handshake that lags more counts as slow, and the node lowers its concurrency.
+   * other dial. A handshake whose answer lags more than this counts as slow, and the node then
+   * makes fewer concurrent dials.
    */
   dialTurnMs: 500,
   /**
@@ -242,8 +253,8 @@ export const FIXED = {
   /** How long a parked handshake waits for the competing handshake that has precedence. */
   maxParkMs: 1_000,
   /**
-   * Time for an existing session to answer a challenge and so keep its node name. Half the
-   * heartbeat timeout applies if that is shorter.
+   * When a new connection claims the id of a connected node, the existing session has this long to
+   * answer a ping and so keep the id. Half the heartbeat timeout applies if that is shorter.
    */
   maxChallengeMs: 1_000,
 } as const;
@@ -288,23 +299,38 @@ export const STORE_LINKS = {
   tcpFirstMs: 500,
   /** Multiplies the timeouts of a handshake, since each of its messages takes two statements. */
   handshakeFactor: 5,
-  /** A link through the store tries TCP again after this time, and then at doubling intervals. */
+  /**
+   * A node whose link to a peer goes through the store tries TCP again after this time, and then at
+   * doubling intervals.
+   */
   minTcpRetryMs: 5_000,
   /** The longest of those intervals. */
   maxTcpRetryMs: 60_000,
   /** Data in one packet. A large message must not delay the other links of its process. */
   packetBytes: 262_144,
-  /** Data of one link that its receiver has not read, and that the store therefore holds. */
+  /**
+   * The most data of one link that its receiver has not read yet, and that the store therefore
+   * holds.
+   */
   windowBytes: 1_048_576,
-  /** Data after which one statement takes no further packets. */
+  /** A statement includes no further packets once it has this much data. */
   exchangeBytes: 1_048_576,
-  /** Timeout of a statement. No packet is committed later, so readers look back this far. */
+  /**
+   * Timeout of a statement. A packet is committed within this time or not at all, so readers need
+   * to look back only this far.
+   */
   exchangeTimeoutMs: 2_000,
-  /** Pause after a failed statement. */
+  /** The delay before a failed statement is retried. */
   retryMs: 250,
-  /** Poll interval with notifications, which only covers lost ones. */
+  /**
+   * The poll interval while PostgreSQL notifications work. The poll is then needed only for
+   * notifications that get lost.
+   */
   notifiedPollMs: 1_000,
-  /** Longest poll interval without notifications. It delays the first message after a pause. */
+  /**
+   * The longest poll interval without notifications. The first message on an idle link can be
+   * delayed this long.
+   */
   idlePollMs: 50,
   /** Poll interval without notifications and without links. It delays only dials. */
   unlinkedPollMs: 250,

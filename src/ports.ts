@@ -203,9 +203,10 @@ export type AskTarget = 'actor' | 'entity' | 'shard';
 /** The hooks for a node's metrics and traces. */
 export interface Probe {
   /**
-   * Measures an ask. `name` is the kind of an entity, and `event` then the type of the message; for
-   * other receivers `name` is that type. `send` gets the trace for the receiver, if any: a W3C
-   * `traceparent`, and after a space its `tracestate`, which released nodes skip.
+   * Measures an ask. For an entity, `name` is its kind, and `event` is the type of the message. For
+   * other receivers, `name` is the type of the message. `send` gets the trace context for the
+   * receiver, if any: a W3C `traceparent`, and after a space its `tracestate`, which nodes of
+   * earlier releases skip.
    */
   ask<T>(
     to: AskTarget,
@@ -282,15 +283,21 @@ export interface NodeEntry {
   readonly uid: string;
   readonly id: string;
   /**
-   * Orders the nodes by their start. For null, the store uses its current time, or a number above
-   * those of all entries. An existing entry keeps its number.
+   * A number that orders the nodes by their start. If it is null, the store uses its current time,
+   * or a number above those of all entries. An existing entry keeps its number.
    */
   readonly since: number | null;
-  /** The lowest `since` in the node's cluster, former nodes included. Null means its own. */
+  /**
+   * The lowest `since` in the node's cluster, including former nodes. Null stands for the node's
+   * own `since`.
+   */
   readonly founded: number | null;
   /** The number of connected nodes. */
   readonly links: number;
-  /** Whether the node lacks a link to a higher-ranked node, so that others need no link to it. */
+  /**
+   * Whether the node lacks a link to a higher-ranked node. If so, other nodes are not isolated for
+   * lacking a link to it.
+   */
   readonly yields: boolean;
 }
 
@@ -326,7 +333,7 @@ export interface Exchange {
   readonly uid: string;
   /** The packets to send, each with the uid of its receiver. */
   readonly parcels: readonly { readonly to: string; readonly body: Uint8Array }[];
-  /** Called when packets may have arrived. The same function in each exchange. */
+  /** Called when packets may have arrived. Pass the same function in each exchange. */
   readonly notified: () => void;
 }
 
@@ -336,7 +343,10 @@ export interface Mailbox {
   readonly isNotified: boolean;
   /** Creates what the store needs for links, and checks the rights to use it. */
   prepare(): Promise<void>;
-  /** Sends packets, and takes those that have arrived. After a rejection both may have happened. */
+  /**
+   * Sends packets, and removes and returns those that have arrived. If it rejects, the packets may
+   * still have been sent, and the arrived ones removed.
+   */
   exchange(exchange: Exchange): Promise<readonly Uint8Array[]>;
 }
 

@@ -10,8 +10,9 @@ export interface ActorInternals {
   readonly random: Random;
   readonly counters: Counters;
   /**
-   * The store of the last call of `start`, from the moment of that call. Null before the first
-   * call, and after one without a store. A simulated node always has the store of its simulation.
+   * Returns the store that was passed to the last call of `start`, even while that call is pending.
+   * Returns null before the first call, and after a call without a store. A simulated node always
+   * has the store of its simulation.
    */
   store(): ClusterStore | null;
 }

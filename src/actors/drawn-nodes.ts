@@ -22,8 +22,9 @@ export function drawNodes(
     /** The candidates in order: a random node, then the linked nodes, then the rest. */
     ids,
     /**
-     * Links to a node, and returns false on timeout. The second call that has to wait dials all
-     * candidates, and later calls do not wait, so any number of dead nodes costs two timeouts.
+     * Links to a node, and returns false on timeout. The first call that finds its node unlinked
+     * dials only that node. The second such call dials all candidates, and later calls do not wait.
+     * So any number of dead nodes delays a spawn by at most two timeouts.
      */
     async reach(id: NodeId): Promise<boolean> {
       if (isLinked(id)) return true;

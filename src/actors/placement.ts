@@ -44,13 +44,14 @@ export class Placements implements ServicePart {
   }
 
   /**
-   * Counts a spawn. Counts arrive only with heartbeats, so 'least' would keep choosing one node.
+   * Counts a spawn on the node. Nodes report their number of actors only with heartbeats, so
+   * without this, 'least' would keep choosing the same node until its next heartbeat.
    */
   starting(node: NodeInfo | undefined): void {
     if (node) this.#add(node, 1);
   }
 
-  /** Takes back the count of a spawn that failed. */
+  /** Undoes `starting` for a spawn that failed. */
   refused(node: NodeInfo | undefined): void {
     if (node && this.#addedTo(node) > 0) this.#add(node, -1);
   }

@@ -35,7 +35,10 @@ export interface GroupAskOptions extends AskOptions {
   readonly by?: MemberChoice | undefined;
 }
 
-/** Pending asks per member, for 'leastPending'. Nodes do not share `Ref` objects, or counts. */
+/**
+ * The number of pending asks per member, for 'leastPending'. Several nodes in one process have
+ * separate `Ref` objects, and so separate counts.
+ */
 const pending = new WeakMap<Ref, number>();
 
 const NO_REFUSALS: readonly string[] = [];
@@ -165,7 +168,8 @@ export class Group<TMessage = unknown> {
   #isRefusal(error: unknown, asked: Ref, by: MemberChoice): boolean {
     if (!(error instanceof AskError) || error.delivered !== 'no') return false;
     if (error.reason !== 'node_down') return error.reason === 'stopping';
-    // Other nodes may still reach the member, and would choose it for the same key.
+    // An ask by key is not retried on another member while this one is still in the group. Other
+    // nodes may still reach it, and would choose it for the same key.
     return typeof by !== 'object' || !this.members.some((member) => member.equals(asked));
   }
 
@@ -173,7 +177,8 @@ export class Group<TMessage = unknown> {
   #choose(run: NodeRun, by: MemberChoice, refusing: readonly string[]): Ref<TMessage> | undefined {
     const { formerGroups, groups } = run.node.directory;
     const isWilling = ({ uid }: Ref) => !refusing.includes(uid);
-    // All nodes must choose the same member for a key, but each node has its own suspects.
+    // A choice by key does not skip suspect nodes: all nodes must choose the same member for a key,
+    // but each node suspects different peers.
     const isHealthy = (member: Ref) => isWilling(member) && !run.isSuspect(member.nodeId);
     return (
       this.#chooseIn(groups, by, typeof by === 'object' ? isWilling : isHealthy) ??

@@ -5,8 +5,9 @@ import type { NodeId } from '../membership/node-id.ts';
 import type { ClusterPorts } from './config/cluster-ports.ts';
 
 /**
- * Publish and subscribe among the nodes of a cluster. A subscriber gets each message of a node
- * once and in order, or later a gap. Nothing is stored or sent again.
+ * Publish and subscribe among the nodes of a cluster. Messages from one publisher arrive at most
+ * once and in order. If any may have been lost, `gaps$` reports a gap. Nothing is stored or sent
+ * again.
  *
  * Subscriptions may precede `start`, and survive a restart. They emit only while the node is
  * `running`: a starting node buffers 1,000 messages for them, and reports further ones as a gap.

@@ -24,7 +24,10 @@ export function unfilledBytes(length: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
 }
 
-/** Copies a small part of a large array, so that keeping the part does not hold the whole. */
+/**
+ * Returns a copy if the bytes are a small part of a large buffer, so that keeping them does not
+ * prevent the garbage collection of the whole buffer.
+ */
 export function kept(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length ? new Uint8Array(bytes) : bytes;
 }

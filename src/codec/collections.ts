@@ -8,14 +8,20 @@ import { FIXED } from '../limits.ts';
 import { MalformedError } from './malformed.ts';
 import { isNumbered } from './numbered-keys.ts';
 
-/** The insertions between two clock reads. A record holds about 250 times as many at most. */
+/**
+ * The number of insertions between two reads of the clock. One record holds at most about 250 times
+ * this many values.
+ */
 const STEP = 256;
 /** The time allowed for `STEP` insertions, on a slow and busy machine. */
 const FAIR_STEP_MS = 0.25;
 
 export class Collections {
   readonly #now: () => number;
-  /** The time spent above the allowed time. Faster steps lower the excess. */
+  /**
+   * The time that insertions have taken beyond `FAIR_STEP_MS` per step, in total. A faster step
+   * reduces it.
+   */
   #excessMs = 0;
 
   /** `now` returns milliseconds, as `Clock.now`. */

@@ -41,9 +41,9 @@ const MAX_FIELD_DEPTH = 16;
 export const leftOutFields = new WeakMap<Error, readonly string[]>();
 
 /**
- * What a store keeps after `ErrorFields`: the own fields that are plain data, the built-in class,
- * and the names of the other fields. It is empty for an error that has none of these. Earlier
- * releases skip these parts.
+ * Returns the parts of an error that a store keeps in addition to `ErrorFields`: its own fields
+ * that are plain data, the name of its built-in class, and the names of its other fields. The
+ * result is empty for an error that has none of these. Earlier releases skip these parts.
  */
 export function storedErrorParts(error: Error): readonly unknown[] {
   const fields = Object.fromEntries(plainFieldsOf(error));

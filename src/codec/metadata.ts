@@ -7,7 +7,10 @@ export const NO_METADATA: Metadata = Object.freeze({});
 
 type Entry = readonly [name: string, value: unknown];
 
-/** The oldest release closes a session whose records hold an unpaired surrogate. */
+/**
+ * Metadata must not contain an unpaired surrogate, because a node of the oldest release closes the
+ * session when it receives one.
+ */
 const UNPAIRED_SURROGATE = /\p{Surrogate}/u;
 
 /** Returns frozen metadata, or the rule that the entries break. */

@@ -1,14 +1,19 @@
 /**
- * The difference between two progress reports, in which each string that has grown is only its
- * tail. Nodes send patches to each other, and `chartmesh/web` sends them to pages.
+ * Computes and applies the difference (patch) between two values, such as two progress reports of a
+ * step. For a string that has grown, the patch contains only the appended text. Nodes send patches
+ * to each other, and `chartmesh/web` sends them to browsers.
  */
 import { fieldsOf, isPlain } from '../fields.ts';
 
 /**
- * A string is appended to the previous string. An array holds the whole new value. An object has a
- * patch for each changed or appended field of an object, or item of an array. An array of four
- * splices the fields or items, and then patches them. Only changes of views use splices: 0.6.0
- * would misread one in a report.
+ * A patch has one of four forms:
+ *
+ * - A string is appended to the previous string.
+ * - An array with one item holds the whole new value.
+ * - An array with four items splices the fields of an object or the items of an array, and then
+ *   applies the patch `then`. Only patches of the views of `chartmesh/web` use this form, because
+ *   release 0.6.0 would misread it in a progress report.
+ * - An object has a patch for each changed or appended field of an object, or item of an array.
  */
 export type Patch =
   | string
@@ -16,7 +21,10 @@ export type Patch =
   | readonly [at: number, removed: number, added: readonly unknown[], then: Patch]
   | { readonly [name: string]: Patch };
 
-/** Both values must be decoded ones, which have no cycles and a bounded depth. */
+/**
+ * Returns the patch from `before` to `after`, or undefined if they are equal. Both values must come
+ * from the decoder, which guarantees that they have no cycles and a bounded depth.
+ */
 export function patchOf(before: unknown, after: unknown): Patch | undefined {
   if (Object.is(before, after)) return undefined;
   if (typeof before === 'string' && typeof after === 'string' && after.startsWith(before)) {

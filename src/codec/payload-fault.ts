@@ -12,7 +12,10 @@ export interface PayloadFault {
   readonly reason: string;
 }
 
-/** `takesBrokenText` and `maxValues` as in the writer. */
+/**
+ * Finds the part of a value that the writer has refused. Pass the same `takesBrokenText` and
+ * `maxValues` as the writer used.
+ */
 export function payloadFault(
   value: unknown,
   foreign: Foreign,

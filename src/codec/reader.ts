@@ -45,8 +45,9 @@ export class Reader {
   }
 
   /**
-   * Begins a record. Decoded values are copies, with one exception: a piece that is exactly one
-   * byte string, spans its whole `ArrayBuffer` and is no `Buffer` is returned as it is.
+   * Begins to read a record. Decoded values are copies, with one exception. If `bytes` is a list of
+   * pieces, a piece is returned without a copy when it is exactly one byte string, spans its whole
+   * `ArrayBuffer`, and is not a `Buffer`.
    */
   begin(bytes: Bytes, maxValues: number = FIXED.maxDecodeNodes): void {
     this.#restBytes = 0;

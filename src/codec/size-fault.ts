@@ -10,7 +10,10 @@ import type { SizeLimits } from './writer.ts';
 const LARGE_SHARE = 0.25;
 /** Only sizes from this one up are cached, since measuring a smaller object again is faster. */
 const REMEMBERED_SIZE = 256;
-/** A longer array is measured by its length alone, since it may be a billion holes. */
+/**
+ * A longer array is measured by its length alone, since it may be a sparse array with a billion
+ * empty slots.
+ */
 const MAX_WALKED_ITEMS = 2 ** 24;
 
 export function sizeFault(

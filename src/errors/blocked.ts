@@ -3,7 +3,10 @@ import { ClusterError } from '../errors.ts';
 export interface Block {
   /** The name of the step in `setup({ actors })`. */
   readonly step: string;
-  /** True if the step's own call took that long. Otherwise it was only running at the time. */
+  /**
+   * True if the synchronous call of the step's own function has blocked the event loop for
+   * `blockedMs`. Otherwise the step merely was running during the block.
+   */
   readonly isCertain: boolean;
   /** The names of other steps that were running, and may be the cause instead. */
   readonly otherSteps: readonly string[];

@@ -1,7 +1,10 @@
 import { ClusterError } from '../errors.ts';
 import { STEPS } from '../limits/steps.ts';
 
-/** A step keeps failing, and its changing checkpoint keeps it from using up its retries. */
+/**
+ * A step keeps failing, but it saves a different checkpoint in each attempt. That counts as
+ * progress, so the attempts do not use up its retries.
+ */
 export class ChangingCheckpointError extends ClusterError {
   readonly code = 'CHECKPOINT_ALWAYS_CHANGES';
   readonly hint =

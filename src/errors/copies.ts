@@ -1,6 +1,7 @@
 /**
  * Detects a second copy of this package in the process. Machines, kinds and errors may come from
- * any copy. A node and the objects that refer to it work only with the functions of their own.
+ * any copy. A node and the objects that refer to it work only with the functions of the copy that
+ * created them.
  */
 
 export const ONE_COPY =
@@ -19,7 +20,10 @@ export function ownedByThisCopy<T extends object>(value: T): T {
   return Object.defineProperty(value, OWNER, { value: THIS_COPY });
 }
 
-/** The reason to refuse an object that another copy owns, which `name` describes; else null. */
+/**
+ * Returns an error message if another copy of the package owns the object, and null otherwise.
+ * `name` describes the object in that message.
+ */
 export function otherCopyProblem(value: unknown, name: string): string | null {
   if (typeof value !== 'object' || value === null || !(OWNER in value)) return null;
   if (value[OWNER] === THIS_COPY) return null;
@@ -37,7 +41,10 @@ export function noteDefaultNode(isRunning: () => boolean): void {
   defaultNodes().set(THIS_COPY, isRunning);
 }
 
-/** The reason why this copy's `Cluster` is of no use: the application has started another's. */
+/**
+ * Returns an explanation if the application has started the `Cluster` of another copy of the
+ * package, and never that of this copy. Otherwise returns null.
+ */
 export function idleCopyProblem(): string | null {
   const nodes = defaultNodes();
   if (nodes.has(THIS_COPY) || ![...nodes.values()].some((isRunning) => isRunning())) return null;

@@ -1,6 +1,9 @@
 import { ClusterError } from '../errors.ts';
 
-/** A command has resumed a halted entity, and deleted the equal creations that waited for it. */
+/**
+ * An operator has resumed a halted entity. Calls of `create` with the same key and input were
+ * waiting for that entity to finish, and were dropped so that the same work does not run twice.
+ */
 export class CreationsDroppedError extends ClusterError {
   readonly code = 'CREATIONS_DROPPED';
   readonly hint =

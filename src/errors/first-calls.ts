@@ -1,6 +1,7 @@
 /**
- * Finds the errors of the calls that a step's function begins before its first `await`. No awaited
- * work precedes such a call, so its `delivered: 'no'` can stand for the whole attempt.
+ * Collects the errors of the chartmesh calls that a step's function begins before its first
+ * `await`. No awaited work precedes such a call. So if the call fails with `delivered: 'no'`, the
+ * whole attempt of the step can be treated as having had no effect.
  */
 
 /** Null except during the synchronous start of an attempt. */
@@ -20,19 +21,28 @@ export function collectingErrors<T>(errors: unknown[], start: () => T): T {
   }
 }
 
-/** Takes each new `ClusterError`, and so covers the calls that fail synchronously. */
+/**
+ * Records each new `ClusterError` as it is constructed, which covers the calls that fail
+ * synchronously.
+ */
 export function trackError(error: object): void {
   collected?.push(error);
   serials.set(error, errorCount);
   errorCount += 1;
 }
 
-/** Whether the error is among the first `count`, as one that a test has prepared for a mock. */
+/**
+ * Whether the error was created before `errorCount` reached `count`. That is the case for an error
+ * that a test has prepared in advance for a mock.
+ */
 export function predates(error: object, count: number): boolean {
   return (serials.get(error) ?? count) < count;
 }
 
-/** Takes the promise of a call that has just begun. The caller must use the returned promise. */
+/**
+ * Collects the rejection of a call that has just begun, if `collectingErrors` is running. The
+ * caller must use the returned promise instead of `call`.
+ */
 export function trackCall<T>(call: Promise<T>): Promise<T> {
   const errors = collected;
   if (errors === null) return call;

@@ -1,6 +1,9 @@
 import { ClusterError, preview } from '../errors.ts';
 
-/** This node has got an event that only the machine of another node knows. */
+/**
+ * This node has received an event that its version of the machine does not handle, but another
+ * node's version does, as during a deploy.
+ */
 export class NewEventError extends ClusterError {
   readonly code = 'NEW_EVENT';
   readonly hint =

@@ -49,7 +49,10 @@ export class StepError extends ReasonError<StepErrorReason> {
   }
 }
 
-/** The `cause` of an interruption by a crash. Only repeated crashes call for `advisesBound`. */
+/**
+ * Creates the `cause` for an attempt that a crash has interrupted. With `advisesBound`, the message
+ * also advises a limit on concurrency, which is appropriate only after repeated crashes.
+ */
 export function crashCause(advisesBound: boolean): Error {
   const remedy = advisesBound
     ? '. If too many ran at once, bound its concurrency with `limit(name, { perNode })`'
@@ -71,10 +74,10 @@ export function abortError(reason: AbortCause): Error & { readonly reason: Abort
   return Object.assign(new DOMException(ABORT_TEXTS[reason], 'AbortError'), { reason });
 }
 
-/** An entity may have hundreds of steps. */
+/** The most steps that a message names, since an entity may have hundreds. */
 const MAX_LISTED = 10;
 
-/** Such as `the steps "ann", "bob"`. */
+/** Lists steps for a message, as in `the steps "ann", "bob"`. */
 export function namedSteps(paths: readonly string[]): string {
   const listed = paths.slice(0, MAX_LISTED).map((path) => preview(path));
   const more = paths.length > MAX_LISTED ? ` and ${paths.length - MAX_LISTED} more` : '';

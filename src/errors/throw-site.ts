@@ -1,9 +1,15 @@
-/** Says where a room's machine has thrown. It is for operators, and must not reach pages. */
+/**
+ * Records where a room's machine has thrown an error: the event and the stack frame. This is meant
+ * for operators, and must not be sent to browsers.
+ */
 import { preview } from '../errors.ts';
 import { applicationFrameOf } from './application-frame.ts';
 import { shortened } from './short-text.ts';
 
-/** The site is no field of the error, because applications pass errors on to their users. */
+/**
+ * The throw site of each error. It is not stored as a field of the error, because applications pass
+ * errors on to their users.
+ */
 const sites = new WeakMap<object, string>();
 
 /** Names the event and the first stack frame of the application, as in `on "deal", at a.js:3:9`. */
@@ -17,7 +23,10 @@ export function withSite<TError extends object>(error: TError, site: string | un
   return error;
 }
 
-/** The site of the throw that has failed a call. Nodes of 0.7.0 and entities report none. */
+/**
+ * Returns where the exception that failed a call was thrown. Undefined for entities, and for rooms
+ * on nodes of release 0.7.0, which do not report it.
+ */
 export function siteOf(error: unknown): string | undefined {
   return typeof error === 'object' && error !== null ? sites.get(error) : undefined;
 }

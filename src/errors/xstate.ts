@@ -10,7 +10,10 @@ export class UnsupportedXStateError extends ClusterError {
   readonly hint =
     '`npm ls xstate` shows the installed versions. Run `npm install xstate@5`. If that version ' +
     'is refused too, install xstate@5.33, or a later chartmesh.';
-  /** What is of another version, or the part of XState that behaves differently. */
+  /**
+   * Names the object or package that has an unsupported version, or the part of XState that behaves
+   * differently.
+   */
   readonly reason: string;
 
   constructor(reason: string, options?: Cause) {

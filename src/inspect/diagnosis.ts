@@ -43,7 +43,7 @@ export function waitingText({ connected, required }: Waiting): string {
 }
 
 export interface UnreachedSeed {
-  /** As configured. */
+  /** The seed's address, as it was configured. */
   readonly seed: string;
   /** Why the last dial has failed. Null if none has failed yet. */
   readonly failure: string | null;
@@ -58,14 +58,20 @@ export interface Diagnosis {
   readonly secretNames?: readonly string[];
   /** The nodes to which this node has a link through the store. Older releases leave it out. */
   readonly storeLinks?: readonly string[];
-  /** Older releases leave it out. */
+  /**
+   * The permits that are still held by attempts that timed out long ago. Older releases omit this
+   * field.
+   */
   readonly hungPermits?: readonly HungPermits[];
-  /** The longer leases that this node asks for, one for each store. Absent up to 0.5.0. */
+  /**
+   * The leases that this node has lengthened because a step blocked the event loop, one for each
+   * store. Releases up to 0.5.0 omit this field.
+   */
   readonly longLeases?: readonly LongLease[];
-  /** Absent if there are none, and up to 0.5.0. */
+  /** Absent if no state was lost. Releases up to 0.5.0 always omit this field. */
   readonly lostStates?: LostStates | undefined;
-  /** Absent up to 0.7.0. */
+  /** The configured seeds that have not answered. Releases up to 0.7.0 omit this field. */
   readonly unreachedSeeds?: readonly UnreachedSeed[];
-  /** Absent unless the node is waiting. */
+  /** Present only while the node's start is waiting for `waitForNodes`. */
   readonly waiting?: Waiting | undefined;
 }

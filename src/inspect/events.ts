@@ -10,9 +10,9 @@ import type { WarningCode } from './warning-codes.ts';
 export type SessionCause =
   /** The peer or the network closed the link. */
   | 'closed'
-  /** The node heard nothing from the peer for the heartbeat timeout. */
+  /** The node received nothing from the peer for the heartbeat timeout. */
   | 'silent'
-  /** The peer took no bytes for the heartbeat timeout, or too many bytes were queued. */
+  /** The peer read no bytes for the heartbeat timeout, or too many bytes were queued. */
   | 'stalled'
   /** A record was forged, replayed or out of order, or does not follow the protocol. */
   | 'tampered'
@@ -26,7 +26,7 @@ export type SessionCause =
   | 'hangup'
   /** A newer session with the same run of the peer replaced the session. */
   | 'replaced'
-  /** The chart of the peer did not take the session in time, or closed it. */
+  /** This node's statechart for the peer did not adopt the session in time, or closed it. */
   | 'released'
   /** The secret of the session is no longer accepted. */
   | 'secret_retired'
@@ -201,8 +201,8 @@ export type ClusterEvent =
        */
       readonly atMostOnceSteps?: readonly string[];
       /**
-       * The steps whose outputs the halt has kept so far, for the option `outputs` of `retry`.
-       * Missing if there are none.
+       * The steps that have succeeded, and whose outputs are stored with the halted entity so far.
+       * The option `outputs` of `retry` decides whether they are used. Missing if there are none.
        */
       readonly succeededSteps?: readonly string[];
     }
@@ -219,9 +219,9 @@ export type ClusterEvent =
       readonly error: unknown;
     }
   /**
-   * An attempt of a step has failed. `entity` is kind and key, like `orders/o-17`. `doctor`, `ls`
-   * and the page count retried attempts until two minutes after the last retry was due, or until
-   * the node restarts.
+   * An attempt of a step has failed. `entity` is kind and key, like `orders/o-17`. The commands
+   * `doctor` and `ls` and the web console count retried attempts until two minutes after the last
+   * retry was due, or until the node restarts.
    */
   | ({ readonly type: 'step.failed'; readonly entity: string } & FailedAttempt)
   /** The store is unavailable, or unusable until its setup is fixed. Emitted once per outage. */

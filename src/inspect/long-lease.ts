@@ -8,7 +8,7 @@ export interface LongLease {
   readonly steps: readonly string[];
 }
 
-/** The cause, the effect and the remedy. */
+/** Returns three lines: why the lease is longer, what effect that has, and how to fix it. */
 export function longLeaseLines({ leaseMs, blockedMs, steps }: LongLease): readonly string[] {
   const seconds = (blockedMs / 1_000).toFixed(1);
   return [
@@ -20,7 +20,10 @@ export function longLeaseLines({ leaseMs, blockedMs, steps }: LongLease): readon
   ];
 }
 
-/** The other node may have died, and its log with it. */
+/**
+ * The warning of a node whose lease is longer because a step has blocked another node. It repeats
+ * the remedy, because the other node may have died, and its log may be lost.
+ */
 export function adoptedLeaseText(leaseMs: number): string {
   return (
     `a step has blocked another node, so leases last ${leaseMs / 1_000} s, and a takeover may take ` +

@@ -34,8 +34,9 @@ const UNREMARKABLE: ReadonlySet<ConnectReason> = new Set([
 /** The number of keys remembered. Bounds the table during a flood from many addresses. */
 const MAX_KEYS = 256;
 /**
- * Variants reported per key and interval. Several nodes of one machine may be refused, and made-up
- * names must not fill the log.
+ * The most variants of one key that are reported per interval. More than one is allowed, because
+ * several nodes on one host may be refused. The limit keeps made-up node names from filling the
+ * log.
  */
 const MAX_VARIANTS = 8;
 

@@ -14,25 +14,30 @@ export type TroubleCode =
    * action that returns a promise is reported once for its kind.
    */
   | 'NOT_DURABLE'
-  /** A step of a halted entity has succeeded, and its output is not used. Ask its provider. */
+  /**
+   * A step of a halted entity has succeeded, but its output is not used. Check its effect with the
+   * external service that the step has called.
+   */
   | 'OUTPUT_DISCARDED'
   /**
-   * A `retry`, `repair` or `resolve` has dropped the creations with the same input that waited
-   * behind a halt. The error has the `key` and the `count`. Call `create` for a further run.
+   * A `retry`, `repair` or `resolve` has resumed a halted entity, and dropped the `create` calls
+   * with the same input that were waiting for it. The error has the `key` and the `count`. Call
+   * `create` if you want a further run.
    */
   | 'CREATIONS_DROPPED'
-  /** A stop has cut off an attempt. Raise `handOverMs`. */
+  /** A node's stop has interrupted an attempt of a step. Raise `handOverMs`. */
   | 'STEP_FAILED_HAND_OVER'
   /**
    * An attempt has ended without a stored result, and runs again under the same idempotency key.
    * Unless a `retry` has restarted it, look for a crash, or a database outage longer than
-   * `leaseMs`. If the step pauses or gives up instead, `step.failed` reports the attempt.
+   * `leaseMs`. If the step waits for a backoff or gives up instead, `step.failed` reports the
+   * attempt.
    */
   | 'STEP_FAILED_INTERRUPTED'
   /**
-   * A step has awaited other work, and then ended with the error of an undelivered or refused call.
-   * `isDefiniteFailure` may pass although that work has had an effect. Use `askEntity`. A node
-   * reports this once for each step.
+   * A step has awaited other work, and then failed with the error of an undelivered or refused
+   * call. `isDefiniteFailure` may return true although that earlier work has had an effect. Make
+   * the call with `askEntity`. A node reports this once for each step.
    */
   | 'STEP_FAILED_INNER_CALL'
   /** An aborted attempt keeps running. Pass `signal` on to its calls, or set `releaseAfterMs`. */
@@ -59,7 +64,10 @@ export type TroubleCode =
   | 'FEEDS_DIFFER'
   /** A step has a limit with another name on another node, so each applies separately. */
   | 'LIMITS_DIFFER'
-  /** Only other nodes know an event, so it waits while its kind moves there. Finish the deploy. */
+  /**
+   * Only the machines of other nodes handle an event, so the event waits while its kind moves to
+   * those nodes. Finish the deploy.
+   */
   | 'NEW_EVENT'
   /** No node takes the messages of a kind. Serve the kind, or fix its name. */
   | 'MESSAGES_WAIT'
@@ -75,9 +83,15 @@ export type TroubleCode =
   | `STORE_FAILED_${string}`
   /** Two nodes serve a kind from two stores. Give both the same store. */
   | 'STORES_DIFFER'
-  /** A kind has changed its store. Remove its `store` option. */
+  /**
+   * A kind was given its own store, but its entities are still in the cluster's store, and no
+   * longer run. Remove its `store` option.
+   */
   | 'ENTITIES_LEFT_BEHIND'
-  /** A kind was moved, and this node does not serve it. Give it the store that the error names. */
+  /**
+   * A kind was moved to another store, so this node does not serve it. Give it the store that the
+   * error names.
+   */
   | 'STORE_SETUP'
   /** An error that chartmesh did not foresee. Report it if it repeats. */
   | 'UNEXPECTED';

@@ -30,7 +30,10 @@ export const DURABLE = {
   missingLinkMs: 5_000,
   /** Default deduplication window: the reply to an event with `once` is kept for a day. */
   onceForMs: 86_400_000,
-  /** A shorter `onceForMs` is warned of, since a retry after a fail-over may come later. */
+  /**
+   * An `onceForMs` below this value causes a warning, since a retry after a fail-over may come
+   * later than that.
+   */
   shortOnceForMs: 60_000,
   /**
    * Deduplication window (90 days) for messages that a sender's format 1 record may still hold.
@@ -127,8 +130,9 @@ export const DURABLE = {
   /** Events, messages or timers that one entity processes per write. More would save little. */
   maxEventsInWrite: 256,
   /**
-   * After this time, the events that have run are written without the rest. They block the event
-   * loop, and slow ones, as in a parent of many children, could otherwise cost the node its lease.
+   * An entity that has processed events for this long writes their result, and leaves the remaining
+   * events for the next write. Processing blocks the event loop, so slow events, as in a parent of
+   * many children, could otherwise cost the node its lease.
    */
   maxComputeMs: 500,
   /** How long a forgotten (deleted) entity or an expired `once` receipt remains in the store. */
@@ -145,10 +149,16 @@ export const DURABLE = {
   maxRecordBytes: 20_971_520,
   /** Values in an entity's state. In memory, an object takes ten times its stored size. */
   maxRecordValues: 4_194_304,
-  /** The deferred events in one record. Each write stores all of them, in two forms. */
+  /**
+   * The most deferred events in one record, and their total size. Each write stores all of them, in
+   * two forms.
+   */
   maxDeferredEvents: 100,
   maxDeferredBytes: 1_048_576,
-  /** What returns to the record at once from a queue of deferred events; at least one row. */
+  /**
+   * The most rows and bytes that are loaded at a time from an entity's stored queue of deferred
+   * events back into its record. At least one row is always loaded.
+   */
   deferredPageRows: 16,
   deferredPageBytes: 65_536,
   /** Microsteps caused by one event. More take over a second and indicate an endless loop. */

@@ -1,55 +1,109 @@
-/** The search of `explore`. */
+/**
+ * The defaults and limits of `explore`, which tests a machine by running it many times with
+ * different orders of events and injected faults. Each choice within a run is called a move.
+ */
 export const EXPLORE = {
-  /** One fault finds most bugs, and each further one multiplies the runs by ten or more. */
+  /**
+   * The default number of faults injected per run. One fault finds most bugs, and each further one
+   * multiplies the runs by ten or more.
+   */
   faults: 1,
-  /** A few minutes of CPU time. */
+  /**
+   * The default maximum number of runs in the full simulation, which takes a few minutes of CPU
+   * time.
+   */
   maxRuns: 10_000,
-  /** The same for the quick search. */
+  /**
+   * The default maximum number of runs in the quick search, which also takes a few minutes of CPU
+   * time.
+   */
   maxQuickRuns: 500_000,
-  /** The quick search repeats one of so many runs without look-ups, which costs little. */
+  /**
+   * As a self-check, the quick search repeats one in this many runs without its cached results,
+   * which costs little time.
+   */
   auditEvery: 50,
-  /** Far more than `maxMoves` need, but it ends a loop of timers that never write. */
+  /**
+   * The most timers and writes in one run of the quick search. That is far more than `maxMoves`
+   * moves need, but it ends a loop of timers that never write.
+   */
   maxQuickInputs: 20_000,
-  /** A longer run most likely belongs to a machine that never stops. */
+  /** The most moves in one run. A longer run most likely belongs to a machine that never stops. */
   maxMoves: 300,
-  /** More writes without a pause mean that entities keep sending messages to each other. */
+  /**
+   * The most writes that one move may cause before the entities are idle. More writes mean that
+   * entities keep sending messages to each other.
+   */
   maxWritesPerMove: 1_000,
-  /** The start of an endless run is enough to show its loop. */
+  /** The number of trace lines shown for an endless run. Its start is enough to show its loop. */
   endlessTraceLines: 30,
   /** The most characters of an input, an event or a context in a trace. */
   maxValueLength: 300,
-  /** An outage must end, even for a step with infinite retries. */
+  /**
+   * The most retries that a simulated outage makes fail. An outage must end, even for a step with
+   * infinite retries.
+   */
   maxOutageRetries: 30,
-  /** An entity that halts again after so many retries in a run needs a new machine. */
+  /**
+   * The most retries of one entity by a simulated operator in one run. An entity that still halts
+   * after that many needs a fix of its machine.
+   */
   maxOperatorRetries: 4,
-  /** A wait for a permit cannot be skipped, so it is simulated only for this long. */
+  /**
+   * The longest simulated wait for a permit. Virtual time cannot jump over such a wait, so it has
+   * to be bounded.
+   */
   maxQueueMs: 3_600_000,
-  /** A getter in `setup({ actors })` may return a new machine at each level. */
+  /**
+   * The deepest supported nesting of child machines. It needs a bound, because a getter in
+   * `setup({ actors })` may return a new machine at each level.
+   */
   maxMachineDepth: 20,
-  /** Longer than the default timeout of an `ask`, after which an action may go on. */
+  /**
+   * The longest simulated wait for an async action. It exceeds the default timeout of an `ask`,
+   * after which an action may still continue.
+   */
   maxActionMs: 60_000,
   /** A node that has not written for this long has processed all that it was given. */
   quietMs: 30,
-  /** A restart takes this long, within which the new process polls its inbox. */
+  /** The simulated duration of a restart. The new process polls its inbox within this time. */
   restartMs: 1_200,
   /** A move that races with a deadline happens this long before it. */
   raceMs: 500,
-  /** Pruning compares times at this precision. A restart, the shortest fault, takes longer. */
+  /**
+   * When the search compares states to skip those it has already visited, it rounds times to this
+   * precision. A restart, the shortest fault, takes longer.
+   */
   timeGrainMs: 1_000,
 } as const;
 
-/** The virtual time of `testEntities`. */
+/** The limits with which `testEntities` advances its virtual time. */
 export const TEST_ENTITIES = {
-  /** Within this time, a node has started the work that was due. */
+  /** The virtual time within which a node has certainly started all work that was due. */
   awakeMs: 5_000,
-  /** A jump ends this long before a deadline, so that the node has its lease back in time. */
+  /**
+   * A jump of the virtual clock ends this long before a deadline, so that the node has renewed its
+   * lease in time.
+   */
   wakeMs: 1_000,
-  /** The real time that a fake gets to settle, before virtual time moves towards its timeout. */
+  /**
+   * The real time that the fake of a step gets to settle, before virtual time moves towards the
+   * step's timeout.
+   */
   fakeMs: 1_000,
-  /** About ten virtual seconds. A call must resolve even if some machine never pauses. */
+  /**
+   * The most rounds of `EXPLORE.quietMs` that a call waits for the entities to become idle, about
+   * ten virtual seconds. A call must resolve even if some machine is never idle.
+   */
   maxBusyRounds: 300,
-  /** `result()` gives up once each entity with work ahead has had this many deadlines. */
+  /**
+   * `result()` gives up once each entity with pending work has passed this many deadlines, which
+   * suggests that all of them loop.
+   */
   maxDeadlines: 2_000,
-  /** `result()` needs about two rounds for each deadline, so this covers 20,000 of all entities. */
+  /**
+   * The most rounds that `result()` waits in any case. It needs about two rounds for each deadline,
+   * so this covers 20,000 deadlines of all entities together.
+   */
   maxResultRounds: 40_000,
 } as const;

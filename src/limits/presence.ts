@@ -1,22 +1,44 @@
-/** The times and limits of `trackPresence` and of the rule `present`. */
+/**
+ * The times and limits of presence, which tracks the users (callers) who are watching an entity or
+ * a room. A `chartmesh/web` handler reports the callers for its rule `present`, and `trackPresence`
+ * keeps each report in the machine under a lease that expires unless it is renewed.
+ */
 export const PRESENCE = {
-  /** A handler collects the changes of a key for this long, and sends one report. */
+  /**
+   * A web handler collects the changes of one key's callers for this long, and then sends them in
+   * one report.
+   */
   gatherMs: 500,
   renewMs: 10_000,
-  /** A lease outlasts one lost report. */
+  /** How long a report stays valid. That is long enough to survive the loss of one renewal. */
   leaseMs: 30_000,
-  /** What the callers of an expired lease get, so that they can be reported after an outage. */
+  /**
+   * An expired lease is extended once by this time, so that its callers stay present until they can
+   * be reported again after an outage.
+   */
   extensionMs: 15_000,
-  /** A caller whose streams have ended stays this long, which covers a reload. */
+  /**
+   * A caller whose streams have ended still counts as present for this long, which covers a reload
+   * of the browser tab.
+   */
   graceMs: 5_000,
-  /** A machine that ends a grace period this late has missed reports, and extends it once. */
+  /**
+   * If a machine handles the end of a caller's grace period at least this late, it has probably
+   * missed reports, and extends that period once.
+   */
   lateMs: 2_000,
-  /** How long a page that polls or was cut off has to return. A hidden page polls every 15 s. */
+  /**
+   * How long a caller stays present after a poll, or after the server has closed its stream, until
+   * its browser must connect again. A hidden tab polls every 15 s.
+   */
   returnMs: 20_000,
   /** How long a stopping node waits for its last reports. */
   lastReportMs: 500,
-  /** The callers in one report. Each is in the context twice. */
+  /** The most callers in one report. The machine's context stores each caller twice. */
   maxCallers: 1_000,
-  /** The keys of a kind that one handler reports to. Polls are not bounded by open streams. */
+  /**
+   * The most keys of one kind for which a web handler reports presence. The limit on open streams
+   * does not bound this, because callers can also poll.
+   */
   maxKeys: 100_000,
 } as const;

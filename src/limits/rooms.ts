@@ -8,26 +8,45 @@ export const ROOMS = {
   /** With its prefix, the name must fit the 255 bytes of a transport's name. */
   maxNameBytes: 249,
   forgetAfterMs: 3_600_000,
-  /** A search for unused rooms visits all rooms. It runs four times per `forgetAfterMs`. */
+  /**
+   * The bounds for the interval between two sweeps for unused rooms. A sweep visits all rooms, and
+   * runs four times per `forgetAfterMs`.
+   */
   minSweepMs: 10,
   maxSweepMs: 60_000,
-  /** How long a key without a room is kept for a subscription that has not arrived yet. */
+  /**
+   * How long the bookkeeping for a key without a room is kept, in case a subscription to it has yet
+   * to arrive.
+   */
   vacantMs: 10_000,
-  /** How long calls wait for a stalled node to take over their shard: the default timeout. */
+  /**
+   * How long calls wait for a stalled node to take over their shard. It equals the default timeout
+   * of a call.
+   */
   ownerWaitMs: 10_000,
-  /** The encoded rooms of one result of `list`. */
+  /** The total encoded size of the rooms in one result of `list`. */
   maxListBytes: 67_108_864,
-  /** The space in a reply for all of a page but its rooms. */
+  /**
+   * The bytes that are reserved in a reply of `list` for everything except the rooms themselves.
+   */
   pageOverheadBytes: 512,
   /** A room's size is checked after this many events, and whenever their number has doubled. */
   firstSizeCheck: 8,
   /** With `ifThrows: 'keep'`, a delay whose transition has thrown fires again after this time. */
   retryDelayMs: 10_000,
-  /** The retries of one hour. A room that no deploy has repaired by then frees its key. */
+  /**
+   * The most retries of such a delay, which take one hour. A room that no deploy has repaired by
+   * then frees its key.
+   */
   maxDelayRetries: 360,
-  /** A delay that keeps failing is reported every five minutes. */
+  /**
+   * A delay that keeps failing is reported once per this many retries, which is every five minutes.
+   */
   retriesPerWarning: 30,
-  /** The rooms that subscriptions look up at once. The other pending requests are for calls. */
+  /**
+   * The most concurrent requests with which subscriptions locate their rooms. The rest of the limit
+   * on pending requests is left for calls.
+   */
   maxLookups: 1_000,
   /** The backoff of a subscription that cannot reach its room. */
   minRetryMs: 100,
@@ -36,11 +55,20 @@ export const ROOMS = {
   unreachedMs: 60_000,
   /** A room counts as lost once no node has served its kind for this long. */
   unservedMs: 5_000,
-  /** How long a room remembers the event of a page: ten times the client's default timeout. */
+  /**
+   * How long a room keeps the receipt of an event from a browser, by which it recognizes a retry.
+   * This is ten times the client's default timeout.
+   */
   receiptMs: 300_000,
-  /** A page sends one event at a time, so only the caller's other pages displace its receipt. */
+  /**
+   * The most receipts that a room keeps for one caller. A browser tab sends one event at a time, so
+   * only the caller's other tabs can evict its receipt.
+   */
   receiptsPerCaller: 100,
-  /** The receipts of one room. They fit into the move of a small state. */
+  /**
+   * The most receipts of one room. Together with a small state, they stay within the size limit for
+   * a move to another node.
+   */
   maxReceipts: 50_000,
   /** The length of each hash in a receipt, in base64: 96 bits. */
   digestLength: 16,
@@ -50,12 +78,23 @@ export const ROOMS = {
   /** Outcomes up to this size are always kept. Larger ones share `maxOutcomeBytes` in a room. */
   smallOutcomeBytes: 64,
   maxOutcomeBytes: 1_048_576,
-  /** The delayed events with an `id` that an update lists, as for an entity. */
+  /**
+   * The most delayed events with an `id` that a state update lists. Entities have the same limit.
+   */
   maxShownEvents: 32,
-  /** Pages get at most one state of a room in this time, since no store paces its transitions. */
+  /**
+   * Browsers get at most one state of a room in this time. Rooms need this throttle because, unlike
+   * with entities, no write to a store slows down their transitions.
+   */
   frameMs: 50,
-  /** How often a watched room is read if it is missing or finished, or no watcher may read it. */
+  /**
+   * The interval at which a watched room is polled while it is missing or finished, or while none
+   * of its watchers may read it.
+   */
   pollMs: 2_000,
-  /** Concurrent reads of that sort for one kind, so that invented keys cannot crowd out calls. */
+  /**
+   * The most concurrent polls of such rooms for one kind, so that watching invented keys cannot
+   * crowd out calls.
+   */
   maxPolls: 100,
 } as const;

@@ -1,12 +1,24 @@
-/** The bounds for moving steps that wait under `perNode` to nodes with room. */
+/**
+ * The limits of work stealing. A node whose steps wait under a `perNode` limit announces its
+ * backlog, and nodes with free capacity take over some of its shards.
+ */
 export const STEALING = {
-  /** A shorter wait is not worth a move. A node waits as long for the shards that it asks for. */
+  /**
+   * A node announces a backlog only after this time, since a shorter wait is not worth moving
+   * shards. A node that has asked for shards also waits this long before it asks again.
+   */
   patienceMs: 250,
-  /** A full node repeats its announcement at this interval. Each is valid for two intervals. */
+  /**
+   * A node with a backlog repeats its announcement at this interval. Each announcement is valid for
+   * two intervals.
+   */
   announceMs: 1_000,
   /** For this long after an announcement, the balancer moves only shards without running code. */
   sparingMs: 10_000,
-  /** A new shard looks idle until its stored work has been found, so it is the last to go back. */
+  /**
+   * A shard that a node has owned for less than this time is the last to be moved again, because it
+   * looks idle until its stored work has been found.
+   */
   settlingMs: 1_000,
   /** The most shards of a kind in one transfer, during which their requests wait. */
   maxShards: 16,

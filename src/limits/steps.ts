@@ -7,17 +7,29 @@ export const STEPS = {
   minDelayMs: 1_000,
   /** Backoff cap: each step retries within five minutes after a service recovers. */
   maxDelayMs: 300_000,
-  /** Default attempt timeout. Longer than that of most services, whose own errors say more. */
+  /**
+   * Default attempt timeout. It is longer than the timeouts of most services, whose own errors are
+   * more informative.
+   */
   timeoutMs: 60_000,
-  /** A call can succeed for this long after the default timeout, and keeps its entity loaded. */
+  /**
+   * For this long after an attempt's default timeout, its call can still succeed, and it keeps its
+   * entity loaded.
+   */
   lateMs: 3_600_000,
-  /** A call that takes this much longer than a late success of its step is taken to be hung. */
+  /**
+   * A call counts as hung once it has run this much longer than an earlier call of the same step
+   * that succeeded after its timeout.
+   */
   slowMarginMs: 600_000,
   /** Progress is stored at most this often, since each report writes the whole record. */
   reportMs: 1_000,
   /** Size of one progress report. It must leave room in the record for the rest of the state. */
   progressLimits: { maxBytes: 1_048_576, maxValues: 262_144 },
-  /** The total size of the outputs that a halt keeps. Each is limited like a progress report. */
+  /**
+   * The total size of the step outputs that are stored with a halted entity. Each output has the
+   * same size limit as a progress report.
+   */
   maxKeptOutputBytes: 4_194_304,
   /** The length of a step's own idempotency key. Most providers accept 255 characters or fewer. */
   maxKeyLength: 1_024,
@@ -35,11 +47,15 @@ export const STEPS = {
    */
   attemptsDespiteCrashes: 10,
   /**
-   * A checkpoint excuses an attempt only up to this attempt number, so that a step whose reports
-   * change without real progress, as with a timestamp, still gives up.
+   * An attempt that saves a new checkpoint is not counted against the retries, but only up to this
+   * attempt number. A step whose reports change without real progress, as with a timestamp, thus
+   * still gives up.
    */
   maxExcusedAttempts: 1_000,
-  /** A node warns after this many failures in a row that have each counted as progress. */
+  /**
+   * A node warns after this many consecutive failed attempts that each saved a new checkpoint, and
+   * so were not counted against the retries.
+   */
   excusedBeforeWarning: 20,
   /** An attempt that still holds its permit this long after its timeout has ignored its signal. */
   unsettledMs: 60_000,
@@ -50,7 +66,10 @@ export const STEPS = {
   maxSetBackMs: 604_800_000,
 } as const;
 
-/** Timing and limits of `limit()`, and of steps that wait for a permit. */
+/**
+ * Timing and limits of `limit()`, and of steps that wait for a permit. The nodes share each
+ * cluster-wide limit through its ledger: a row in the store that they update by compare-and-swap.
+ */
 export const PERMITS = {
   /** Default time for which a silent node keeps its permits: longer than most calls. */
   graceMs: 6_000,
@@ -58,27 +77,40 @@ export const PERMITS = {
   minGraceMs: 3_000,
   /** A node that holds or wants permits writes to the ledger at least this often. */
   heartbeatMs: 1_000,
-  /** The most that the gap between two writes adds to a node's silence. */
+  /**
+   * The time between two writes of the ledger counts towards a node's silence only up to this
+   * value. A longer gap means that the store was unavailable, which must not make nodes look dead.
+   */
   maxGapMs: 1_500,
   /** A node that has missed two heartbeats gets no more permits. */
   unresponsiveMs: 2_500,
-  /** A node whose writes lose this often in a row asks the other nodes to pause theirs. */
+  /**
+   * A node whose writes of the ledger lose the compare-and-swap this many times in a row asks the
+   * other nodes to pause their writes.
+   */
   conflictsBeforePause: 3,
-  /** The pause covers a write that is under way, a read and the next write of the losing node. */
+  /**
+   * The length of that pause in round trips to the store. It covers a write that is under way, and
+   * a read and the next write of the node that has asked.
+   */
   pausedRoundTrips: 3,
-  /** The longest such pause, which must not make a node miss its heartbeats. */
+  /** The longest pause of writes, which must not make a node miss its heartbeats. */
   maxPauseMs: 500,
   /** An attempt may start only within this share of `graceMs` after its node's last write. */
   validShare: 0.75,
   /**
-   * A start counts from this much later, or from the end of its attempt, because the provider
-   * counts a request when it arrives. In a short window the time is at most `transitShare` of it.
+   * For a rate limit, an attempt counts as started this long after its real start, or when it ends
+   * if that is earlier, because the external service counts a request only when it arrives. In a
+   * short window, the delay is at most `transitShare` of the window.
    */
   transitMs: 50,
   transitShare: 0.05,
-  /** The starts of a window are stored in this many steps, so that a daily quota stays small. */
+  /**
+   * The ledger groups the start times of a rate window into this many buckets, so that even a daily
+   * quota takes little space.
+   */
   windowSteps: 250,
-  /** The most windows in the option `rate`. Each adds its own steps to the ledger. */
+  /** The most windows in the option `rate`. Each adds its own buckets to the ledger. */
   maxWindows: 5,
   /** The longest window of `groupRate`, and the most groups whose starts the ledger records. */
   maxGroupWindowMs: 10_000,
@@ -93,18 +125,28 @@ export const PERMITS = {
   maxPauseConflicts: 20,
   /** The most permits of a node whose attempts have yet to start. Each loads an entity. */
   maxUnstarted: 256,
-  /** How long a node may reuse permits without a read. Other nodes and `pause` wait for that. */
+  /**
+   * How long a node may reuse its permits for further attempts without reading the ledger. Other
+   * nodes and `pause` may have to wait that long.
+   */
   turnMs: 250,
   /**
-   * A node has a backlog if more than this many times `concurrency` steps wait on it. A steady
-   * service reaches a smaller number whenever long attempts of other nodes hold the permits.
+   * A node has a backlog if more than this many times `concurrency` steps wait on it. A smaller
+   * factor would also be reached under a steady load, whenever long attempts on other nodes hold
+   * the permits.
    */
   backlogRounds: 4,
-  /** A node whose permits are all this old competes for more, whatever its share. */
+  /**
+   * A node that has held all of its permits for this long competes for more, even if it already has
+   * its fair share.
+   */
   stalledMs: 1_500,
   /** At least this many entities at the head of a queue are loaded ahead, in shared reads. */
   loadedAhead: 64,
-  /** An entity sleeps at once behind this many steps. A shorter queue is not worth the reloads. */
+  /**
+   * An entity is unloaded immediately if at least this many steps are queued ahead of its own. In a
+   * shorter queue, reloading it would cost more than it saves.
+   */
   farBehind: 2_000,
   /** A node reports this many of its waiting groups, which bounds the size of the ledger. */
   maxWantedGroups: 64,
@@ -112,11 +154,20 @@ export const PERMITS = {
   maxGroupLength: 200,
   /** An entity with more queued steps stays loaded, since each permit would restore all of them. */
   maxSleepingSteps: 8,
-  /** The most chosen limits that are listed for a kind. A list reads one row for each. */
+  /**
+   * Steps may choose their limits from their input. This is the most such limits that are listed
+   * for a kind. A list reads one row for each.
+   */
   maxListedLimits: 200,
-  /** A node stores again that a limit is in use after this time. */
+  /**
+   * The interval at which a node records again in the store that a limit chosen by a step is still
+   * in use.
+   */
   renewChoiceMs: 86_400_000,
-  /** A chosen limit stays listed for 30 days. Its stored time may be a day before its last use. */
+  /**
+   * A limit chosen by a step stays listed for 30 days after its last use. The value is 31 days,
+   * because the stored time may be up to a day older than that use.
+   */
   keepChoiceMs: 31 * 86_400_000,
   /** A node drops its idle limits from memory once it has this many. */
   maxIdleLimits: 256,

@@ -8,7 +8,8 @@ export const HISTORY = {
    */
   maxEntryBytes: 65_536,
   /**
-   * The same size for a feed entry. Applications consume feeds, so it matches the state's limit.
+   * Size of the event and the emitted events in one feed entry. Applications consume feeds, so it
+   * matches the limit of an entity's state.
    */
   maxFeedEntryBytes: DURABLE.maxRecordBytes,
   /** Values copied for one entry. Copying this many takes up to about 200 ms. */
@@ -125,7 +126,10 @@ export const BACKFILLS = {
   maxWaiting: 2 * FEEDS.maxBatch,
   /** Delay between attempts while the backlog is full. */
   pollMs: 50,
-  /** The longest rest after a page. A page that took longer has waited, as for a node. */
+  /**
+   * After each page, a backfill sleeps for as long as the page took, but at most this long. A page
+   * that took longer has spent that time waiting, for example for a node.
+   */
   maxRestMs: 1_000,
   /** Default limit on the time without progress. It outlasts the lease of a dead node. */
   timeoutMs: 30_000,

@@ -14,9 +14,15 @@ export const WEB_LIMITS = {
   streamsPerCaller: 20,
   /** Open streams of all callers. Bounds memory however many accounts an attacker has. */
   streams: 20_000,
-  /** Estimated memory of the states that one caller watches: a full page of 160 kB strings. */
+  /**
+   * Estimated memory of the states that one caller watches. It is enough for `entitiesPerStream`
+   * entities that each have a string of 160 kB.
+   */
   stateBytesPerCaller: 33_554_432,
-  /** The same for all callers. An entity counts once, however many watch it. */
+  /**
+   * Estimated memory of the states that all callers together watch. An entity counts once, however
+   * many watch it.
+   */
   stateBytes: 268_435_456,
   /** Sustained request rate of one caller. High enough for a user who drags a slider. */
   requestsPerSecond: 50,
@@ -76,25 +82,40 @@ export const WEB = {
    * so that patches do not make entities unavailable.
    */
   patchShare: 0.5,
-  /** The views that are kept as bases of changes may take these further shares of those limits. */
+  /**
+   * Views that were sent are kept, so that the next view can be sent as a patch. They may take
+   * these additional shares of the memory limits, for streams and for HTTP responses.
+   */
   viewShares: { streams: 0.5, answers: 0.25 },
-  /** A view up to this length travels whole in each answer, since it fits into one packet. */
+  /**
+   * A view up to this length is sent whole in each response instead of as a patch, since it fits
+   * into one packet.
+   */
   wholeAnswerLength: 1_000,
-  /** A change that is longer than this share of its view was not worth computing. */
+  /** A patch that is longer than this share of its view counts as not worth computing. */
   maxChangeShare: 0.5,
-  /** After this many such changes in a row, a page gets whole views for a while. */
+  /** After this many such oversized patches in a row, a browser gets whole views for a while. */
   wastedChanges: 4,
-  /** The most whole views that a page then gets before a change is tried again. */
+  /** The most whole views that a browser then gets before a patch is tried again. */
   maxWholeViews: 32,
   /** Random bytes in the tag of an answer: enough that the tags of two processes never collide. */
   tagBytes: 12,
   /** Deeper parts of a view are left to `JSON.stringify`, which detects cycles. */
   treeDepth: 64,
-  /** From this length, a string that views share counts once. That costs about 200 bytes. */
+  /**
+   * A string of at least this length that several views share is counted only once against the
+   * memory limits. Tracking it costs about 200 bytes.
+   */
   sharedStringLength: 256,
-  /** The change of a container with fewer parts is quicker to compute than to cache. */
+  /**
+   * The patch of an array or object with fewer items than this is not cached, because computing it
+   * again is quicker.
+   */
   cachedParts: 8,
-  /** Searches for a splice in one array or object. Bounds their time and the depth of a patch. */
+  /**
+   * The most searches for a splice (inserted or removed items) in one array or object. This bounds
+   * their time, and the depth of a patch.
+   */
   maxSplices: 16,
   /** How far one such search looks for items that have shifted. */
   maxShift: 64,

@@ -16,9 +16,9 @@ const ABSENCES: ReadonlySet<Failure> = new Set<Failure>([
 ]);
 
 /**
- * Whether a chart's last failure only means that no node is available at the address. The reason
- * `refused` is a closed port. Any other failure is a rejection, as for a wrong secret, which
- * dialling more often would not overcome.
+ * Whether the last failure of a peer or a seed only means that no node is available at the address.
+ * That includes `refused`, which means a closed port. Any other failure is a rejection, such as for
+ * a wrong secret, and dialling more often would not help.
  */
 export function isAbsence(failure: Failure): boolean {
   return ABSENCES.has(failure);

@@ -59,7 +59,7 @@ export type LifecycleEvent =
   | { readonly type: 'peer.forgotten'; readonly peer: string }
   /** The asks that were open at the stop have finished, or their time is up. */
   | { readonly type: 'drain.done' }
-  /** Other nodes serve the entities of this node. */
+  /** The entities of this node have been handed over to other nodes. */
   | { readonly type: 'handOver.done' }
   /** Every `terminate` has finished, or its time is up. */
   | { readonly type: 'terminate.done' }
@@ -96,8 +96,8 @@ const NO_OPTIONS: StartOptions = { seeds: [], joinTimeoutMs: 0, leaveTimeoutMs: 
 export const STORE_SEED = 'store';
 
 /**
- * Pseudo-seed that settles last, once the names and groups of all live nodes are known. It is no
- * state of its own, because programs rely on the states and events with which a start ends.
+ * A pseudo-seed that settles last, once the names and groups of all live nodes are known. This wait
+ * is not a separate state, because programs rely on the states and events with which a start ends.
  */
 export const NAMES_SEED = 'names';
 

@@ -20,11 +20,14 @@ import { isAbsence } from './absence.ts';
 export type PeerEvent =
   /** Dial now, also after the peer has left or after a hang-up. */
   | { readonly type: 'dial' }
-  /** A peer known by gossip has not dialled this node. Dial it, unless a backoff is running. */
+  /**
+   * A peer that this node knows only from gossip has not dialled it in time. The chart dials that
+   * peer, unless it is waiting for a backoff.
+   */
   | { readonly type: 'introduced' }
   /**
-   * A node with `waitForNodes` reaches no seed. Dial a peer that was lost or has left, unless it
-   * has rejected this node.
+   * Sent while this node has the option `waitForNodes` and reaches none of its seeds. The chart
+   * dials a peer that was lost or has left, unless that peer has rejected this node.
    */
   | { readonly type: 'redial' }
   | { readonly type: 'dial.failed'; readonly failure: ConnectReason }
@@ -38,7 +41,10 @@ export type PeerEvent =
   | { readonly type: 'silence.over' }
   /** The peer said goodbye, because it is stopping. */
   | { readonly type: 'leave' }
-  /** One of the two sides wants no session for now. */
+  /**
+   * One of the two nodes has ended the session on purpose, as with `disconnect`. The peer is not
+   * redialled.
+   */
   | { readonly type: 'hangup' }
   /** Raised by the chart itself, once a peer that had failed has stayed up for `silenceLimitMs`. */
   | { readonly type: 'healthy' };
@@ -225,7 +231,8 @@ export const peerMachine = setup({
       exit: cancel('healthy'),
       on: {
         healthy: { actions: 'forgetFailures' },
-        // The same run has moved to a new link. Users see no down or up for this.
+        // The session with the same peer process has moved to a new link. Users see no nodeDown or
+        // nodeUp for this.
         session: { actions: ['closeHeld', 'adopt'] },
         hangup: down('disconnected', 'connection_closed'),
         leave: down('disconnected.left', 'graceful_shutdown'),

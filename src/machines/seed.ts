@@ -1,13 +1,15 @@
 /**
- * One configured seed: an address at which a node of the cluster should answer. Never ends.
+ * The statechart of one configured seed: an address at which a node of the cluster should answer.
+ * The chart has no final state.
  *
  *   dialing ──met──▶ held ──lost──▶ waiting ──▶ dialing
  *      │  └─failed─▶ waiting            ▲
  *      └──self─▶ itself ────────────────┘ (the address may lead to another node next time)
  *
- * A round resolves the name again and dials all its addresses. `held` means: a session exists with
- * a node last met at the seed. Either side may have dialled. The address may stand for further
- * nodes, so a search goes on meanwhile.
+ * In `dialing`, one round resolves the seed's host name again and dials all its addresses. `held`
+ * means that this node has a session with a node that last answered at the seed, whichever side has
+ * dialled. The address may stand for further nodes, as with a load balancer, so a search for those
+ * continues in `held`.
  */
 import { assign, type CallbackActorLogic, type EventObject, fromCallback, setup } from 'xstate';
 import type { ConnectReason } from '../errors.ts';
@@ -23,7 +25,7 @@ export type SeedEvent =
   | { readonly type: 'round.failed'; readonly failure: ConnectReason }
   /** All addresses lead back to this node. */
   | { readonly type: 'round.self' }
-  /** A node known to live at this address has connected by itself. */
+  /** A node that is known to be at this address has connected without a dial by this chart. */
   | { readonly type: 'found'; readonly node: NodeId }
   /** Ends the backoff, because a singleton needs to know whether this node is alone. */
   | { readonly type: 'dial' }
@@ -47,10 +49,17 @@ export interface SeedContext extends SeedInput {
   readonly lastFailure: ConnectReason | null;
 }
 
-/** Resolves and dials on creation, and aborts on stop. Reports by `round.*`, and never throws. */
+/**
+ * The actor logic for one round of dials. It resolves the seed and dials its addresses when it
+ * starts, and aborts the dials when it is stopped. It reports the result with a `round.*` event,
+ * and never throws.
+ */
 export type RoundLogic = CallbackActorLogic<EventObject, SeedContext>;
 
-/** Searches from creation to stop. Reports by `round.met`, and never throws. */
+/**
+ * The actor logic that searches for further nodes behind the seed's address until it is stopped. It
+ * reports them with `round.met`, and never throws.
+ */
 export type SearchLogic = RoundLogic;
 
 const unprovidedRound: RoundLogic = fromCallback(({ input }) => {

@@ -12,9 +12,11 @@ import { assign, fromCallback, setup } from 'xstate';
 
 /** What this node knows about the other candidates. */
 export interface SingletonView {
-  /** The unsuspected candidates, including this node. */
+  /** The number of candidates that are not suspected of having failed, including this node. */
   readonly candidates: number;
-  /** The other node that has the name or a claim. */
+  /**
+   * The other node that runs the singleton or has announced a claim to it. Null if there is none.
+   */
   readonly holder: string | null;
   /** True for a short time while this node is alone, and one of its seeds does not answer. */
   readonly isSeeking: boolean;

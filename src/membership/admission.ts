@@ -1,4 +1,8 @@
-/** Decides whether an acceptor admits a proven peer. A name belongs to its latest run. */
+/**
+ * Decides whether the accepting side of a handshake admits an authenticated peer. If several runs
+ * (process starts) use one node id, the id belongs to the latest, unless an earlier run still has a
+ * live session.
+ */
 import type { Seed } from './address.ts';
 import type { NodeId } from './node-id.ts';
 import type { RunIdentity, ViewEntry } from './view.ts';
@@ -38,7 +42,8 @@ export interface AdmissionInput {
 export function admit(input: AdmissionInput): AdmissionVerdict {
   if (input.leaving) return refuse('leaving');
   if (!isExpected(input.self.id, input.expectedPeer)) return refuse('wrongPeer');
-  // The handshake has ruled out the same uid, so another process uses the id of this node.
+  // The handshake has already ruled out that this node has dialled itself, so another process is
+  // using this node's id.
   if (input.peer.id === input.self.id) return refuse('nameConflict');
   if (!input.hasRoom) return refuse('busy');
   return input.sessionUid === null
@@ -62,17 +67,24 @@ export function isIntroduction(expectedPeer: string): boolean {
   return expectedPeer === '' || expectedPeer.endsWith('@');
 }
 
-/** Decides when no session has the id. Refuses only a run that is outdated or has left. */
+/**
+ * Decides about a peer whose id has no open session. Only a run that is outdated or has left is
+ * refused.
+ */
 function admitNew(peer: RunIdentity, known: ViewEntry | undefined): AdmissionVerdict {
   if (known === undefined || known.incarnation < peer.incarnation) return { kind: 'accept' };
-  // The same run is admitted even if the view says `down`. `hello` makes it raise its incarnation.
+  // The same run is admitted even if the view lists it as `down`. This node's `hello` message then
+  // makes the peer raise its incarnation, which refutes that entry.
   const isSameRun = known.uid === peer.uid;
   return isSameRun && known.state !== 'left'
     ? { kind: 'accept' }
     : refuse('stale', known.incarnation);
 }
 
-/** Decides when a session already has the id, which it keeps as long as its peer is alive. */
+/**
+ * Decides about a peer whose id already has an open session. That session keeps the id as long as
+ * its own peer is alive.
+ */
 function admitBeside(
   peer: RunIdentity,
   sessionUid: string,

@@ -1,7 +1,8 @@
 /**
- * The messages in which nodes inform each other about nodes.
+ * The gossip messages, in which nodes exchange their views (their lists of the cluster's nodes).
  *
- * A view travels in chunks. Each covers a range of ids, so a chunk alone shows missing entries.
+ * A view travels in chunks. Each chunk covers a range of ids, so the receiver can see from one
+ * chunk alone which entries the sender lacks.
  */
 import type { Limits } from '../limits.ts';
 import { chunked } from './chunks.ts';
@@ -10,7 +11,10 @@ import { compareClaims, type Retention, retentionMs, type View, type ViewEntry }
 
 export interface GossipEntry extends Pick<ViewEntry, 'incarnation' | 'state' | 'uid'> {
   readonly id: string;
-  /** The age of the tombstone, or 0 while alive. It is no timestamp, since clocks differ. */
+  /**
+   * How long ago the node went down or left, or 0 while it is alive. This is an age instead of a
+   * timestamp, because the clocks of nodes differ.
+   */
   readonly ageMs: number;
 }
 
@@ -75,8 +79,8 @@ export function toGossipEntry(entry: ViewEntry, now: number): GossipEntry {
 }
 
 /**
- * Tombstones are gossiped for half their retention, or they would return to nodes that expired
- * them.
+ * Tombstones are gossiped only for the first half of their retention time. Otherwise they would be
+ * sent back to nodes that have already removed them.
  */
 function isGossiped(entry: ViewEntry, now: number, retention: Retention): boolean {
   return entry.state === 'alive' || now - entry.since <= retentionMs(entry.state, retention) / 2;

@@ -1,7 +1,7 @@
 /**
- * The local health score, by which a node suspects itself: 0 is healthy, 8 is worst. After
- * "Lifeguard: local health awareness for more accurate failure detection" (Dadgar, Phillips,
- * Currey).
+ * The local health score, which estimates whether this node itself is the slow or faulty one: 0 is
+ * healthy, 8 is worst. It follows the paper "Lifeguard: local health awareness for more accurate
+ * failure detection" (Dadgar, Phillips, Currey).
  */
 
 const MAX_HEALTH_SCORE = 8;

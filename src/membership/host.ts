@@ -3,7 +3,10 @@ import { BlockList, isIPv4, isIPv6 as isIPv6Text } from 'node:net';
 
 const MAX_HOST_LENGTH = 253;
 const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/i;
-/** Resolvers also know names with underscores, for example of services in Docker Compose. */
+/**
+ * A label of a name that is only dialled. Resolvers also accept names with underscores, for example
+ * those of services in Docker Compose.
+ */
 const DIALLED_LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 
 /** Tests for a colon first, because the pattern of `node:net` is slow, and most hosts have none. */

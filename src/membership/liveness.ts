@@ -1,12 +1,20 @@
-/** The rules of failure detection, as pure functions. T is the silence limit, `silenceLimitMs`. */
+/**
+ * The rules of failure detection, as pure functions. T is the heartbeat timeout, `silenceLimitMs`:
+ * the silence after which a peer counts as down.
+ */
 import { FIXED } from '../limits.ts';
 
-/** A heartbeat counts as missed after a tolerance of one fifth. */
+/**
+ * The silence after which a heartbeat counts as missed: the interval plus a tolerance of one fifth.
+ */
 function missedBeatMs(intervalMs: number): number {
   return (intervalMs * 6) / 5;
 }
 
-/** A peer is suspect after one missed heartbeat, and early enough to ask other nodes before T. */
+/**
+ * The silence after which a peer is suspected: one missed heartbeat, but at most two thirds of T,
+ * which leaves time to ask other nodes about the peer.
+ */
 export function suspectAfterMs(intervalMs: number, limitMs: number): number {
   return Math.min(missedBeatMs(intervalMs), (limitMs * 2) / 3);
 }
@@ -33,8 +41,9 @@ export function sweepTickMs(intervalMs: number): number {
 }
 
 /**
- * The time to the next heartbeat. All nodes of one machine beat at the same moments, so the machine
- * wakes up once for all of them. Different machines beat at different moments.
+ * The time until the next heartbeat. All nodes on one host send their heartbeats at the same
+ * moments, so the host wakes up once for all of them. Different hosts send them at different
+ * moments.
  */
 export function nextBeatMs(machineMs: number, intervalMs: number): number {
   return intervalMs - (machineMs % intervalMs);
@@ -62,8 +71,9 @@ export interface Pauses {
 }
 
 /**
- * The time that pauses of this process deduct from a peer's silence. One long pause counts in full.
- * Short ones count up to 2 T, or a process that is always late would never report a failure.
+ * The time that is deducted from a peer's silence because this process was paused. One long pause
+ * counts in full. Short pauses count up to 2 T in total, or a process that is always late would
+ * never report a failure.
  */
 export function creditMs({ longestMs, sumMs }: Pauses, limitMs: number): number {
   return Math.max(longestMs, Math.min(2 * limitMs, sumMs));
@@ -99,11 +109,13 @@ export interface Tolerance {
 
 /**
  * Judges a peer's silence. Each verdict starts exactly at its limit, so nodeDown comes at T, not
- * later. `doubtful` means that it is time to ask other nodes about the peer.
+ * later. `doubtful` means that it is time to ask other nodes about the peer, and `over` that the
+ * peer is down.
  *
- * A peer that receives nothing from this node ends the session at its own limit. So if its last
- * heartbeat reported a silence of nearly T, and it then falls silent, it has given up the link, and
- * this node need not wait for T. A report of one late heartbeat proves nothing.
+ * A peer that receives nothing from this node ends the session when its own timeout expires. So if
+ * its last heartbeat reported that it had received nothing for nearly T, and it then falls silent,
+ * it has given up the link, and this node need not wait for T. A report of a single late heartbeat
+ * is not enough for that conclusion.
  */
 export function judge(evidence: Evidence, tolerance: Tolerance): Verdict {
   const { silenceMs, pauses, reverseSilenceMs } = evidence;

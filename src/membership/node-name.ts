@@ -44,7 +44,10 @@ export function isGuestId(id: string): boolean {
   return /-[0-9a-f]{8}@.*:1$/.test(id);
 }
 
-/** The name in the certificate of a node. All guests of one configured name can share one. */
+/**
+ * The name that a node's certificate must contain. For a guest it is the name without the random
+ * suffix, so that all guests with the same configured name can share one certificate.
+ */
 export function certifiedName(name: string, isGuest: boolean): string {
   return isGuest ? name.slice(0, -UID_DIGITS - 1) : name;
 }

@@ -17,9 +17,9 @@ export interface Pace {
 }
 
 /**
- * The time that a peer took to answer the greeting, without the network's share. That answer never
- * waits behind another handshake, so its lag shows the peer's load. The kernel answers a TCP
- * connect at once, so `tcpMs` measures one round trip.
+ * The time that a peer took to answer the first message of a handshake, minus the network's round
+ * trips. That answer never waits behind another handshake, so its lag shows the peer's load. The
+ * kernel answers a TCP connect immediately, so `tcpMs` measures one round trip.
  */
 export function lagMs(tcpMs: number, answerMs: number, roundTrips: number): number {
   return Math.max(0, answerMs - roundTrips * tcpMs);

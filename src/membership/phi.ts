@@ -7,9 +7,15 @@
 export interface PhiOptions {
   /** The suspicion at which a node is down. 8 means one mistake in 10^8 heartbeats. */
   readonly threshold?: number;
-  /** The silence above the mean which never counts. */
+  /**
+   * An allowance for pauses, which is added to the mean heartbeat interval before a silence raises
+   * the suspicion.
+   */
   readonly acceptablePauseMs?: number;
-  /** The lowest standard deviation. Very regular heartbeats must not make the detector hasty. */
+  /**
+   * The lower bound for the standard deviation. Without it, very regular heartbeats would make the
+   * detector report a failure after the slightest delay.
+   */
   readonly minStdDevMs?: number;
 }
 

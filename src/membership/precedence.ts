@@ -1,9 +1,11 @@
 /**
- * Decides which of two nodes dials first when many nodes learn of each other at once.
+ * Decides which of two nodes dials first when many nodes learn of each other at the same time.
  *
- * When two dials cross, one handshake is wasted. So each node first dials half of its peers, and
- * waits for the other half. A hash colours the ids like a chessboard, so both sides agree. If the
- * order of ids alone decided, the node with the smallest id would have to dial all others.
+ * When two nodes dial each other simultaneously, one handshake is wasted. So each node first dials
+ * half of its peers, and waits for the other half. A hash gives each id one of two colours. The
+ * smaller id dials first if the colours are equal, and the larger id if they differ, so both sides
+ * agree. If the order of ids alone decided, the node with the smallest id would have to dial all
+ * others.
  */
 import { FIXED } from '../limits.ts';
 import type { NodeId } from './node-id.ts';
@@ -13,7 +15,8 @@ export function dialsFirst(self: NodeId, peer: NodeId): boolean {
 }
 
 /**
- * The multiplier of `hearsayDialDelayMs`: one for each batch of `maxDials` dials that a peer needs.
+ * The multiplier of `hearsayDialDelayMs`: the number of batches of `maxDials` dials that a peer
+ * needs to reach all `known` nodes, up to a cap.
  */
 export function hearsayDelays(known: number, maxDials: number): number {
   return Math.min(FIXED.maxHearsayDelays, Math.ceil(known / maxDials));

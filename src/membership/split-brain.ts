@@ -29,7 +29,10 @@ function outranks(a: Rank, b: Rank): boolean {
  */
 const WITHOUT_KINDS = 2 ** 50;
 
-/** The `founded` that a node publishes and is ranked by. */
+/**
+ * The founding time of the node's cluster as the node publishes it, and by which it is ranked. It
+ * includes the penalty for serving no kind.
+ */
 export function rankedFounding(founded: number, servesKinds: boolean): number {
   return servesKinds ? founded : founded + WITHOUT_KINDS;
 }
@@ -73,8 +76,9 @@ export class SplitBrainResolver {
   }
 
   /**
-   * Whether this node defers to a higher-ranked one. A member does not defer to a node that may
-   * just have died, because a third node could then move up.
+   * Whether this node gives way to a higher-ranked node to which it has no link. Other nodes ignore
+   * a yielding node in the ranking. So a member does not yield to a node that may just have died,
+   * because a lower-ranked third node could then take its rank.
    */
   get yields(): boolean {
     const isAlive = ({ uid }: ListedNode) => this.#watched.get(uid)?.isAlive === true;

@@ -1,5 +1,7 @@
 /**
- * The table of known nodes. A merge keeps the greater entry, so the order of updates is irrelevant.
+ * The view is this node's table of the known nodes. A node that is down or has left stays in it for
+ * a while as a tombstone. A merge keeps the greater of two entries by `compareEntries`, so the
+ * order of updates is irrelevant.
  */
 import { hash } from 'node:crypto';
 import type { Limits } from '../limits.ts';
@@ -7,7 +9,10 @@ import type { NodeId } from './node-id.ts';
 
 export type NodeState = 'alive' | 'down' | 'left';
 
-/** One start of a node. The incarnation grows when a peer knows a higher one. */
+/**
+ * Identifies one run of a node, from a start to a stop. The incarnation orders the runs of one id.
+ * A node raises its own incarnation when a peer knows a higher one for that id.
+ */
 export interface RunIdentity {
   readonly id: NodeId;
   readonly uid: string;
@@ -91,7 +96,10 @@ export class View {
     return before === undefined || compareClaims(before, entry) !== 0;
   }
 
-  /** Stores an entry without comparing it, for first-hand knowledge, which outweighs any gossip. */
+  /**
+   * Stores an entry without comparing it with the present one. Use it for what this node has
+   * observed itself, which overrides any gossip.
+   */
   put(entry: ViewEntry): void {
     // Normalise `since` for live nodes, so that equal views are equal in every field.
     const stored = entry.state === 'alive' ? { ...entry, since: 0 } : entry;

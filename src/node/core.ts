@@ -87,7 +87,8 @@ export function createCore(input: CoreInput): Core {
     isKept: (id) => sessions.with(id) !== undefined || seeds.isSeed(id),
     forgotten: (id, isReaped) => {
       forget(id);
-      // Once its tombstone has expired, a node that was hung up on may be dialled again.
+      // A node that was disconnected on purpose may be dialled again once its tombstone has
+      // expired.
       if (isReaped) sessionLifecycle.resumeDialling(id);
     },
   });
@@ -160,7 +161,8 @@ export function createCore(input: CoreInput): Core {
   const heartbeatLoop = new HeartbeatLoop(parts);
 
   function opened(session: Session): void {
-    // Witnesses' answers about the replaced link say nothing about the new one.
+    // Discard what other nodes have reported about the peer while the replaced link was silent,
+    // since that says nothing about the new link.
     corroboration.conclude(session.peerId, session.peerUid);
     corroboration.askAgain(session);
     const isBetweenNodes = !session.isGuest && !config.isGuest;

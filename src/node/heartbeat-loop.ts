@@ -2,8 +2,8 @@
  * Sends heartbeats and detects silent peers, with one timer per node.
  *
  * The timer fires at the earliest deadline, and at least once per sweep interval. After a pause of
- * this process, timers run before sockets are read, so silence is judged only after an I/O poll. A
- * late timer first credits its delay to every session.
+ * this process, timers run before sockets are read, so silence is judged only after an I/O poll. If
+ * the timer fires late, its delay is first deducted from the silence of every peer.
  */
 
 import {
@@ -57,7 +57,8 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
   }
 
   /**
-   * Worsens the health score: peers took this node for dead, so it may be the one that is failing.
+   * Worsens the health score. Peers have reported this node as dead, so it may itself be the node
+   * that is failing.
    */
   refuted(): void {
     this.#setHealth(troubled(this.#health));

@@ -36,21 +36,21 @@ export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted):
 }
 
 /**
- * Updates the view after a peer went down here. It is not marked as `down` if witnesses still reach
- * it, since only the link has failed then. Witnesses are asked only during silence: a link that
- * closes usually means that the peer's process has ended.
+ * Updates the view after this node has lost a peer. The peer is not marked as `down` if other nodes
+ * (witnesses) still reach it, since only the link has failed then. Witnesses are asked only while a
+ * link is silent, because a link that closes usually means that the peer's process has ended.
  */
 function lost(parts: Parts, id: NodeId, reason: NodeDownReason): void {
   const { config, members, corroboration, event, sessionLifecycle } = parts;
   const uid = members.view.get(id)?.uid ?? '';
   const witnesses = corroboration.conclude(id, uid);
-  // After a hang-up the peer counts as alive, as long as other nodes confirm that.
+  // After a deliberate disconnect the peer counts as alive, as long as other nodes confirm that.
   if (sessionLifecycle.isHungUp(id)) return members.unmet(id);
   if (reason === 'graceful_shutdown') members.lost(id, 'left');
   else if (witnesses.length === 0 && !config.isGuest) members.lost(id, 'down');
   else {
-    // Keep the peer alive in the view: witnesses reach it, or this guest leaves the verdict to
-    // nodes.
+    // Keep the peer alive in the view. Either other nodes still reach it, or this process is a
+    // guest, which leaves that decision to the nodes.
     members.unmet(id);
     if (witnesses.length > 0) event({ type: 'link.fault', nodeId: id, witnesses });
   }

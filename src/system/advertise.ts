@@ -94,10 +94,10 @@ export function lastResortFor(seeds: readonly SocketAddress[], random: Random): 
 }
 
 /**
- * The default address to listen on: all IPv4 interfaces. It includes IPv6 in two cases. A machine
+ * The default address to listen on: all IPv4 interfaces. It includes IPv6 in two cases. A host
  * without a reachable IPv4 address may later get an address of either family. And for a node with a
- * store, a private IPv6 network may be the only one that the nodes share. A node with a store
- * leaves loopback only if its peers must authenticate.
+ * store, a private IPv6 network may be the only one that the nodes share. A node with a store uses
+ * this default only if its peers must authenticate, and otherwise listens on loopback.
  */
 export function defaultBindHost(interfaces: readonly Interface[], hasStore = false): string {
   if (hasStore && PRIVATE_IPV6.test(ipv6Host(interfaces) ?? '')) return '::';

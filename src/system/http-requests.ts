@@ -53,9 +53,10 @@ export class HttpRequests {
   }
 
   /**
-   * Counts the responses that will end by themselves. Servers such as Hono hide the content type of
-   * a page's stream, so that stream is recognized by its request. An application may have a similar
-   * route, so no more responses are left out than the web handlers have hidden streams.
+   * Counts the responses that will end by themselves, which excludes event streams. Servers such as
+   * Hono hide a response's content type, so a stream of `chartmesh/web` is also recognized by its
+   * request. An application may have a similar route, so at most as many responses are excluded
+   * that way as the web handlers have open streams with a hidden content type.
    */
   #countFinite(): number {
     const all = [...this.#running];
@@ -86,7 +87,10 @@ function isEventStream(response: ServerResponse): boolean {
   return String(response.getHeader('content-type')).startsWith('text/event-stream');
 }
 
-/** Whether this response has begun, and answers the request with which a page opens its stream. */
+/**
+ * Whether this response has begun, and answers the request with which a browser opens a stream of
+ * `chartmesh/web`.
+ */
 function answersWatch({ headersSent, req }: ServerResponse): boolean {
   return headersSent && req.method === 'POST' && /\/watch\/?(\?|$)/.test(req.url ?? '');
 }

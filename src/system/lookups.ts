@@ -19,7 +19,10 @@ export interface LookupParts {
 
 /** A lookup this slow counts as hanging. Even a distant name server answers sooner. */
 const HANGS_AFTER_MS = 500;
-/** As many as Node.js has threads for lookups. */
+/**
+ * The most lookups that may hang at a time, which is the number of threads that Node.js has for
+ * lookups.
+ */
 const MAX_HANGING = 2;
 /**
  * After a lookup has hung and failed, its name must pass `isAnswered` first for this long. The
@@ -33,7 +36,10 @@ export class Lookups implements Resolver {
   readonly #waiters = new Map<string, Set<(result: Resolved) => void>>();
   /** Names that wait for the thread, and whether the name server answers for them. */
   readonly #queue = new Map<string, boolean>();
-  /** When the distrust of each name ends. */
+  /**
+   * For each name whose lookup has hung and failed, the time until which it must pass `isAnswered`
+   * before another lookup.
+   */
   readonly #distrusted = new Map<string, number>();
   #current: string | null = null;
   #hanging = 0;

@@ -6,7 +6,10 @@ import { systemClock } from './clock.ts';
 import { HttpRequests } from './http-requests.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
-/** Global, because two copies of the package would each leave the exit to the other's listener. */
+/**
+ * The key of the shared listener. It is global, because with two copies of the package, each would
+ * see the other's listener and leave it to that one to exit the process.
+ */
 const SHARED = Symbol.for('chartmesh.signals');
 
 type Signal = NodeJS.Signals;
@@ -45,7 +48,8 @@ class Shutdown {
   }
 
   async #run(signal: Signal): Promise<void> {
-    // npm repeats a Ctrl-C. The wait for peers delays the stop, so it must delay that exit too.
+    // npm forwards a Ctrl-C, so the process gets it twice. The wait for peers delays the stop, so
+    // it must equally delay the exit that this second signal causes.
     if (this.#isAwaitingPeers) await sleep(FIXED.leavingNoticeMs + FIXED.routedRequestsMs);
     // A second signal exits. Raising it again would not work for PID 1 of a container.
     if (this.#hasBegun) process.exit(128 + constants.signals[signal]);
@@ -91,7 +95,10 @@ class Shutdown {
   }
 }
 
-/** A library's listener may only flush its data, and then nothing ends the process. */
+/**
+ * Warns if the process still runs after the stop. Another listener for the signal, such as a
+ * library's, may only flush its data, and then nothing ends the process.
+ */
 async function warnIfAlive(signal: Signal): Promise<void> {
   await sleep(FIXED.exitWarningMs, undefined, { ref: false });
   const message =

@@ -1,4 +1,7 @@
-/** Thousands of lines, so only a reader that has stopped reading loses any. */
+/**
+ * Lines are dropped while stderr has buffered more than this. It holds thousands of lines, so lines
+ * are lost only if the reader has stopped reading.
+ */
 const MAX_BUFFERED_BYTES = 1_048_576;
 
 /** Writes one line to stderr. The line is lost if stderr is closed or full, and nothing throws. */

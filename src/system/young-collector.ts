@@ -1,12 +1,13 @@
 /**
- * Triggers a collection of V8's young generation whenever external memory has grown by a step,
- * mostly through the arrays of large messages.
+ * Triggers a collection of V8's young generation whenever external memory has grown by a certain
+ * amount (the step). That growth comes mostly from the byte arrays of large messages.
  *
  * Their bytes do not fill the young generation. So V8 lets 32 MB or more of dead arrays pile up,
- * and then often marks the whole heap, in Node.js 24 always. A young collection is much faster.
+ * and then often runs a full garbage collection, in Node.js 24 always. A young collection is much
+ * faster.
  *
- * An array that survives two collections is promoted, and only a full marking frees it. So the step
- * grows while arrays survive.
+ * An array that survives two collections is promoted to the old generation, and only a full
+ * collection frees it. So the step grows while arrays survive.
  */
 import type { Collector } from '../ports.ts';
 
@@ -14,17 +15,20 @@ const MIB = 1_048_576;
 /** The received bytes between two checks of the heap. A check takes a few microseconds. */
 const CHECK_BYTES = MIB;
 const MIN_STEP_BYTES = 4 * MIB;
-/** The largest step that saves a small heap from marking, which begins after about 8 MB. */
+/**
+ * The largest step that spares a small heap a full collection, which begins after a growth of about
+ * 8 MB.
+ */
 const SECOND_STEP_BYTES = 6 * MIB;
-/** Half of the growth after which V8 marks every heap. */
+/** Half of the growth after which V8 runs a full collection, whatever the size of the heap. */
 const MAX_STEP_BYTES = 32 * MIB;
 /** A young collection takes longer in a larger heap, so the step is at least this share of it. */
 const HEAP_SHARE = 1 / 8;
 /** The step grows when the surviving memory has risen by this amount. */
 const SURVIVING_BYTES = 8 * MIB;
 /**
- * The smallest step is tried again after receiving this multiple of the heap's size. A failed
- * attempt brings the next marking closer, whose cost grows with the heap.
+ * The smallest step is tried again after receiving this multiple of the heap's size. If that step
+ * is still too small, it brings the next full collection closer, whose cost grows with the heap.
  */
 const RETRY_HEAPS = 16;
 
@@ -60,7 +64,8 @@ export class YoungCollector implements Collector {
 
   #check(): void {
     const { usedBytes, externalBytes } = this.#heap.sizes();
-    // The heap shrinks when V8 collects by itself. A second collection now would make arrays old.
+    // The heap has shrunk, so V8 has just collected by itself. Start measuring again, because a
+    // second collection now would promote live arrays to the old generation.
     if (usedBytes < this.#usedBytes) this.#lowBytes = Number.POSITIVE_INFINITY;
     this.#usedBytes = usedBytes;
     this.#lowBytes = Math.min(this.#lowBytes, externalBytes);

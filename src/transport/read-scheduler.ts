@@ -1,12 +1,14 @@
 /**
- * Decides the order in which links are read in one turn of the event loop.
+ * Decides the order in which links are read in one turn (iteration) of the event loop.
  *
- * Authenticated links are read at once. If that takes too long, the turn ends for all links, and
- * timers run. So expensive messages from many members cause no long stall.
+ * Authenticated links, those of cluster members, are read immediately. If that takes too long,
+ * reading stops for all links in this turn, and timers run. So expensive messages from many members
+ * cause no long stall.
  *
  * Unauthenticated links are read afterwards, usually one per turn. A member then waits for at most
- * one greeting, even in a flood. Long turns read more of them, or honest new nodes would time out.
- * Only accepted links without TLS count as unauthenticated here.
+ * one handshake message, even in a flood of connections. Long turns read more of them, or
+ * legitimate new nodes would time out. Only accepted links without TLS count as unauthenticated
+ * here.
  */
 
 // Captured at import, so that fake timers installed later have no effect here.

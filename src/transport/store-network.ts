@@ -1,4 +1,7 @@
-/** A network whose links are packets in the mailboxes of a store. An address names a run. */
+/**
+ * A network whose links send their bytes as packets through a store instead of TCP. Each run of a
+ * node has a mailbox in the store, and an address identifies that run.
+ */
 import { STORE_LINKS } from '../limits.ts';
 import { storeAddressOf, uidAt } from '../membership/address.ts';
 import type {
@@ -108,7 +111,7 @@ export class StoreNetwork implements Network {
       entry.dialled = null;
       // Probe for losses: the exchange may have dropped packets, and a crash empties all mailboxes.
       link.probe();
-      // The peer of a forgotten link gets a reset in answer to its next packet.
+      // Forget the link. If its peer sends another packet, it gets a reset in reply.
       if (dialled || link.isClosed) this.#links.delete(key);
       dialled?.({ ok: false, failure: 'unreachable', error });
     }

@@ -45,6 +45,7 @@ export function beginClient(
 /** Why this server must not be sent anything, or null. Its certificate's name is checked later. */
 function problemOf(stream: TLSSocket, settings: TlsSettings): string | null {
   if (settings.kind === 'certificates') return chainProblem(stream, settings.certificates);
-  // A pre-shared key shows as a reused session. A server with a certificate would not use the key.
+  // A handshake with the pre-shared key is reported as a reused session. If it is not, the server
+  // has used a certificate instead of the key.
   return stream.isSessionReused() ? null : OTHER_KIND;
 }

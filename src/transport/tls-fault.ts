@@ -43,7 +43,10 @@ export const OTHER_KIND =
 
 const NOT_ACCEPTED = "it does not accept this node's certificate: its log says why";
 
-/** node:tls reports this without a certificate, and OpenSSL for a chain without a root. */
+/**
+ * node:tls reports this code if the peer has no certificate, and OpenSSL reports it for a chain
+ * without a root.
+ */
 const NO_ISSUER = 'UNABLE_TO_GET_ISSUER_CERT';
 
 /** node:tls reports this for all errors without a name, such as KEYUSAGE_NO_CRL_SIGN. */

@@ -26,12 +26,18 @@ export function nameProblem(certificate: PeerCertificate, claim: NodeClaim): str
   );
 }
 
-/** Node.js quotes a name with commas or quotes. Such a name must not look like several names. */
+/**
+ * Splits the list of subject alternative names. Node.js puts a name that contains commas or quotes
+ * in quotes, and such a name must not be split into several names.
+ */
 function alternativeNames(text: string): readonly string[] {
   return text.match(/(?:"(?:[^"\\]|\\.)*"|[^",])+/g)?.map((name) => name.trim()) ?? [];
 }
 
-/** Encoded as in RFC 3986, and also the quote, for which Node.js would quote the whole name. */
+/**
+ * Percent-encodes as in RFC 3986, and also encodes the apostrophe, because Node.js would otherwise
+ * put the whole name in quotes.
+ */
 function encoded(part: string): string {
   return encodeURIComponent(part).replaceAll("'", '%27');
 }

@@ -54,7 +54,10 @@ function secured(plain: Link, begin: (raw: Duplex, end: TlsEnd) => void): TlsLin
   return link;
 }
 
-/** Each link has its own server: without addresses, a shared one could not tell streams apart. */
+/**
+ * Creates a TLS server for one link. A shared server could not distinguish the streams, because
+ * they have no socket addresses.
+ */
 function beginServer(raw: Duplex, settings: TlsSettings, end: TlsEnd): void {
   const server = createServer(serverOptions(settings));
   server.on('secureConnection', (stream) => {

@@ -1,10 +1,13 @@
-/** Parameters of the actions that XState brings along. Its types leave them open. */
+/** Reads the parameters of XState's built-in actions, which XState's types do not describe. */
 import type { AnyActorRef, EventObject } from 'xstate';
 import { fieldsOf } from '../fields.ts';
 
-/** Of `raise` and `sendTo`: XState would plan the event itself, and forget it in a crash. */
+/**
+ * The parameters of a `raise` or `sendTo` with a delay. XState would schedule such an event in
+ * memory, where a crash would lose it.
+ */
 export interface Delayed {
-  /** Undefined: the actor itself. */
+  /** The target of the event. Undefined if the actor sends it to itself. */
   readonly to?: object | undefined;
   readonly id?: string | undefined;
   readonly event: EventObject;
@@ -15,7 +18,10 @@ export function isDelayed(params: unknown): params is Delayed {
   return typeof fieldsOf(params).delay === 'number';
 }
 
-/** The name of the delay of a `raise` or `sendTo` as it is written; null if it names none. */
+/**
+ * Returns the name of the delay in a `raise` or `sendTo` action, as written in the machine. Returns
+ * null if the action has no named delay.
+ */
 export function delayNameOf(action: unknown): string | null {
   if (typeof action !== 'function') return null;
   const [type, delay] = [Reflect.get(action, 'type'), Reflect.get(action, 'delay')];
@@ -28,7 +34,10 @@ export function lacksParent(error: unknown): boolean {
   return String(fieldsOf(error).message).startsWith("Unable to send event to actor '#_parent'");
 }
 
-/** Of `sendTo`: the target may be outside of the stored actors. `raise` has none. */
+/**
+ * Whether these are the parameters of a `sendTo`, whose target may be outside the entity's stored
+ * actors. The parameters of a `raise` have no target.
+ */
 export function isSent(
   params: unknown,
 ): params is { readonly to: unknown } & Pick<Delayed, 'event'> {
@@ -40,25 +49,37 @@ export function raisedType(params: unknown): string {
   return String(fieldsOf(fieldsOf(params).event).type);
 }
 
-/** Of `cancel`: who plans delayed events has to take them back, too. */
+/**
+ * Returns the id of the delayed event in the parameters of a `cancel` action. Code that schedules
+ * delayed events in place of XState must also cancel them.
+ */
 export function cancelledId(params: unknown): string | null {
   const id = fieldsOf(params).sendId;
   return id === undefined ? null : String(id);
 }
 
-/** Of `spawnChild` without an id. XState keeps each such child in the place of the one before. */
+/**
+ * Returns the child in the parameters of a `spawnChild` without an id, and otherwise null. XState
+ * lists all such children under one key, so each replaces the previous one.
+ */
 export function unnamedChild(params: unknown): AnyActorRef | null {
   const { id, actorRef } = fieldsOf(params);
   return id === undefined && actorRef !== undefined ? (actorRef as AnyActorRef) : null;
 }
 
-/** Of `spawnChild`: the name for which the machine has no logic, else null. XState only warns. */
+/**
+ * Takes the parameters of a `spawnChild`, and returns the actor's name if the machine has no logic
+ * with that name, and otherwise null. XState itself only prints a warning in that case.
+ */
 export function missingLogic(params: unknown): string | null {
   const { src, actorRef } = params as { readonly src: string; readonly actorRef?: AnyActorRef };
   return actorRef === undefined ? src : null;
 }
 
-/** Of `stopChild`, whose parameter is the child itself. */
+/**
+ * Returns the child that a `stopChild` action stops, or null. The parameter of that action is the
+ * child itself.
+ */
 export function stoppedChild(params: unknown): AnyActorRef | null {
   return params instanceof Object && Object.hasOwn(params, 'logic')
     ? (params as AnyActorRef)

@@ -42,7 +42,11 @@ export function isStandIn(actor: object | null): boolean {
   return actor !== null && standIns.has(actor);
 }
 
-/** What a stand-in's snapshot has beside its data, if the child ran a machine. */
+/**
+ * Returns the fields and methods, such as `matches`, that make the snapshot of a stand-in (the
+ * placeholder for an ended child) look like that of a machine. The result is empty if the child was
+ * not a machine.
+ */
 export function endedMachineFields(
   { value, tags }: { value?: StateValue | undefined; tags?: ReadonlySet<string> | undefined },
   resolved: (method: string, value: StateValue) => AnyMachineSnapshot | undefined,

@@ -1,6 +1,6 @@
 /**
- * How many runs of each action or event type a process checks. The first run alone could miss a
- * fault, as when a mutation sets a field to the value that it has already.
+ * How many runs of each action or event type a process checks for mistakes. The first run alone
+ * could miss one, as when an action mutates a field but sets it to the value that it already has.
  */
 const WATCHED_RUNS = 10;
 /** Event types can contain ids, so their number needs a bound. */

@@ -93,7 +93,7 @@ export class MistakeWatch {
       for (const index of operands.keys()) this.#addGuard(operands, index, mistake);
       return;
     }
-    // An async function is already reported when its kind is served.
+    // Skip an async function, which is already reported when a node begins to serve the kind.
     if (Object.prototype.toString.call(original) === '[object AsyncFunction]') return;
     const observer = (...args: unknown[]) => {
       const result = original(...args);

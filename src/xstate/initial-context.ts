@@ -1,4 +1,7 @@
-/** XState gives all actors of a logic the same initial context, unless that is a function. */
+/**
+ * Gives each actor its own copy of the initial context. XState shares one context object among all
+ * actors of a logic, unless `context` is a function.
+ */
 import type { AnyActorLogic, AnyActorScope, AnyMachineSnapshot } from 'xstate';
 import { isBytes, isDate } from '../codec/realm.ts';
 import { isCollection, Walk } from '../codec/walk.ts';
@@ -6,7 +9,10 @@ import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { coreOf, isMachine } from './machines.ts';
 
-/** A value that is cyclic or too deep stays shared. The write of the record refuses it. */
+/**
+ * A value that is cyclic or too deep is not copied, and stays shared. It is refused later, when the
+ * entity's record is written.
+ */
 const COPYING = {
   maxDepth: FIXED.maxDecodeDepth,
   maxValues: Number.POSITIVE_INFINITY,
@@ -28,8 +34,9 @@ export function ownInitialSnapshot(
   const core = coreOf(logic);
   const { config } = core;
   if (!isPlain(config.context)) return logic.getInitialSnapshot(scope, input);
-  // Entry actions need the copy already, and XState takes the context only from `config`. The
-  // application's own config object is not changed, since it may be frozen.
+  // Replace `config` temporarily, because entry actions already need the copy, and XState takes the
+  // context only from `config`. The application's own config object is not changed, since it may be
+  // frozen.
   Reflect.set(core, 'config', { ...config, context: () => copyOf(config.context) });
   try {
     return logic.getInitialSnapshot(scope, input);

@@ -1,11 +1,12 @@
 /**
- * The function to which XState reports each step. The public `inspect` copies some five events for
- * a step, which takes as long as the step itself.
+ * Hooks into the private function through which XState reports its inspection events. The public
+ * `inspect` is too slow: it copies about five events for each transition, which takes as long as
+ * the transition itself.
  */
 import type { ActorRefLike, AnyTransitionDefinition, EventObject, InspectionEvent } from 'xstate';
 import type { System } from './systems.ts';
 
-/** An event for inspectors, before it is copied. */
+/** An inspection event, before XState has copied it for inspectors. */
 export interface Inspection {
   readonly type: InspectionEvent['type'];
   /** The receiver of an event may belong to another system, or to another node. */
@@ -13,7 +14,9 @@ export interface Inspection {
   readonly sourceRef?: ActorRefLike | undefined;
   readonly event?: EventObject;
   readonly snapshot?: unknown;
-  /** Inspectors get them as well. They say which edges of the chart were selected. */
+  /**
+   * The transitions that XState has selected for a microstep. Inspectors receive this field too.
+   */
   readonly _transitions?: readonly AnyTransitionDefinition[];
 }
 
@@ -22,8 +25,9 @@ export type Inspector = (inspection: Inspection) => void;
 const SEND_EVENT = '_sendInspectionEvent';
 
 /**
- * Puts the function in place of XState's own, which is returned. Null: a version of XState without
- * it, so that `inspect` calls the function.
+ * Replaces XState's private function for inspection events with `receive`, and returns the
+ * original. If this version of XState lacks that function, it subscribes `receive` with the public
+ * `inspect` instead, and returns null.
  */
 export function replaceInspector(system: System, receive: Inspector): Inspector | null {
   const original: unknown = Reflect.get(system, SEND_EVENT);

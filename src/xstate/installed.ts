@@ -9,7 +9,8 @@
 import * as xstate from 'xstate';
 import { NEEDS_XSTATE_5, UnsupportedXStateError } from '../errors/xstate.ts';
 
-// XState exports no version. `getNextTransitions` is the most recent of the functions below.
+// XState does not export its version, so detect it by its exports. `getNextTransitions` is the most
+// recently added of the functions below.
 if (xstate.assign === undefined) refuse('XState 6');
 if (xstate.getNextTransitions === undefined) refuse('an earlier release of XState');
 

@@ -1,4 +1,7 @@
-/** Marks of logic, actions and guards, where XState has no documented ones. */
+/**
+ * Recognizes the types of XState's logic, actions and guards by their undocumented traits, where
+ * XState offers no documented way.
+ */
 import type {
   AnyActorLogic,
   AnyActorScope,
@@ -8,48 +11,73 @@ import type {
 } from 'xstate';
 import { fieldsOf } from '../fields.ts';
 
-/** XState stops an actor that gets this event. `stop` does so for a root actor only. */
+/**
+ * XState stops an actor that receives this event. The method `stop` works only for a root actor.
+ */
 export const STOP_EVENT = 'xstate.stop';
 
-/** The event of the start, for which nobody could choose a name. */
+/**
+ * The type of the event with which XState starts an actor. Applications cannot choose this name.
+ */
 export const INIT_EVENT = 'xstate.init';
 
-/** Begins the type of each event of an unnamed `after`; the rest has the delay and the state. */
+/**
+ * The prefix of the event type that XState generates for an `after`. The delay and the state's id
+ * follow it.
+ */
 export const AFTER_PREFIX = 'xstate.after.';
 
-/** Begins the `src` of logic that is written into a state. */
+/**
+ * The prefix of the `src` that XState generates for logic that is written inline in an `invoke`.
+ */
 export const INLINE_PREFIX = 'xstate.invoke.';
 
-/** The logic of `fromPromise` alone ends at this event, which its promise sends to the actor. */
+/**
+ * Whether the logic comes from `fromPromise`. Only that logic finishes on the internal event that
+ * its resolved promise sends to the actor.
+ */
 export function endsByValue({ transition }: AnyActorLogic): boolean {
   return endsAt(transition, { type: 'xstate.promise.resolve' });
 }
 
-/** The logic of `fromObservable` and `fromEventObservable` alone ends at this event. */
+/**
+ * Whether the logic comes from `fromObservable` or `fromEventObservable`. Only such logic finishes
+ * on the internal event for a completed observable.
+ */
 export function endsByCompletion({ transition }: AnyActorLogic): boolean {
   return endsAt(transition, { type: 'xstate.observable.complete' });
 }
 
 function endsAt(transition: AnyActorLogic['transition'], event: EventObject): boolean {
   try {
-    // A callback has no state for this actor, and throws.
+    // The logic of `fromCallback` throws here, because it has no internal state for this dummy
+    // actor.
     return transition({ status: 'active' }, event, { self: {} } as AnyActorScope).status === 'done';
   } catch {
     return false;
   }
 }
 
-/** A minifier renames everything in the transition of `fromCallback`, but for its fields. */
+/**
+ * Whether the logic comes from `fromCallback`, judged by the source code of its `transition`. The
+ * pattern matches property names, because a minifier renames everything else.
+ */
 export function hasReceivers({ transition }: AnyActorLogic): boolean {
   return /\.receivers\b.*\.dispose\b/s.test(String(transition));
 }
 
-/** Whether XState itself tells a parent with this event of a step or the end of a child. */
+/**
+ * Whether this is one of the events with which XState notifies a parent of a child's new snapshot,
+ * completion or failure.
+ */
 export function isFromChild({ type }: EventObject): boolean {
   return /^xstate\.(done\.actor|error\.actor|snapshot)\./.test(type);
 }
 
-/** `can` also says no to an event that a state takes without doing anything. */
+/**
+ * Whether an active state has an enabled transition for the event. Unlike `snapshot.can`, it is
+ * also true for a transition without a target or actions.
+ */
 export function hasTransition(
   snapshot: AnyMachineSnapshot,
   event: Parameters<AnyMachineSnapshot['can']>[0],
@@ -78,8 +106,9 @@ export function spawnedBy(action: unknown): { readonly src: unknown; readonly id
 }
 
 /**
- * A guard that reads the whole snapshot, in the way of XState's own `stateIn`. An ordinary guard
- * gets only the context and the event. XState calls `check` in place of the function.
+ * Creates a guard that reads the whole snapshot, as XState's own `stateIn` does. An ordinary guard
+ * gets only the context and the event. XState calls the guard's property `check` instead of the
+ * function itself.
  */
 export function snapshotGuard(
   name: string,

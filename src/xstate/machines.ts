@@ -24,7 +24,10 @@ export function coreOf(machine: AnyStateMachine): AnyStateMachine {
 
 type Method = 'transition' | 'getInitialSnapshot' | 'getPersistedSnapshot' | 'restoreSnapshot';
 
-/** Whether a program has replaced the method, in a wrapper or a subclass. XState binds its own. */
+/**
+ * Whether a program has replaced the machine's method, in a wrapper or a subclass. XState binds its
+ * own methods, so their names begin with `bound`.
+ */
 export function replaces(machine: AnyStateMachine, method: Method): boolean {
   if (machine[method].name !== `bound ${method}`) return true;
   let owners = 0;
@@ -35,7 +38,10 @@ export function replaces(machine: AnyStateMachine, method: Method): boolean {
   return owners > 1;
 }
 
-/** Whether the program has chosen after how many microsteps XState gives up. */
+/**
+ * Whether the program has set `maxIterations`, the number of microsteps after which XState gives
+ * up.
+ */
 export function limitsItsSteps(machine: AnyStateMachine): boolean {
   const { options, config } = coreOf(machine);
   return Number.isFinite(options?.maxIterations) || config.options?.maxIterations !== undefined;
@@ -46,7 +52,8 @@ export function otherReleaseOf(logic: AnyActorLogic): string | null {
   if (isOfXState6(logic)) return 'XState 6';
   if (!('__xstatenode' in logic)) return null;
   if (!('root' in logic)) return 'XState 4';
-  // Machines have had `options` for a shorter time than they hand their actions to the actor.
+  // Machines gained the field `options` later than the ability to pass their actions to the actor
+  // for execution, so a machine with that field has that ability.
   return 'options' in logic ? null : 'an early release of XState 5';
 }
 
@@ -61,7 +68,7 @@ export function activeStatesOf(snapshot: unknown): readonly StateNode[] {
   return isMachineSnapshot(snapshot) ? snapshot._nodes : [];
 }
 
-/** The states that the machine enters as it starts, before any `always` has left them. */
+/** The states that the machine enters when it starts, before any `always` transition is taken. */
 export function initialStatesOf(machine: AnyStateMachine): readonly StateNode[] {
   return activeStatesOf(coreOf(machine).resolveState({ value: {}, context: {} }));
 }
@@ -76,12 +83,18 @@ export function namesInvoke({ config }: StateNode, index: number): boolean {
   return [config.invoke ?? []].flat()[index]?.id !== undefined;
 }
 
-/** Whether the state has a transition for such events, also an empty one or a wildcard. */
+/**
+ * Whether the state has a transition for events of this type. A wildcard counts, and so does a
+ * transition without a target or actions.
+ */
 export function takes({ transitions }: StateNode, type: string): boolean {
   return transitions.has(type) || [...transitions.keys()].some((key) => covers(key, type));
 }
 
-/** A descriptor is a type, `*`, or one such as `order.*`, which also covers `order` itself. */
+/**
+ * Whether an event descriptor matches the event type. A descriptor is an exact type, `*`, or a
+ * prefix pattern such as `order.*`, which also matches `order` itself.
+ */
 export function covers(descriptor: string, type: string): boolean {
   if (descriptor === type || descriptor === '*') return true;
   return descriptor.endsWith('.*') && `${type}.`.startsWith(descriptor.slice(0, -1));
@@ -89,14 +102,17 @@ export function covers(descriptor: string, type: string): boolean {
 
 const takers = new WeakMap<AnyStateMachine, readonly StateNode[]>();
 
-/** Whether no state has a transition for such events. */
+/** Whether no state of the machine has a transition for events of this type. */
 export function ignoresEverywhere(machine: AnyStateMachine, type: string): boolean {
   const nodes = takers.get(machine) ?? statesOf(coreOf(machine).root).map(([, node]) => node);
   takers.set(machine, nodes);
   return !nodes.some((node) => takes(node, type));
 }
 
-/** Whether a machine above the actor has an enabled transition for its failure with this error. */
+/**
+ * Whether an ancestor of the actor has an enabled transition, such as `onError`, for the actor's
+ * failure with this error.
+ */
 export function isErrorHandled(actor: AnyActorRef, error: unknown): boolean {
   const parent = parentOf(actor);
   if (parent === undefined) return false;
@@ -105,13 +121,17 @@ export function isErrorHandled(actor: AnyActorRef, error: unknown): boolean {
   try {
     if (snapshot.machine?.getTransitionData(snapshot, event).length > 0) return true;
   } catch {
-    // A guard has thrown. The machine must get the event, so that it reports that error.
+    // A guard has thrown. Count the error as handled, so that the machine gets the event and
+    // reports the guard's error.
     return true;
   }
   return isErrorHandled(parent, error);
 }
 
-/** Early releases of XState 5 took `{ src, input }` in `setup({ actors })`. */
+/**
+ * Returns the logic of an entry in `setup({ actors })`. Early releases of XState 5 also accepted
+ * `{ src, input }` there.
+ */
 export function logicIn(entry: AnyActorLogic | { readonly src: AnyActorLogic }): AnyActorLogic {
   return 'src' in entry ? entry.src : entry;
 }
@@ -131,7 +151,10 @@ export function logicAt(machine: AnyStateMachine, src: string): AnyActorLogic | 
   return typeof entry === 'object' ? logicIn(entry) : null;
 }
 
-/** The machine of a child, by the result of `sourcesOf`. Null when there is no such machine. */
+/**
+ * Finds the machine of a descendant by its path of `src` names, as returned by `sourcesOf`. Returns
+ * null if there is no such machine.
+ */
 export function machineAt(
   root: AnyStateMachine | undefined,
   sources: readonly string[],

@@ -1,7 +1,7 @@
 /**
- * Tries the private parts that entities rely on, with a few small machines. A later release of
- * XState may change them without notice, and an entity would then act before its state is stored.
- * The probe is synchronous, sets no timer and prints nothing.
+ * Tests the private parts of XState that entities rely on, by running a few small machines. A later
+ * release of XState may change those parts without notice, and an entity could then run its effects
+ * before its state is stored. The probe is synchronous, sets no timer and prints nothing.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -73,7 +73,9 @@ export function checkXState(): void {
   if (verdict !== null) throw verdict;
 }
 
-/** The refusal for the first part that behaves differently, or null. */
+/**
+ * Returns the error for the first part of XState that behaves differently than expected, or null.
+ */
 export function probe(xstate: XState): UnsupportedXStateError | null {
   for (const [part, holds] of Object.entries(PARTS)) {
     try {
@@ -233,7 +235,10 @@ function started({ createActor }: XState, logic: AnyActorLogic): AnyActorRef {
   return actor.start();
 }
 
-/** The logic, with another scope for its first step. */
+/**
+ * Wraps the logic, so that its initial snapshot is computed with the actor scope that `change`
+ * returns.
+ */
 function within(
   logic: AnyActorLogic,
   change: (scope: AnyActorScope) => AnyActorScope,

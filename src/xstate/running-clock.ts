@@ -11,7 +11,7 @@ const RUNNING = Symbol.for('chartmesh.runningClock');
 
 interface Running {
   clock: MachineTime | null;
-  /** When the inbox row that is being processed was stored. */
+  /** When the message that is being processed was stored in the entity's inbox. */
   receivedAt?: number | undefined;
 }
 
@@ -25,7 +25,10 @@ export function running(): Running {
   return found;
 }
 
-/** Runs synchronous code of an entity or a room, in which `now()` needs no `self`. */
+/**
+ * Runs synchronous code of an entity or a room with this clock as the current one, so that the code
+ * can call `now()` without passing `self`.
+ */
 export function withClock<T>(clock: MachineTime, run: () => T): T {
   const holder = running();
   const outer = holder.clock;

@@ -1,4 +1,7 @@
-/** Events on their way between actors, which XState keeps to itself. */
+/**
+ * Access to the private parts of an XState actor system: the delivery of events between actors,
+ * delayed events, and the ids of actors.
+ */
 import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { unsupported } from './unsupported.ts';
 
@@ -20,8 +23,9 @@ function relayOf(system: System): Relay {
 }
 
 /**
- * The same actor system, but for the events that actors send through it. Code that runs has no
- * other place where its events can wait.
+ * Returns a copy of the actor system that passes the events of its actors to `send` instead of
+ * delivering them. That is the only place where the events that running code sends can be held
+ * back.
  */
 export function withRelay(system: System, send: Relay): System {
   relayOf(system);
@@ -40,7 +44,10 @@ export function isTarget(value: unknown): value is AnyActorRef & Target<unknown>
   );
 }
 
-/** As `sendTo` does: a reference then reports a failure, and does not throw. */
+/**
+ * Sends an event in the way that XState's `sendTo` does. A reference then reports a failure as a
+ * dead letter instead of throwing.
+ */
 export function sendTo<T>(target: Target<T>, event: T): void {
   target._send(event);
 }
@@ -52,7 +59,10 @@ export interface Planned {
   readonly due: number;
 }
 
-/** Of this actor, the next one first. No public snapshot says when a delay ends. */
+/**
+ * Returns the delayed events that this actor has scheduled, earliest first. It reads a private
+ * field, because no public snapshot says when a delay ends.
+ */
 export function plannedBy(actor: AnyActorRef): readonly Planned[] {
   return Object.values(actor.system.getSnapshot()._scheduledEvents)
     .filter(({ source }) => source === actor)
@@ -60,7 +70,7 @@ export function plannedBy(actor: AnyActorRef): readonly Planned[] {
     .sort((a, b) => a.due - b.due);
 }
 
-/** Whether any actor of the system has planned an event. */
+/** Whether any actor of the system has scheduled a delayed event. */
 export function isPlanning({ system }: AnyActorRef): boolean {
   for (const _id in system.getSnapshot()._scheduledEvents) return true;
   return false;
@@ -81,8 +91,8 @@ export function reserveIds(system: System, taken: ReadonlySet<string>): void {
 }
 
 /**
- * Makes `system.get` find exactly these actors. XState takes and frees each `systemId` while it
- * computes a transition, also if that transition then throws.
+ * Makes `system.get` find exactly these actors. XState registers and unregisters each `systemId`
+ * while it computes a transition, and does not undo that if the transition then throws.
  */
 export function resetSystemIds(system: System, actors: readonly AnyActorRef[]): void {
   const [remove, add] = [Reflect.get(system, '_unregister'), Reflect.get(system, '_set')];

@@ -55,7 +55,10 @@ function domainOf(
   return source.machine.root;
 }
 
-/** A history state without a record stands for the initial state of its parent. */
+/**
+ * Resolves a history state to the states that it has recorded. If it has recorded none and has no
+ * `target`, it stands for the initial state of its parent.
+ */
 function effectiveTargets(state: AnyStateNode, history: History): readonly AnyStateNode[] {
   const { id, type, parent, config } = state;
   if (type !== 'history') return [state];

@@ -12,7 +12,12 @@ export function isOfXState6(logic: unknown): boolean {
   return initialTransition !== undefined || internalEventDescriptors !== undefined;
 }
 
-/** A project can have XState 6 beside the XState 5 of chartmesh. @throws UnsupportedXStateError */
+/**
+ * Refuses logic or an actor of XState 6, which a project may have installed next to the XState 5
+ * that chartmesh uses.
+ *
+ * @throws UnsupportedXStateError
+ */
 export function refuseXState6(logicOrActor: unknown, subject: string): void {
   if (isOfXState6(logicOrActor) || isOfXState6(fieldsOf(logicOrActor).logic)) {
     throw unsupported(`${subject} is of XState 6, and ${NEEDS_XSTATE_5}`);

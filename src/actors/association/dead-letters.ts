@@ -37,7 +37,8 @@ export class DeadLetters {
     reason: DeadLetterReason = 'node_down',
     error?: unknown,
   ): void {
-    // A service message is no dead letter: it is meaningless once its node is gone.
+    // A message to the peer's service is not reported as a dead letter, because it is meaningless
+    // once that node is gone.
     if (number === SERVICE) return;
     const target = `${runText(to)}/${number}`;
     this.#dead({ target, from: this.#self.nodeId, reason }, message, error);

@@ -25,18 +25,23 @@ export class Inbound implements DataReceiver {
   readonly association: Association;
   /** Whether the peer is gone. `ended` still waits until the replaced links are fully read. */
   isGone = false;
-  /** The session whose messages are read at once: the oldest with a link that has not ended. */
+  /**
+   * The session whose messages are dispatched without buffering: the oldest one whose link has not
+   * ended.
+   */
   #first: InboundSession;
   /** The sessions that have replaced the first one, in order. The last is the present session. */
   readonly #later: Source[] = [];
   #heldBytes = 0;
   /**
-   * True while buffered records are read, so that a handler that ends a session keeps the order.
+   * True while buffered records are being read. It prevents a nested read, which would break the
+   * order of messages, if a message handler ends a session.
    */
   #isCatchingUp = false;
   /**
-   * The limit of buffered bytes, beyond which the oldest link is cut. It fits the peer's whole
-   * queue, `maxDataQueueBytes` plus one message, since all of it may move to the new link.
+   * The limit of buffered bytes, beyond which the oldest link is cut. It is large enough for the
+   * peer's whole send queue (`maxDataQueueBytes` plus one message), since all of that may move to
+   * the new link.
    */
   readonly #maxHeldBytes: number;
   #ended: (() => void) | null;
@@ -87,7 +92,10 @@ export class Inbound implements DataReceiver {
     for (const session of sessions.slice(0, -1)) session.cut();
   }
 
-  /** Called when a link has ended. Links may end in any order, but are read in their own order. */
+  /**
+   * Called when a link has ended. Links may end in any order, but their messages are read in the
+   * order in which the links replaced each other.
+   */
   over(): void {
     if (this.#isCatchingUp || !this.#first.isOver || this.association.isClosed) return;
     const next = this.#later.shift();

@@ -103,9 +103,9 @@ export class IncomingAsks implements Asker {
   }
 
   /**
-   * Sends a short refusal even though the outbox is full, for at most `maxPendingAsks` asks.
-   * Further callers time out. The service never refuses like this, because its callers take only a
-   * timeout to mean that the request may have been carried out.
+   * Sends a short failure reply even though the outbox is full, for at most `maxPendingAsks` asks.
+   * Further callers time out. Asks to the service never get such a reply: its callers assume that a
+   * request was not carried out if it fails with anything but a timeout.
    */
   #refuse(by: number, ask: number, reason: AskReason, delivered: Delivered): void {
     if (by === SERVICE || this.#refusalsBeyondLimit >= this.#host.limits.maxPendingAsks) return;

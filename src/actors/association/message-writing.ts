@@ -64,10 +64,13 @@ export function tooLarge(): NotSerializableError {
   return new NotSerializableError('', 'is larger than `limits.maxMessageBytes`', TOO_LARGE_HINT);
 }
 
-/** `error` is the error of the actor, if there is one. */
+/** The outcome of a failed ask. `error` is the error of the actor, if there is one. */
 export type AskFailure = readonly [reason: AskReason, delivered: Delivered, error?: unknown];
 
-/** Reasons that the first release does not know, each with the fallback that its nodes read. */
+/**
+ * Maps each failure reason that the first release does not know to an older reason, which the nodes
+ * of that release read instead.
+ */
 const LATER: ReadonlyMap<AskReason, AskReason> = new Map([
   ['no_transition', 'busy'],
   ['stopping', 'stopped'],

@@ -13,7 +13,10 @@ export interface PendingAsk extends Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/** Each pending ask needs a slot. This exceeds an association's limit, service asks included. */
+/**
+ * The number of slots in the table. Each pending ask needs one, so this exceeds the most asks that
+ * an association can have pending, including those to the service.
+ */
 const SLOTS = 2 * FIXED.maxPendingAsks;
 const MAX_ROUND = 2 ** 31 - 1;
 
@@ -106,7 +109,10 @@ export class PendingAsks<TAsk extends Waiting = PendingAsk> extends AskTable<TAs
     this.#rounds = rounds;
   }
 
-  /** Adds an ask, and returns its number, which is made unique by a new round. */
+  /**
+   * Adds an ask, and returns its number. The low bits are its slot, and the high bits come from the
+   * shared counter, which makes the number unique.
+   */
   add(pending: TAsk): number {
     // If no slot was freed, the slots below `size` are all in use.
     const slot = this.#free.pop() ?? this.size;

@@ -1,7 +1,7 @@
 /**
- * A resync resends names, monitors and observed states. Nodes send these only once, so a replaced
- * link may have lost them. The node that detects a loss resends its own, and asks the peer to do
- * the same.
+ * A resync resends names, monitors and observed states. Nodes normally send these only once, so
+ * they may have been lost when a link was replaced. The node that detects a loss resends its own
+ * data, and asks the peer to do the same.
  */
 import type { Association } from './association.ts';
 import { pauseBefore } from './planned.ts';

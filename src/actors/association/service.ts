@@ -1,4 +1,7 @@
-/** Actor 0 of every node: takes the messages of `service-messages.ts`. */
+/**
+ * The service is the built-in actor with the number 0 on every node. It handles the management
+ * messages that are declared in `service-messages.ts`.
+ */
 import type { Limits } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Ports } from '../../ports.ts';

@@ -32,8 +32,9 @@ export class Tally {
   }
 
   /**
-   * Answers the peer's count if this tally is new. That happens when this node took the peer for
-   * lost while the peer kept counting. The answer makes the peer reset its count.
+   * Replies to the peer's count with this node's own count, if this tally is new. That happens when
+   * this node considered the peer lost and began a new association, while the peer kept counting.
+   * The reply makes the peer reset its count of received messages.
    */
   answer(outbox: Outbox): void {
     if (this.isNew && !this.#hasSentCount) this.#sendCount(outbox);

@@ -20,9 +20,12 @@ import {
 import { isActorName } from '../names/entry.ts';
 import { type Announcement, Announcements } from './announcements.ts';
 
-/** The largest number of endpoints of another node. Further endpoints are ignored. */
+/** The most endpoints that this node records for each other node. Further endpoints are ignored. */
 const MAX_ENDPOINTS = 1_000;
-/** Enough for the largest table of shard owners, however the shards are distributed. */
+/**
+ * The size limit of one notice. It is enough for the largest table of shard owners, however the
+ * shards are distributed.
+ */
 const MAX_NOTICE_BYTES = 1_048_576;
 /** The limit for the notices of all endpoints of one node together. */
 const MAX_NOTICES_BYTES = 8 * MAX_NOTICE_BYTES;
@@ -119,7 +122,8 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       if (from.isGuest) return replyTo.hold(this.whenSynced(from, () => replyTo.send(true)));
       const announcements = this.#announcements.get(from);
       if (announcements === undefined) return replyTo.send(true);
-      // Drop the callback if the caller gives up, or a peer that never confirms would pile them up.
+      // Drop the callback if the caller gives up. Otherwise callbacks would pile up for a peer that
+      // never confirms the announcements.
       replyTo.hold(announcements.whenDone(() => replyTo.send(true)));
     },
   } satisfies AskHandlers;
@@ -127,7 +131,8 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   met(association: Association): void {
     this.#known.set(association, new Map());
     const isOwn = association.nodeId === this.node.self.id;
-    // A guest gets the endpoints of all nodes from its home, and announces its own over its links.
+    // Do not announce to or from a guest here. A guest gets the endpoints of all nodes from its
+    // home node, and announces its own endpoints when it opens a link.
     if (!isOwn && !association.isGuest && !this.node.isGuest) this.announceTo(association);
   }
 

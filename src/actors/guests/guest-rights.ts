@@ -17,9 +17,9 @@ const CHANGES = named(
   ...(['spawn', 'stop', 'register', 'unregister', 'join', 'leave'] as const),
   ...(['link', 'linked', 'unlink', 'unlinked', 'retry', 'forget', 'manage', 'drain'] as const),
 );
-/** Messages to name actors of the asked node. */
+/** Requests to give an actor of the receiving node a name, or to add it to a group. */
 const NAMING = named('register', 'join');
-/** Messages with the names of the sender. */
+/** Messages in which the sender announces the names and groups of its own actors. */
 const NAMES = named('entries', 'entries.anew', 'entries.end');
 
 export function guestRights({

@@ -115,7 +115,7 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
   #end(runKey: string): void {
     const association = this.#announced.get(runKey);
     this.#announced.delete(runKey);
-    // This guest may still reach a node that its home has lost.
+    // This guest may still have a link to a node that its home node has lost.
     if (!association || this.node.isLinked(association)) return;
     // Asks that still wait for a link were never sent.
     this.node.unlink(association, 'no');

@@ -74,7 +74,10 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
     return { rows: rows.map(([row, cursor]) => [redactedRow(row, this.#isSecret), cursor]), next };
   }
 
-  /** `only`: null for all machines. */
+  /**
+   * Finds the instances with the key. `only` is the machine to search, or null to search all
+   * machines.
+   */
   async #show(
     only: string | null,
     key: string,

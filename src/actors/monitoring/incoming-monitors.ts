@@ -90,7 +90,10 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
     }
   }
 
-  /** Called after the last message of the actor: the end arrives behind all its messages. */
+  /**
+   * Reports the end of an actor to its monitors. It is called after the actor's last message, so
+   * the report arrives after all of the actor's messages.
+   */
   ended(number: number, reason: EndReason, detail?: unknown): void {
     for (const monitor of this.#byActor.get(number) ?? []) {
       this.#delete(monitor);
@@ -142,8 +145,8 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
       resync.count += 1;
     }
     if (ofNode.has(token)) return;
-    // A peer that keeps its own limit and reads its messages never fills the queue. Any other peer
-    // has to resend the monitor later.
+    // A peer that respects its own `maxMonitors` and reads its messages never fills the queue. If
+    // the queue is full anyway, ask the peer to resend the monitor later.
     if (this.#isFull(association)) return this.node.requestResync(association);
     const { table, limits, retryQueue } = this.node;
     if (!table.get(actor)) {

@@ -24,7 +24,8 @@ export async function link(host: LinkingHost, a: Ref, b: Ref, options?: AskOptio
   // A failed link is undone through the retry queue, so the queue must have room.
   if (retryQueue.count(association) >= limits.maxMonitors)
     throw new OverloadedError(association.nodeId);
-  // The queue may hold the end of an earlier link of the two actors, which would end the new link.
+  // The retry queue may hold the removal of an earlier link of the two actors, which would then
+  // remove the new link.
   const hasQueued = retryQueue.count(association) > 0;
   const { outcome, cause }: LinkAnswer = hasQueued
     ? { outcome: 'overloaded' }

@@ -34,7 +34,10 @@ interface Link {
   readonly endMonitor: () => void;
   /** The peer has confirmed the link. Before this, no caller knows that the link exists. */
   isConfirmed: boolean;
-  /** Why the link has failed, even if the peer confirms it. */
+  /**
+   * The reason why the link has failed, or null. It takes precedence over a confirmation from the
+   * peer.
+   */
   fault: ActorLinkReason | null;
 }
 
@@ -45,7 +48,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
   readonly asks = {
     link: aboutPair((number, other, replyTo) => this.#link(number, other, replyTo)),
     unlink: aboutPair((number, other) => this.#unlink(number, other)),
-    /** Sent by the node of `other`, which monitors the actor or has done so. */
+    /** Sent by the node of `other`, which monitors the local actor, or did until `other` ended. */
     linked: aboutPair((number, other, { from }) => this.#join(number, other, from, true)),
     unlinked: aboutPair((number, other) => this.#otherLeft(number, other)),
   } satisfies AskHandlers;
@@ -54,8 +57,9 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
   readonly sends = {
     unlink: ([number, other]) => {
       if (!isActorNumber(number) || !(other instanceof Ref)) return;
-      // Even without a link here, the peer may still have its half. But any node can send this for
-      // any actor, so in that case it must not add to a queue that is already backed up.
+      // Even if this node has no such link, the peer may still have its half, so the peer is asked
+      // to remove it. But any node can send this message for any actor, so without a local link,
+      // skip that request if messages are already queued for the peer.
       if (this.#linkOf(number, other) || !this.#hasQueued(other)) this.#undo(number, other);
     },
     unlinked: ([number, other]) => {
@@ -79,7 +83,8 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
   }
 
   /**
-   * Makes both halves. The peer sends its `watch` before its reply, so both monitors then exist.
+   * Creates both halves of a link: a monitor on each node. The peer sends its `watch` message
+   * before its reply, so both monitors exist when the reply arrives.
    */
   async #link(number: number, other: Ref, { from, timeoutMs }: ReplyTo): Promise<LinkOutcome> {
     const association = this.node.openAssociation(other);
@@ -92,7 +97,8 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
       answer === 'done' ? this.#outcomeOnceJoined(association, number, other, link) : answer;
     const present = this.#linkOf(number, other);
     if (outcome === 'done' && link) link.isConfirmed = true;
-    // The peer may have made the link anew in the meantime.
+    // Undo the failed link, unless the peer has created a new link between the same actors in the
+    // meantime.
     if (outcome !== 'done' && (!present || present === link)) this.#undo(number, other);
     return outcome;
   }
@@ -147,10 +153,11 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     const { outgoingMonitors, retryQueue, table } = this.node;
     const association = this.node.openAssociation(other);
     if (!association) return 'node_down';
-    // The queue may hold the end of an earlier link, which would end the new link.
+    // The retry queue may hold the removal of an earlier link, which would then remove the new
+    // link.
     if (retryQueue.count(association) > 0) return 'overloaded';
     const localActor = table.get(number);
-    // The actor has ended. The peer will be notified of the end, and act.
+    // The local actor has already ended. The peer learns that from its own monitor, and handles it.
     if (!localActor) return 'done';
     if (localActor.isChild) return 'not_stoppable';
     const links = this.#links.get(number) ?? new Map<string, Link>();

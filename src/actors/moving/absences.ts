@@ -1,7 +1,8 @@
 /**
- * The nodes whose link has just broken without a goodbye. Such a node may still run its machines,
- * so moves wait for it. It is dialled meanwhile, since its backoff may be longer than that wait.
- * Only `poll` causes traffic, so a node without movable machines reconnects as configured.
+ * Tracks the nodes whose link has just broken without a goodbye message. Such a node may still be
+ * running its live machines, so other nodes wait briefly before they take those over. The node is
+ * dialled during that wait, since the regular reconnect backoff may be longer than the wait. Only
+ * `poll` dials, so a node without movable machines reconnects only as configured.
  */
 import { MOVES } from '../../limits/moves.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -63,7 +64,10 @@ export class Absences extends NodePart<AbsenceHost> implements ServicePart {
     return [...this.#absences.keys()];
   }
 
-  /** Whether the node has probably crashed. After a mere reset, the first dial succeeds. */
+  /**
+   * Whether a dial has failed, so that the node has probably crashed. If its connection was merely
+   * reset, the first dial succeeds.
+   */
   isUnreachable(id: NodeId): boolean {
     const absence = this.#absences.get(id);
     return absence?.hasFailed === true && !absence.isBack;

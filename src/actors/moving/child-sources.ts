@@ -1,6 +1,7 @@
 /**
- * The names under which children of `spawn(logic)` move. Their `src` stays the logic, because
- * programs find such children by comparing it.
+ * Remembers a source name for each child that was created with `spawn(logic)`, so that another node
+ * can restore the child after a move. The child's `src` is not replaced by that name, because
+ * programs find such children by comparing `src` with the logic.
  */
 import type { AnyActorRef } from 'xstate';
 

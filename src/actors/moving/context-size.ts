@@ -6,7 +6,10 @@ import { type AnyActorRef, isMachineSnapshot } from 'xstate';
 import { NotSerializableError } from '../../errors/actors.ts';
 import { MOVES } from '../../limits/moves.ts';
 
-/** Exceeds the codec's limit by far, so that the codec can say where a value is too deep. */
+/**
+ * The maximum depth of this count. It is far above the codec's limit, so that a value that is
+ * merely too deep reaches the codec, whose error says where.
+ */
 const MAX_DEPTH = 1_000;
 
 /**

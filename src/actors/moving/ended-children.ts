@@ -1,4 +1,8 @@
-/** Carries the last snapshots of the ended children to which a moving machine still refers. */
+/**
+ * When a machine moves to another node, it may still hold references to children that have ended.
+ * This file encodes their last snapshots, and restores them as stand-ins: objects that look like
+ * the ended actors.
+ */
 import * as v from 'valibot';
 import type { AnyActorRef, AnyStateMachine, StateValue } from 'xstate';
 import { type ActorId, isActorId, parentOf } from '../../xstate/actors.ts';
@@ -36,8 +40,9 @@ function describe(actor: AnyActorRef): Ended {
 }
 
 /**
- * Encodes each child apart, so that one which cannot move costs only its references. The result
- * counts as one value of the state, of which a node of 0.6.0 reads only 65,000.
+ * Encodes each child separately, so that if one cannot be encoded, only the references to that
+ * child are lost. The result is one byte array, and so counts as a single value of the state. That
+ * matters because a node of release 0.6.0 reads at most 65,000 values.
  */
 export function writeEnded(
   references: ReferenceWriter,
@@ -61,7 +66,11 @@ export function writeEnded(
   return codec.write(all);
 }
 
-/** The stand-ins by the numbers in their markers. Their snapshots may still contain markers. */
+/**
+ * Decodes the result of `writeEnded` into stand-in actors. A marker that replaced a reference
+ * contains the index of its stand-in in this array. The snapshots of the stand-ins may still
+ * contain such markers.
+ */
 export function readEnded(
   bytes: Uint8Array | undefined,
   codec: StateCodec,

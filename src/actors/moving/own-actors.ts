@@ -1,6 +1,7 @@
 /**
- * Keeps the references among the actors of one machine through a move. XState restores only those
- * to a direct child, and only in the objects and arrays of a context.
+ * Preserves the references among the actors of one machine when it moves to another node. XState
+ * itself restores only references to a direct child, and only in the objects and arrays of a
+ * context.
  */
 import type { AnyActorRef } from 'xstate';
 import { isCollection, Walk } from '../../codec/walk.ts';
@@ -46,7 +47,10 @@ export function actorAt(root: AnyActorRef, path: Path): AnyActorRef | undefined 
 
 /** Replaces each reference to one of the machine's actors by a marker with its path. */
 export class ReferenceWriter {
-  /** Whether a marker lies where XState writes none, so that a node of 0.5.0 would leave it. */
+  /**
+   * Whether a marker was written where XState itself writes none. A node of release 0.5.0 would not
+   * turn such a marker back into a reference.
+   */
   hasAddedMarkers = false;
   /** The id of a referenced actor that does not move with the machine, if there is one. */
   strayId: unknown;
@@ -56,13 +60,20 @@ export class ReferenceWriter {
   readonly #walk = new Walk(SEARCH);
   readonly #keepsEnded: boolean;
 
-  /** With `keepsEnded`, children that are no longer listed are collected in `ended`. */
+  /**
+   * With `keepsEnded`, referenced children that their parent no longer lists in `children` are
+   * collected in `ended`.
+   */
   constructor(paths: ReadonlyMap<unknown, Path>, keepsEnded: boolean) {
     this.#keepsEnded = keepsEnded;
     this.#paths = paths;
   }
 
-  /** `live` is the value from which XState has made `stored`. Only it knows a marker's actor. */
+  /**
+   * Returns `stored`, a persisted value, with markers for its references. `live` is the value from
+   * which XState has made `stored`. It is needed to find out which actor one of XState's own
+   * markers stands for.
+   */
   write(stored: unknown, live?: unknown): unknown {
     if (typeof stored !== 'object' || stored === null) return stored;
     const isMarker = isActorMarker(stored);

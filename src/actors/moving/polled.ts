@@ -2,8 +2,8 @@ import { MOVES } from '../../limits/moves.ts';
 import type { Clock } from '../../ports.ts';
 
 /**
- * Resolves when the condition holds, or after `limitMs`. Moves are rare, so they poll, and requests
- * pay nothing for being awaited.
+ * Resolves when the condition holds, or after `limitMs`. Machines rarely move between nodes, so a
+ * move polls for its conditions, which spares every request the overhead of a completion callback.
  */
 export async function polled(isDone: () => boolean, limitMs: number, clock: Clock): Promise<void> {
   const deadline = clock.now() + limitMs;

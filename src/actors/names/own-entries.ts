@@ -76,7 +76,10 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
     for (const [done, association] of this.#waiting) this.#callIfSent(association, done);
   }
 
-  /** Calls back once no change waits for room in the peer's send queue. The result cancels. */
+  /**
+   * Calls back once all changes are in the peer's send queue. The returned function cancels the
+   * callback.
+   */
   whenSent(association: Association, done: () => void): () => void {
     this.#waiting.set(done, association);
     this.#callIfSent(association, done);

@@ -29,9 +29,10 @@ export type InputOf<TBehavior> = TBehavior extends AnyActorLogic
     : unknown;
 
 /**
- * The values that cannot be a `TInput`: a primitive of another kind, or an object with such a field
- * or without a required one. Wider types such as `unknown`, `object` or `string` for a union of
- * literals may hold a right input, and programs pass them, so they are no mismatch.
+ * The values that certainly are not a `TInput`: a primitive of another type, an object with a field
+ * of the wrong primitive type, or an object that lacks a required field. Wider types do not count
+ * as a mismatch, such as `unknown`, `object`, or `string` where a union of literals is expected.
+ * They may hold a valid input, and existing programs pass them.
  */
 export type Mismatch<TInput> = unknown extends TInput
   ? never

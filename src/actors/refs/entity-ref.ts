@@ -55,7 +55,10 @@ export interface EntityRouter {
   monitor(kind: string, key: string, handler: EntityEndHandler): () => void;
 }
 
-/** The key of an actor system's function that gets the kind of each ignored `startEntity`. */
+/**
+ * The key of an optional callback on an XState actor system. The callback receives the kind of each
+ * `startEntity` action that is ignored.
+ */
 export const ON_IGNORED_START = Symbol.for('chartmesh.onIgnoredStart');
 
 export interface EntityRefHost {

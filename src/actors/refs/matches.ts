@@ -21,7 +21,10 @@ export function withMatches<TSnapshot>(snapshot: TSnapshot): TSnapshot {
   });
 }
 
-/** Like `withMatches`, for an actor's state. That of a server is user data, and is left alone. */
+/**
+ * Like `withMatches`, for an actor's state, but only if that state is a snapshot of XState logic.
+ * The state of a server is user data, and is left unchanged.
+ */
 export function withMatchesIfLogic(state: unknown): unknown {
   const isLogic =
     isPlain(state) &&

@@ -1,6 +1,7 @@
 /**
- * Publishes the states of local actors to observers. Each observer has one unconfirmed state at a
- * time, and gets the latest one when it confirms.
+ * Publishes the states of local actors to observers. At most one unconfirmed state is in flight to
+ * each observer. When the observer confirms it, it is sent the latest state, and intermediate
+ * states are skipped.
  */
 import { NotSerializableError, OverloadedError } from '../../errors/actors.ts';
 import { type EndReason, isActorNumber, type LocalActor } from '../association/actor-table.ts';
@@ -18,7 +19,7 @@ import {
 /** The delay before retrying a message that found the outbox full, which can last for seconds. */
 export const RETRY_MS = 100;
 
-/** Why no state follows. */
+/** The reason why a subscription has ended, so that no further state will be sent. */
 export type ObservedEnd = readonly [reason: EndReason | 'not_serializable', error?: unknown];
 
 interface Observer {
@@ -51,7 +52,10 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
   readonly #observers = new Map<Association, Map<unknown, Observer>>();
   /** Actors with a state to send at the end of the tick. */
   readonly #due = new Set<ObservedActor>();
-  /** Sends at the end of the tick, so that only the last of its changes is sent. */
+  /**
+   * Schedules the sending for the end of the tick, so that only the last state of that tick is
+   * sent.
+   */
   readonly #planStates = oncePerTurn(this.node.ports.clock, () => this.#sendToAll());
   readonly #retry = pauseBefore(() => this.#sendToAll(), this.node.ports.clock, RETRY_MS);
 
@@ -181,7 +185,10 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     }
   }
 
-  /** Sends the due state and end. Returns false if the outbox is full. */
+  /**
+   * Sends the actor's new state, and the report of its end, if either is pending. Returns false if
+   * the outbox is full.
+   */
   #sendUpdates(observer: Observer): boolean {
     const { end } = observer.observed;
     try {

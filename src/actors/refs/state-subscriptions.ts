@@ -48,7 +48,8 @@ export class StateSubscriptions implements ServicePart {
     this.#subscriptions.set(token, subscription);
     this.#ask(subscription).catch((error: unknown) => {
       if (subscription.isGranted || !this.#subscriptions.has(token)) return;
-      // A paused node is still up. If it never answers, its loss fails the subscription.
+      // A node that is only paused still counts as up, so ask again. If it never answers, it is
+      // declared lost, which fails the subscription.
       if (error instanceof AskError && error.reason === 'timeout') this.#askAgain(subscription);
       else this.#fail(subscription, error);
     });

@@ -13,7 +13,10 @@ import { isPlanning } from '../../xstate/systems.ts';
 
 type Event = Parameters<AnyMachineSnapshot['can']>[0];
 
-/** Whether the message is an event for an actor. Only the owner or `ref.stop()` stops an actor. */
+/**
+ * Whether the message is an event that may be sent to an XState actor. XState's stop event is
+ * refused, because only the actor's owner or `ref.stop()` may stop an actor.
+ */
 export function isEvent(message: unknown): message is { readonly type: string; replyTo?: unknown } {
   const type: unknown =
     typeof message === 'object' && message !== null && Reflect.get(message, 'type');
@@ -21,14 +24,16 @@ export function isEvent(message: unknown): message is { readonly type: string; r
 }
 
 /**
- * Returns an error if a machine has dropped an event, so that an ask fails at once, and null if an
- * answer may still come. Call this after `actor.send(event)`; `before` is the earlier snapshot.
+ * Returns an error if a machine has ignored an event, so that an ask can fail immediately. Returns
+ * null if an answer may still come. Call this after `actor.send(event)`; `before` is the earlier
+ * snapshot.
  *
- * An event that found a transition may have been passed on, or its `replyTo` kept. Logic of other
- * kinds may keep any event. Guards are evaluated again, and must be pure, as XState demands.
+ * An answer may still come if the event matched a transition, which may have forwarded it or kept
+ * its `replyTo`. It may also come from logic other than a machine, which may keep any event. Guards
+ * are evaluated again, and must be pure, as XState demands.
  *
- * `takes` decides which transitions count. By default all do, since an entity answers each event
- * with a transition by itself.
+ * `takes` decides which transitions count. By default all do, because an entity replies
+ * automatically to each event that matches a transition.
  */
 export function droppedEvent(
   actor: AnyActorRef,

@@ -1,9 +1,15 @@
-/** `startEntity` does nothing outside an entity. In an actor that a node runs, that is reported. */
+/**
+ * The action `startEntity` does nothing outside an entity. This file emits a warning when a room, a
+ * singleton or a spawned actor uses it.
+ */
 import type { AnyActorRef } from 'xstate';
 import { preview } from '../../errors.ts';
 import { ON_IGNORED_START } from '../refs/entity-ref.ts';
 
-/** A machine may compute the name of a kind. */
+/**
+ * The most kinds that get a warning. The set needs a bound, because a machine may compute the name
+ * of a kind at run time.
+ */
 const MAX_KINDS = 100;
 const warnedKinds = new Set<string>();
 

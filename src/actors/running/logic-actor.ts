@@ -25,7 +25,8 @@ export class LogicActor implements LocalActor {
   /** Returns false when the actor has ended already. */
   start(): boolean {
     try {
-      // Be the observer itself: a separate one with two closures takes 17 MB per 100,000 actors.
+      // This object is itself the observer, because a separate observer with two closures takes 17
+      // MB per 100,000 actors.
       this.actor.subscribe(this);
       this.actor.start();
     } catch (error) {

@@ -84,6 +84,7 @@ export function restartDelayMs(
   random01: number,
 ): number {
   const longestMs = Math.min(maxDelayMs, minDelayMs * 2 ** (restarts + 1));
-  // Add jitter over the whole range, so that actors that failed together restart apart.
+  // Add jitter over the whole range, so that actors that failed together restart at different
+  // times.
   return Math.floor(minDelayMs + random01 * (longestMs - minDelayMs));
 }

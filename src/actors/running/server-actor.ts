@@ -79,7 +79,10 @@ export class ServerActor implements LocalActor, Terminable {
     this.#end(error === undefined ? 'stopped' : 'error', error);
   }
 
-  /** Only `stop` reports the end, so that monitors and links on other nodes get `node_down`. */
+  /**
+   * Shuts the server down because its node is stopping. This does not report the server's end; only
+   * `stop` does that later. Monitors and links on other nodes thus get the reason `node_down`.
+   */
   shutDown(isLate: boolean): boolean {
     const failsAsk = isLate && this.#current?.replyTo?.isDone === false;
     this.#isClosing = true;

@@ -1,4 +1,7 @@
-/** Names for the inspector that leave an actor's own `id` as it is. */
+/**
+ * The display names of actors in the inspector. They are kept separately, so that an actor's own
+ * `id` stays unchanged.
+ */
 import type { ActorRefLike } from 'xstate';
 import { parentOf } from '../../xstate/actors.ts';
 import type { Inspect } from './launch.ts';

@@ -17,7 +17,10 @@ export interface Spawned {
   readonly id: string | undefined;
 }
 
-/** The spawn requests to one run of a node. They outlive a loss, since that run may reconnect. */
+/**
+ * The spawn requests to one run of a node. They are kept when the connection is lost, since that
+ * run may reconnect.
+ */
 interface NodeRequests {
   readonly uid: string;
   /** Tokens of requests without an answer. */

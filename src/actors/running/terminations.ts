@@ -44,12 +44,17 @@ export class Terminations {
     return finished;
   }
 
-  /** Forgets the `terminate` on the call stack, if any: it calls `stop`, and may await that. */
+  /**
+   * Stops waiting for the `terminate` function that is on the call stack, if any. That function is
+   * calling the node's `stop`, and would deadlock if it awaited the result.
+   */
   forgetCaller(): void {
     if (this.#calling) this.#unfinished.delete(this.#calling);
   }
 
-  /** Returns the number of running asks that this has failed. */
+  /**
+   * Shuts down all servers. Returns the number of asks in progress that have failed because of it.
+   */
   shutDownAll(isLate: boolean): number {
     this.#isShutDown = true;
     let failedAsks = 0;

@@ -1,7 +1,7 @@
 /**
- * Asks every connected node whether this node's claim is the only one. Two candidates that share
- * any node, such as their seed, cannot both win: that node has both claims before its second
- * answer.
+ * Asks every connected node whether this node is the only one that claims the singleton. Two
+ * candidates that are both connected to some node, such as their seed, cannot both win: that node
+ * knows both claims before it answers the second candidate.
  */
 import * as v from 'valibot';
 import { MOVES } from '../../limits/moves.ts';
@@ -41,7 +41,8 @@ export async function vote(
   );
   const ask = async (voter: Association): Promise<Verdict> => {
     const verdict = await verdictOf(node, name, voter).catch(() => null);
-    // A node that is no candidate may abstain: it runs an older release, or is frozen.
+    // A missing answer is an objection only if the voter is a candidate. Any other node may
+    // abstain, because it runs an older release or is frozen.
     return (
       verdict ??
       (candidates.includes(voter.nodeId) ? { objection: `${voter.nodeId} does not answer` } : {})

@@ -1,9 +1,10 @@
 /**
- * Gaps for publishers that this node has never met.
+ * Reports gaps (possibly missed messages of topics) for publishers to which this node was never
+ * connected.
  *
- * A script may join, publish and stop before some node has connected to it. That node cannot detect
- * the loss by counting. So each node that loses a publisher sends a notice to its peers, and a peer
- * that has never met that run reports a gap.
+ * A script may join the cluster, publish and stop before some node has connected to it. That node
+ * cannot detect the loss by counting messages. So each node that loses a publisher sends a notice
+ * to its peers, and a peer that was never connected to that run of the publisher reports a gap.
  */
 import { TOPICS } from '../../limits/topics.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
@@ -42,8 +43,9 @@ export class LostPublishers extends NodePart<NoticeHost> implements ServicePart 
   /** The number of the oldest notice that is kept. */
   #oldest = 0;
   /**
-   * For recent runs by uid, the number of messages that need no further gap. It is infinite for a
-   * run that this node has met, since `TopicReceiver` reports the gaps of such a run.
+   * For recent runs of publishers, by uid: the number of messages for which a gap has already been
+   * reported. It is infinite for a run to which this node was connected, since `TopicReceiver`
+   * reports the gaps of such a run.
    */
   readonly #covered = new Map<string, number>();
   readonly #sendSoon = oncePerTurn(this.node.ports.clock, () => this.#sendAll());
@@ -57,7 +59,8 @@ export class LostPublishers extends NodePart<NoticeHost> implements ServicePart 
         if (typeof count !== 'number' || !this.#isNews(uid, count)) return;
         this.#cover(uid, count);
       }
-      // The gap names the sender, because programs expect the id of a node that they know.
+      // The gap names the sender of the notice instead of the publisher, because programs expect
+      // the id of a node that they know.
       this.node.topicSubscribers.gap(from.nodeId);
     },
   } satisfies SendHandlers;

@@ -1,6 +1,7 @@
 /**
- * Sends the messages of all topics to every node, and counts them. Wherever messages may have been
- * lost, the count follows: on each new link, after a full outbox, and in the node's goodbye.
+ * Sends the messages of all topics to every node, and counts them. The count is sent whenever
+ * messages may have been lost, so that the receiver can detect a gap: on each new link, after a
+ * full outbox, and in the node's goodbye message.
  */
 import { ClusterNotStartedError } from '../../errors.ts';
 import { TOPICS } from '../../limits/topics.ts';
@@ -33,12 +34,14 @@ export class TopicPublisher extends NodePart<PublisherHost> implements ServicePa
   /** @throws NotSerializableError, ClusterNotStartedError */
   publish(name: string, message: unknown): void {
     const { host, loopback, topicSubscribers } = this.node;
-    // The goodbye has the final count, so nobody would learn of a later message.
+    // The node's goodbye message carries the final count, so no receiver could detect the loss of a
+    // later message.
     if (host.isLeaving()) throw new ClusterNotStartedError();
     const bytes = this.#encoder.encode(name, message);
     for (const to of this.#nodes) {
       if (to === loopback && !topicSubscribers.has(name)) continue;
-      // The count goes first, or a fast publisher would never leave room for it.
+      // Send the pending count before the message, or a fast publisher would never leave room for
+      // it in the outbox.
       if (this.#behind.has(to) && !to.outbox?.isFull) this.sendCount(to);
       if (!to.sendEncoded(bytes)) this.#dropped(to);
     }
@@ -46,7 +49,8 @@ export class TopicPublisher extends NodePart<PublisherHost> implements ServicePa
   }
 
   met(association: Association): void {
-    // A release that cannot decode every string has no topics either.
+    // Skip guests and old nodes: a release that cannot decode strings with lone surrogates does not
+    // support topics either.
     if (association.isGuest || !association.outbox?.takesBrokenText) return;
     this.#nodes.add(association);
     this.sendCount(association);

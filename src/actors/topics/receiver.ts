@@ -28,8 +28,9 @@ interface Counts {
 export class TopicReceiver extends NodePart<ReceiverHost> implements ServicePart {
   readonly #publishers = new Map<Association, Counts>();
   /**
-   * The last `maxNodes` nodes that were lost without a goodbye. Such a node may still publish, and
-   * its next run would not know that count.
+   * The last `maxNodes` nodes that were lost without a goodbye. Such a node may have kept
+   * publishing, and if it restarts, its new run cannot report how many messages that were. So a gap
+   * is reported when it reconnects.
    */
   readonly #absent = new Set<NodeId>();
 

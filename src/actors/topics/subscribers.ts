@@ -49,7 +49,10 @@ export class TopicSubscribers {
     else if (this.#gaps.size > 0) this.#heldGaps.add(from);
   }
 
-  /** Releases what was held. If the start has failed, the held messages become gaps. */
+  /**
+   * Delivers the messages and gaps that were buffered while the node was not running. If the start
+   * has failed, the buffered messages become gaps.
+   */
   statusChanged(status: ClusterStatus): void {
     this.#status = status;
     for (const held of this.#heldMessages.splice(0)) this.deliver(...held);

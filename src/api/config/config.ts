@@ -216,19 +216,19 @@ export interface ClusterConfig {
    */
   readonly leaseMs?: number | undefined;
   /**
-   * The memory for idle entities on this node, by an estimate of their heap. Beyond it the least
-   * recently used ones are unloaded. Default: a quarter of the heap limit
+   * The memory budget for idle entities on this node, measured by an estimate of their size on the
+   * heap. Beyond it the least recently used ones are unloaded. Default: a quarter of the heap limit
    * (`--max-old-space-size`), at most 256 MiB.
    */
   readonly entityCacheBytes?: number | undefined;
   /**
-   * A name such as 'production' or 'staging', which each store of this node keeps at first use. A
-   * node with another environment, or with none, then refuses that store and any copy of it, until
-   * `chartmesh adopt` changes the name.
+   * A name such as 'production' or 'staging', which is recorded in each store of this node at first
+   * use. A node with another environment, or with none, then refuses that store and any copy of it,
+   * until `chartmesh adopt` changes the name.
    *
-   * Guests and commands need no name. A running node without an `environment` does not notice that
-   * a copy of another environment is restored under it, so stop the nodes before a restore and
-   * before `adopt`.
+   * Guests and commands need no name. A running node without an `environment` does not notice when
+   * its database is replaced by a copy from another environment, so stop the nodes before a restore
+   * and before `adopt`.
    */
   readonly environment?: string | undefined;
   /**
@@ -427,7 +427,8 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   const config = { ...rest, port, silenceLimitMs, tls, secrets: clusterSecret ?? [], isGuest };
   const { store = null } = rest;
   const links = rest.links ?? (isGuest && store !== null && requiresAuth(config) ? 'auto' : 'tcp');
-  // A certificate may name its node, and would not match a name with a suffix.
+  // Add no random suffix to the name if there are certificates: a certificate may contain its
+  // node's name, and would then not match.
   const hasNameSuffix = links !== 'tcp' && !isNameGiven && tls?.kind !== 'certificates';
   const isLocal =
     (links === 'store' && !isGuest) ||
@@ -549,7 +550,8 @@ function reasonOf(issue: v.BaseIssue<unknown>): string {
     .join('');
   // Errors end up in logs: the message must not show a secret.
   if (keys[0] === 'clusterSecret') return `${field} ${issue.message}`;
-  // The rules of metadata name the faulty entry, and the preview of an object shows none.
+  // The messages about metadata already name the faulty entry, and a preview of the object would
+  // not show its entries.
   if (keys[0] === 'metadata' && issue.type === 'raw_transform') return `${field} ${issue.message}`;
   const advice = Number.isNaN(issue.input) ? ' (a non-numeric string converted to a number)' : '';
   return `${field} ${issue.message}, got ${preview(issue.input)}${advice}`;

@@ -1,4 +1,8 @@
-/** Moves the packets of a `StoreNetwork` to and from the mailbox of this run. */
+/**
+ * Drives the links that go through the store instead of TCP. In each exchange, it writes the
+ * outgoing packets of a `StoreNetwork` to the store, and reads the incoming packets from this run's
+ * mailbox there.
+ */
 import { textOf } from '../../errors/short-text.ts';
 import { LISTING, STORE_LINKS } from '../../limits.ts';
 import type { Mailbox, Parcel, Ports, Timer } from '../../ports.ts';
@@ -41,7 +45,8 @@ export class ExchangeLoop {
     await this.#exchanging;
     this.#clock.clearTimeout(this.#timer);
     const parcels = this.#outage ? [] : this.network.collect();
-    // Without these packets, peers notice the end by the missing heartbeats.
+    // A failure is ignored: without these packets, peers still notice the stop from the missing
+    // heartbeats.
     if (parcels.length > 0) await this.#send(parcels).catch(() => {});
   }
 

@@ -65,7 +65,8 @@ export class Listing implements StoreMembership {
   #seniority: Seniority | null = null;
   readonly #addressEntries: AddressEntry[] = [];
   /**
-   * Each entry's `seen` at the first read. A different value later shows that its node is alive.
+   * Each entry's time of last renewal (`seen`) at the first read. A different value later shows
+   * that its node is alive.
    */
   #firstSeen: ReadonlyMap<string, number> | null = null;
   #hasSettled = false;
@@ -82,7 +83,8 @@ export class Listing implements StoreMembership {
     this.#config = config;
     this.#clock = clock;
     this.#owner = owner;
-    // The grace period includes a heartbeat: the ends of a link notice its loss that far apart.
+    // The grace period includes one heartbeat interval, because the two ends of a link may notice
+    // its loss up to that far apart.
     this.#splitBrain = new SplitBrainResolver(config.heartbeatIntervalMs + LISTING.graceMs);
   }
 
@@ -204,7 +206,8 @@ export class Listing implements StoreMembership {
   }
 
   /**
-   * Resets dials and grace period after an outage: dials failed because of the store, not peers.
+   * Resets the dials and the grace period after a store outage. Dials through the store have failed
+   * because of the outage, which says nothing about the peers.
    */
   #retryLinks(): void {
     this.#running?.dials.setTargets([]);
@@ -282,7 +285,8 @@ export class Listing implements StoreMembership {
   #guestTargets(): readonly Listed[] {
     const recent = (this.#others ?? []).filter(({ ageMs }) => ageMs < LISTING.guestsMs);
     const members = recent.filter(({ ageMs, yields }) => ageMs < LISTING.deadMs && !yields);
-    // Fall back to `recent`: a crashed node's replacement briefly yields to the old entry.
+    // Fall back to `recent`, because the replacement of a crashed node briefly marks itself as
+    // isolated (`yields`) while the crashed node's entry still looks alive.
     const isGone = (other: Listed) =>
       this.#seemsDead(other) && this.#running?.dials.failureOf(other);
     return members.every(isGone) ? recent : members;
@@ -312,7 +316,8 @@ export class Listing implements StoreMembership {
     };
     const unlinked = others.filter((other) => !hasLink(other));
     dials.setTargets(unlinked.filter(({ ageMs }) => ageMs < LISTING.deadMs));
-    // A cluster keeps its age while its nodes are replaced one by one.
+    // Adopt the earliest founding time among the linked nodes, so that a cluster keeps its age
+    // while its nodes are replaced one by one.
     const ages = [this.#seniority, ...others.filter(hasLink)].map(foundingOf);
     this.#seniority = { since: this.#seniority.since, founded: Math.min(...ages) };
     const self = {

@@ -1,4 +1,7 @@
-/** Where the application has a bug whose message, written by JavaScript, names no place. */
+/**
+ * Finds the location in the application's code at which a built-in error, such as a TypeError, was
+ * thrown. The messages of such errors do not say where the bug is.
+ */
 import { fieldsOf } from '../../fields.ts';
 
 const BUILT_IN_ERRORS: readonly unknown[] = [

@@ -53,7 +53,10 @@ export class DefaultLog {
     if (topic !== null) this.#report(topic, event);
   }
 
-  /** Receives every dead letter: `letter.dead` is rate-limited, and could hide a second cause. */
+  /**
+   * Receives every dead letter directly. The event `letter.dead` is rate-limited, and so could hide
+   * a dead letter with a different cause.
+   */
   deadLetter(letter: DeadLetter): void {
     if (letter.reason !== 'entity') return;
     const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
@@ -105,7 +108,10 @@ export class DefaultLog {
   }
 }
 
-/** A `logger` gets the whole stack with the error. One line has room for one frame. */
+/**
+ * Returns the location of the application's bug for the log line, or an empty string. A line has
+ * room for only one stack frame, whereas a `logger` gets the whole stack with the error.
+ */
 function thrownAt(event: ClusterEvent): string {
   if (event.type !== 'entity.halted' && event.type !== 'step.failed') return '';
   try {

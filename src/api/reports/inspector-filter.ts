@@ -1,6 +1,7 @@
 /**
- * Leaves the routine of a node's own charts out of the inspector, whose server keeps only the last
- * 200 events for a page that opens later.
+ * Hides the routine events of a node's internal statecharts from the inspector. They would displace
+ * the useful events, because the inspector's server keeps only the last 200 events for a browser
+ * tab that opens later.
  */
 import type { ActorRefLike, InspectionEvent } from 'xstate';
 import { fieldsOf } from '../../fields.ts';

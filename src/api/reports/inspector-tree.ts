@@ -51,7 +51,8 @@ export class InspectorTree {
     this.#renamed.set(actorRef, renamed);
     const parent = parentOf(actorRef);
     if (parent) setParent(renamed, this.#rename(parent));
-    // Only the session id, since the redacted copy of an entity must not lead to real actors.
+    // Make a root actor a child of the lifecycle chart. The parent object has only a session id,
+    // because an inspector must not reach real actors through the redacted copy of an entity.
     else if (!isRoot) {
       setParent(renamed, { sessionId: this.#prefix + this.#root.sessionId });
     }

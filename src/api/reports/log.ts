@@ -243,7 +243,10 @@ const PERSISTENT_SEED_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
 export class Alarms {
   readonly #warn: (message: string, code: string) => void;
   readonly #reported = new Set<ConnectReason>();
-  /** False once this node has met a node, or has warned about its secret. */
+  /**
+   * Whether this node's own secret may still be the wrong one. False once this node has met another
+   * node, or has warned about its secret.
+   */
   #doubtsSecret: boolean;
 
   /** A node with a store dials its peers, and so has its own warning for a wrong secret. */
@@ -264,7 +267,10 @@ export class Alarms {
     this.#warn(`this node may stay alone: ${describe(event)}${remedy}`, 'CHARTMESH_REFUSED');
   }
 
-  /** The only seed dials nobody, so it learns of a wrong secret only when it is dialled. */
+  /**
+   * Warns if a dialling node's secret does not match. A node that is the cluster's only seed dials
+   * nobody, so this is the only way for it to learn that its own secret may be wrong.
+   */
   #checkInbound(event: Extract<ClusterEvent, { type: 'peer.refused' }>): void {
     if (!this.#doubtsSecret || event.reason !== 'auth' || this.#reported.has('auth')) return;
     // A guest gets the error itself, and may be a command with a mistyped secret.

@@ -55,7 +55,10 @@ export class Reports implements CoreOwner {
   #defaultLog: DefaultLog | null = null;
   /** The queued announcements (nodeUp, nodeDown and results of `connect`), in order. */
   #queue: (() => void)[] = [];
-  /** The queued nodeUp of each node, while a start without a timeout holds the announcements. */
+  /**
+   * The queued nodeUp announcement of each node, while `start` waits for `waitForNodes`, which has
+   * no timeout.
+   */
   readonly #heldUps = new Map<NodeId, () => void>();
   #isHeld = false;
   #isAnnouncing = false;
@@ -130,7 +133,8 @@ export class Reports implements CoreOwner {
   down(nodeId: NodeId, reason: NodeDownReason): void {
     if (this.#isMuted) return;
     this.refresh();
-    // Omit a node that came and went during the wait, or a crash loop would fill the queue.
+    // Omit a node that joined and left while `start` was waiting for `waitForNodes`, or a node in a
+    // crash loop would fill the queue.
     const up = this.#heldUps.get(nodeId);
     if (this.#heldUps.delete(nodeId)) {
       this.#queue = this.#queue.filter((announce) => announce !== up);

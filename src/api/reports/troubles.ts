@@ -6,7 +6,10 @@ import { isGuestId } from '../../membership/node-name.ts';
 import type { Clock } from '../../ports.ts';
 import { describe } from './log.ts';
 
-/** How long a trouble is kept. A refused node retries sooner by default, which renews the entry. */
+/**
+ * How long a problem is remembered. By default a refused node retries within this time, which
+ * renews the entry.
+ */
 const RETENTION_MS = 120_000;
 const MAX_TROUBLES = 64;
 
@@ -67,7 +70,7 @@ function subjectOf(event: ClusterEvent): string | null {
       // Skip guests: they get the error themselves, and may be a command with a misspelt option.
       const id = nodeId === null ? undefined : NodeId.tryParse(nodeId);
       if (id === undefined || isGuestId(id)) return null;
-      // The event `name.conflict` reports the same.
+      // Skip a name conflict, because the event `name.conflict` already reports it.
       return reason === 'name_conflict' ? null : `${reason} ${id}`;
     }
     default:

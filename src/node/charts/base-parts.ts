@@ -7,7 +7,10 @@ import type { Lifecycle } from './lifecycle.ts';
 import type { NodeConfig, Warning } from './node-config.ts';
 import type { Peers } from './peers.ts';
 
-/** The parts that every class of a node can pick from. Each higher folder adds its own. */
+/**
+ * The components that every class of a node can depend on. The folders of `node/` that build on
+ * this one extend the interface with their own components.
+ */
 export interface BaseParts extends Ports {
   readonly config: NodeConfig;
   readonly lifecycle: Lifecycle;

@@ -1,6 +1,9 @@
 import type { Clock } from '../../ports.ts';
 
-/** A clock that is further behind a fired deadline has been corrected, so its own time counts. */
+/**
+ * If the wall clock is further than this behind the deadline of a fired delay, it is assumed to
+ * have been corrected. `now` then returns the wall clock's time instead of that deadline.
+ */
 const MAX_BEHIND_MS = 30_000;
 
 export interface ChartClock {
@@ -15,7 +18,10 @@ export interface ChartClock {
   wallNow(): number;
 }
 
-/** The clock of the node, in the form which XState expects. `fired` has the latest deadline. */
+/**
+ * Adapts the node's clock to the form that XState expects. `fired.date` records the latest deadline
+ * of a delay that has fired.
+ */
 export function chartClock(clock: Clock, fired = { date: 0 }): ChartClock {
   const now = () => {
     const date = clock.wallNow();

@@ -20,7 +20,10 @@ export class AddressAlarm extends Part<AddressAlarmParts> {
   readonly #isHidden =
     isLoopback(this.parts.boundHost) && this.parts.config.advertiseHost === undefined;
 
-  /** Warns if the host resolved to loopback, as a machine's own name does on Debian (127.0.1.1). */
+  /**
+   * Warns if the option `host` has resolved to a loopback address, as a host's own name does on
+   * Debian (127.0.1.1).
+   */
   listening(): void {
     const { config, boundHost } = this.parts;
     if (!this.#isHidden || isLoopback(config.host)) return;

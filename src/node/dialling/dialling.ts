@@ -109,7 +109,7 @@ export class Dialling {
         const isMet = result.ok || result.failure === 'already_connected';
         const { peer } = result;
         if (request.purpose !== 'join' || !isMet || !peer) return done(result);
-        // The peer was hung up on, so there is no session and no heartbeat will come.
+        // The peer was disconnected on purpose, so there is no session and no heartbeat will come.
         if (!result.ok && sessionLifecycle.isHungUp(peer)) return done({ ...result, peer: null });
         const finish = (isGreeted: boolean) => {
           abort();
@@ -147,9 +147,11 @@ export class Dialling {
       // Discovery through the store knows whether the node is alive, and reports failures itself.
       if (result.ok || request.expectedUid !== undefined) return done(result);
       const isOtherNode = result.failure === 'wrong_peer';
-      // In a search another node is no error: a named seed may share its address with others.
+      // In a search, reaching a node with another name is not an error: a named seed may share its
+      // address with other nodes.
       const isUnwanted = request.isSearch && isOtherNode;
-      // Nor is another program at a dead node's address: anything may have taken the free port.
+      // Reaching another program at a dead node's address is not an error either, because anything
+      // may have taken the free port.
       const isReused = expectedUid !== undefined && (isOtherNode || result.peer === null);
       if (request.purpose === 'join' && !isUnwanted && !isReused) {
         const { dialled, expectedPeer, isCall } = request;
@@ -175,8 +177,9 @@ export class Dialling {
   }
 
   /**
-   * The only run that a redial may meet. With a store, nodes of unrelated applications can have the
-   * same id. A restarted peer is not missed, because it finds this node in the store.
+   * With a store, returns the uid of the only run that a redial may accept. Nodes of unrelated
+   * applications can then have the same id, so the id alone is not enough. A restarted peer has a
+   * new uid, but is not missed, because it finds this node in the store.
    */
   #knownUidOf({ expectedPeer, purpose }: DialRequest): string | undefined {
     const { config, members } = this.#parts;

@@ -20,7 +20,10 @@ type Parts = Pick<
 
 export class FastRedials extends Part<Parts> {
   readonly #startedAt = this.parts.clock.now();
-  /** When each seed was last connected. One that never was counts as lost at the start. */
+  /**
+   * When each seed was last connected. A seed that was never connected counts as lost at this
+   * node's start.
+   */
   readonly #heldAt = new Map<string, number>();
   #dueAt = this.#startedAt;
 
@@ -40,7 +43,10 @@ export class FastRedials extends Part<Parts> {
     for (const id of this.#lostPeers(now)) peers.send(id, { type: 'redial' });
   }
 
-  /** Grows with the cluster, because all of its nodes dial the same few addresses. */
+  /**
+   * The time until the next round of redials. It grows with the cluster, because all nodes dial the
+   * same few addresses.
+   */
   #intervalMs(): number {
     const { config, random, sessions } = this.parts;
     const delays = hearsayDelays(sessions.ofNodes.length + 1, config.limits.maxDials);

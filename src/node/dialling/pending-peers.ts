@@ -17,7 +17,10 @@ type Parts = Pick<
 /** The nodes handled per tick. More charts would only queue for a dial slot. */
 const PER_TURN = 8;
 
-/** `announced`: the node may still dial first. `due`: its time is up. `urgent`: this node joins. */
+/**
+ * The stage of a pending node. In `announced`, this node waits for it to dial first. In `due`, that
+ * wait is over. `urgent` means that it is dialled without a wait, as while this node is joining.
+ */
 type Stage = 'announced' | 'due' | 'urgent';
 
 export class PendingPeers extends Part<Parts> {
@@ -80,7 +83,8 @@ export class PendingPeers extends Part<Parts> {
     this.forget(id);
     const { members, peers, sessionLifecycle, sessions } = this.parts;
     if (sessionLifecycle.isHungUp(id) || sessionLifecycle.isLeaving || sessions.with(id)) return;
-    // The node may have left since this node learned of it. A node `down` by hearsay is dialled.
+    // The node may have left since this node learned of it. A node that only gossip reports as
+    // `down` is still dialled.
     const state = members.view.get(id)?.state;
     if (state === undefined || state === 'left') return;
     peers.ensure(id)?.send({ type: isUrgent ? 'dial' : 'introduced' });

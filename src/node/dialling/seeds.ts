@@ -22,7 +22,10 @@ type Parts = Pick<
   | ('random' | 'reporter' | 'sessions' | 'warn')
 >;
 
-/** Failures without a warning of their own. `busy` also stands for a proxy without a node. */
+/**
+ * The failures that cause no warning elsewhere. `busy` is included because a proxy with no node
+ * behind it also causes that reason.
+ */
 const WITHOUT_OWN_WARNING: ReadonlySet<ConnectReason> = new Set([
   'refused',
   'timeout',
@@ -30,7 +33,9 @@ const WITHOUT_OWN_WARNING: ReadonlySet<ConnectReason> = new Set([
   'busy',
 ]);
 
-/** The failure of a round that has reached only nodes that were hung up on. */
+/**
+ * The failure of a round of dials that has reached only nodes that were disconnected on purpose.
+ */
 const HUNG_UP: ConnectReason = 'already_connected';
 
 type SeedChart = ActorRefFrom<typeof seedMachine>;
@@ -95,7 +100,7 @@ export class Seeds extends Part<Parts> {
     const slots = isFirst ? null : dialling.slots.again;
     const isOwn = (address: SocketAddress) => dialling.isOwn(address);
     return reach(dialling.retryPorts, { ...joining(seed), slots, isOwn }, ({ failures, met }) => {
-      // Reaching a node that was hung up on is no outage.
+      // Reaching a node that was disconnected on purpose is not an outage.
       const isHungUp = met.length === 0 && failures.includes(HUNG_UP);
       const failure = isHungUp ? HUNG_UP : (mostInformative(failures) ?? 'self');
       this.#outcomes.set(text, met.length > 0 ? null : failure);
@@ -113,7 +118,8 @@ export class Seeds extends Part<Parts> {
   }
 
   /**
-   * Warns once if no node was ever met. A misspelt host looks like a node that has yet to start.
+   * Warns once if this node has met no other node for a long time. Without the warning, a misspelt
+   * seed would look like a node that has yet to start.
    */
   #warnIfAlone(text: string, failure: ConnectReason, met: readonly NodeId[]): void {
     const { clock, warn } = this.parts;
@@ -140,7 +146,7 @@ export class Seeds extends Part<Parts> {
     for (const text of this.#seeds.keys()) {
       const actor = this.#actor(text);
       const state = actor?.getSnapshot().value;
-      // Either side may have dialled.
+      // Any session with a node of the seed counts, whichever side has dialled.
       const node =
         this.#linkOfGuest ??
         [...this.#nodesOf(text), text as NodeId].find((id) => this.#isConnected(id));
@@ -165,7 +171,8 @@ export class Seeds extends Part<Parts> {
     let abort = () => {};
     const wait = () => {
       const timer = clock.setTimeout(() => {
-        // The next sweep ends the search of a lost seed, and the chart then dials it anyway.
+        // Skip the search if the seed is lost: the next sweep ends the search, and the seed's chart
+        // then dials the address anyway.
         const isLost = !this.#nodesOf(text).some((id) => this.#isConnected(id));
         if (isLost || this.#isOfMember(seed)) {
           attempt += 1;
@@ -188,8 +195,9 @@ export class Seeds extends Part<Parts> {
   }
 
   /**
-   * The delay grows from `reconnectBaseDelayMs` to `reconnectMaxDelayMs`, and with the number of
-   * nodes. A group of any size then searches equally often in total.
+   * The delay before the next search. It grows from `reconnectBaseDelayMs` to
+   * `reconnectMaxDelayMs`, and with the number of connected nodes, so that those nodes together
+   * search about equally often in a cluster of any size.
    */
   #searchDelayMs(attempt: number): number {
     const { config, random, sessions } = this.parts;

@@ -80,7 +80,11 @@ export class AcceptLimiter {
     this.#trust(networkOf(address));
   }
 
-  /** The tokens that an address must leave: half the burst if it fails, a quarter if it is new. */
+  /**
+   * The number of tokens that an address must leave in the bucket for others: half of the burst if
+   * it has recent failures, a quarter if it is unknown, and none if a member has authenticated from
+   * it.
+   */
   #reserved(host: string, failures: number): number {
     const { acceptBurst } = this.#limits;
     if (failures > 0) return acceptBurst / 2;
@@ -112,7 +116,8 @@ export class AcceptLimiter {
     const now = this.#clock.now();
     const gained = ((now - this.#filledAt) / 1_000) * this.#limits.acceptsPerSecond;
     const { acceptBurst } = this.#limits;
-    // Never pay debt from the members' quarter, and leave half of the refill to new addresses.
+    // Never pay the debt from the quarter of the tokens that is reserved for members. Also pay with
+    // at most half of the refill, so that new addresses get the rest.
     const spare = Math.max(0, this.#tokens + gained - acceptBurst / 4);
     const paid = Math.min(this.#owed, gained / 2, spare);
     this.#owed -= paid;
@@ -147,7 +152,10 @@ export class AcceptLimiter {
   }
 }
 
-/** The key for rate limits: an IPv4 address, or an IPv6 /64, since one owner has all of that. */
+/**
+ * The key for rate limits: an IPv4 address, or the /64 prefix of an IPv6 address, since one owner
+ * usually controls a whole /64.
+ */
 function networkOf(host: string): string {
   if (!host.includes(':')) return host;
   const [head = '', tail] = host.split('::');

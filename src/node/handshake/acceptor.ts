@@ -122,8 +122,8 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     if (problem) return this.#refuse('certificate', problem, refused('certificate').send);
     this.#greeting = greeted;
     const { handshakeTimeoutMs, helloTimeoutMs } = timeoutsOn(link, config.limits);
-    // Cap the time spent: on a busy node the greeting may have waited unread, at no fault of the
-    // peer.
+    // Count at most `helloTimeoutMs` as already spent: on a busy node the greeting may have waited
+    // unread, through no fault of the peer.
     const spentMs = Math.min(clock.now() - this.#acceptedAt, helloTimeoutMs);
     this.#awaitEnd(Math.max(0, handshakeTimeoutMs - spentMs));
     this.#phase = 'prove';
@@ -222,8 +222,9 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
       exchange.greet(session, peer.incarnation);
       session.flush();
     };
-    // Write separately to a dialer that only now learns this node's id, so that it shows the node
-    // as connecting before it is connected.
+    // If the dialer only now learns this node's id, send the answer and the first records in
+    // separate writes, so that it reports this node as connecting before it reports it as
+    // connected.
     if (isFirstMeeting) open();
     else this.#channel.writeTogether(open);
   }
@@ -231,7 +232,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
   #confirmed(session: Session, { id, uid, incarnation }: RunIdentity): void {
     const { exchange, sessionLifecycle, sessions } = this.#host.parts;
     const present = sessions.with(id);
-    // The peer has hung up and reconnected meanwhile, so this link is older than the current
+    // The peer has disconnected and reconnected meanwhile, so this link is older than the current
     // session.
     const isOutdated = present?.peerUid === uid && present.number > session.number;
     if (this.#greeting.renew && isOutdated) return session.cut();

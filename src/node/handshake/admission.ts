@@ -117,7 +117,8 @@ export class Admission {
   }
 
   /**
-   * Marks the dial that has reached this node itself. Any peer can claim that, so check the nonce.
+   * Marks the dial of this node that has reached this node itself. Any peer could claim that
+   * identity, so the greeting's nonce must match that of a pending dial.
    */
   metItself(greeting: Uint8Array): void {
     const nonce = nonceOf(greeting);

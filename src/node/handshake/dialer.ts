@@ -16,15 +16,19 @@ import { HandshakeTimer, timeoutsOn } from './handshake-timer.ts';
 import { certificateProblem, greetingProblem, proofProblem, SECRET_REPLACED } from './vouching.ts';
 
 /**
- * `join` ends with a session. `probe` only proves which node answers. `renew` replaces a session
- * with the same run, for example after a change of secrets, and users notice nothing.
+ * `join` opens a session. `probe` only authenticates the node that answers. `renew` replaces the
+ * session with the same run of the peer, for example after a change of secrets, without any event
+ * for users.
  */
 export type DialPurpose = 'join' | 'probe' | 'renew';
 
 export interface DialRequest {
   readonly endpoint: SocketAddress;
   readonly expectedPeer: string;
-  /** The only run that may answer. By now another application may have the id and the address. */
+  /**
+   * The uid of the only run that is accepted. Another application may have taken over the id and
+   * the address in the meantime.
+   */
   readonly expectedUid?: string | undefined;
   /** The name dialled by the user or a seed, e.g. `localhost:4369`. */
   readonly dialled: string;
@@ -261,7 +265,8 @@ class DialAttempt implements Contender, ChannelOwner {
   }
 
   lost(): void {
-    // Losing proves nothing about this address, so a first meeting still authenticates the peer.
+    // Losing to another handshake does not prove which node is at this address. So if the dialer
+    // did not know that in advance, it still authenticates the peer.
     if (this.#phase === 'arbiter' && isIntroduction(this.#request.expectedPeer)) this.go();
     else this.#fail('already_connected', 'a session with this node exists');
   }

@@ -1,8 +1,9 @@
 /**
- * Follows each session from its proof to its end, and keeps the table of sessions.
+ * Manages each session from the end of its handshake until it closes, and maintains the table of
+ * sessions.
  *
- * The table changes before the chart of a peer is notified, so handlers of `up` and `down` can
- * trust it.
+ * The table changes before the chart of a peer is notified, so it is already up to date in the
+ * handlers of `up` and `down`.
  */
 import type { SessionCause } from '../../inspect/events.ts';
 import type { PeerEvent } from '../../machines/peer.ts';
@@ -33,8 +34,8 @@ const DRAIN_SHARE = 0.6;
 
 export class SessionLifecycle extends Part<SessionLifecycleParts> {
   /**
-   * The uids of the last `maxNodes` runs that were hung up on. They are not redialled
-   * automatically.
+   * The uids of the last `maxNodes` runs whose sessions were ended on purpose (a hang-up), as by
+   * `disconnect`. They are not redialled automatically.
    */
   readonly #hungUp = new Map<NodeId, string>();
   /** Replaced sessions that stay open until the peer has given them up, too. */
@@ -42,7 +43,10 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   #onGoodbye: ((session: Session) => void) | null = null;
   isLeaving = false;
 
-  /** Without `uid`: whether any run of the node was hung up on. */
+  /**
+   * Whether the session with this run was ended on purpose. Without `uid`, any run of the node
+   * counts.
+   */
   isHungUp(id: NodeId, uid = this.#hungUp.get(id)): boolean {
     return uid !== undefined && this.#hungUp.get(id) === uid;
   }
@@ -68,7 +72,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     if (peer === undefined) return session.close();
     sessions.add(session);
     if (replaced) this.#replace(replaced, session);
-    // Any handler called here may hang up at once.
+    // Any handler called below may end the session synchronously, so check after each call.
     const isHeld = () => sessions.with(peerId) === session;
     const { initiator, address } = session;
     if (isHeld())
@@ -84,12 +88,13 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
 
   /**
    * Retires a session that a new link to the same run replaces. The dialer learns of the new link
-   * first, and waits for a pong on it: if it closed the old link now, the peer could report a loss.
+   * first. It waits for a pong on the new link before it closes the old one, because otherwise the
+   * peer could report this node as lost.
    */
   #replace(replaced: Session, session: Session): void {
     const { clock, config, pings } = this.parts;
-    // Only a healthy link gets a long time to close, since the new link's messages wait for its
-    // end.
+    // Only a healthy old link gets a long time to close, because the messages on the new link are
+    // held back until the old link has ended.
     const isFresh = replaced.liveness.judge(clock.now(), 0) === 'fresh';
     replaced.wasHealthy = session.isRenewal && (isFresh || session.secretId !== replaced.secretId);
     if (session.initiator === 'local') {
@@ -207,11 +212,14 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.#onGoodbye?.(session);
   }
 
-  /** Closes an unpublished session. It says goodbye, since the peer may already regard it as up. */
+  /**
+   * Closes a session that was never added to the table. It sends a goodbye first, since the peer
+   * may already regard this node as up.
+   */
   turnAway(session: Session): void {
     if (session.isGuest) {
       this.parts.turnedAway(session);
-      // The goodbye would overtake queued data.
+      // Flush first, or the goodbye would overtake the queued data.
       session.flush();
     }
     this.#sayLeave(session);

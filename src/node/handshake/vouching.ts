@@ -20,9 +20,13 @@ export function certificateProblem(
 /** A claim that no certificate can prove. */
 const UNNAMED = { clusterName: '', nodeName: '', host: '' };
 
-/** Why the peer's certificate proves nothing, or null. An untrusted peer learns nothing else. */
+/**
+ * Returns why the peer's certificate is not trusted at all, or null. An untrusted peer gets only
+ * this refusal, so that it learns nothing else about this node.
+ */
 export function trustProblem(link: Link): string | null {
-  // An untrusted TLS link has no channel binding. Nor has a plain link, but it accepts any claim.
+  // An untrusted TLS link has no channel binding. A plain link has none either, but its
+  // `claimProblem` always returns null.
   return link.channelBinding === null ? link.claimProblem(() => UNNAMED) : null;
 }
 

@@ -27,7 +27,10 @@ interface BacklogItem {
 
 interface Large extends BacklogItem {
   readonly target: number | null;
-  /** How many records must have left before this message may: all that were queued earlier. */
+  /**
+   * The number of records that must have been sent before this message may be sent: all those that
+   * were queued earlier.
+   */
   readonly after: number;
   writtenBytes: number;
 }

@@ -3,7 +3,10 @@ import type { ControlMessage } from '../../wire/messages.ts';
 /** The number of small messages in one record. Even with ids of the greatest length they fit. */
 const MAX_SMALL = 128;
 
-/** Groups messages into records, in order. Small messages share one; nodes and metadata do not. */
+/**
+ * Groups control messages into records, in order. Small messages share a record. A message that may
+ * carry a list of nodes or metadata gets its own.
+ */
 export function batches(messages: readonly ControlMessage[]): readonly ControlMessage[][] {
   const records: ControlMessage[][] = [];
   let open: ControlMessage[] | null = null;

@@ -26,10 +26,16 @@ export interface DataPlane {
   readonly guest?: GuestPlane | null | undefined;
 }
 
-/** The waits of an orderly stop. Each calls `done` once, unless its result has cancelled it. */
+/**
+ * The phases of a graceful stop. Each method calls `done` once, unless the function that it returns
+ * has cancelled the wait.
+ */
 export interface DrainPhases {
   finishAsks(limitMs: number, done: () => void): () => void;
-  /** Gets the part of the limit that `finishAsks` has left. */
+  /**
+   * Runs the `terminate` functions of servers, within the part of the time limit that `finishAsks`
+   * has not used.
+   */
   terminate(done: () => void): () => void;
 }
 
@@ -64,7 +70,10 @@ export interface LinkMaker {
 export interface Redials {
   /** Whether the node has said goodbye, or is forgotten. */
   hasLeft(id: NodeId): boolean;
-  /** Dials once, unless the node was hung up on. The result cancels the dial. */
+  /**
+   * Dials once, unless the node was disconnected on purpose. The returned function cancels the
+   * dial.
+   */
   dial(id: NodeId, failed: () => void): (() => void) | undefined;
 }
 

@@ -65,7 +65,8 @@ export class Inflow {
     if (type === FRAME.part && bodyBytes < FIXED.maxRecordBytes) return 'too_small';
     const bytes = this.#around.length + this.#filledBytes;
     if (bytes + bodyBytes > this.#maxBytes) return 'too_large';
-    // Search only a first `part`, or five bytes in a `last` frame could reserve a whole message.
+    // Search only in the first `part` frame. Otherwise a `last` frame of five bytes could make this
+    // node allocate the memory for a message of the maximum size.
     this.#unsearchedBytes = bytes === 0 && type === FRAME.part ? SEARCHED_BYTES : 0;
     this.#lastFour = 0;
     this.#isBegun = true;

@@ -13,7 +13,10 @@ export class LeavingSlabs {
   #slabs: Slab[] = [];
   #bytes = 0;
 
-  /** Without `hasLeft` no slab is reused. */
+  /**
+   * `hasLeft` returns whether the link has finished with all written bytes. Without it, no slab is
+   * reused.
+   */
   constructor(hasLeft: (() => boolean) | undefined) {
     this.#hasLeft = hasLeft;
   }

@@ -93,7 +93,10 @@ export class Outbox {
     return this.isEmpty && !this.#isBusy && this.#leaving.isEmpty;
   }
 
-  /** True above half of the queue limit, and then until an eighth is left. */
+  /**
+   * Becomes true when the queue exceeds half of its limit, and stays true until it has drained to
+   * an eighth.
+   */
   get isBusy(): boolean {
     return this.#isBusy || this.queuedBytes >= this.#share(FIXED.busyShare);
   }
@@ -121,7 +124,8 @@ export class Outbox {
       this.#begin();
       this.#host.plan();
     } else if (this.#writer.length + this.#lastBytes > FULL_BYTES) {
-      // Start a new record now: a message as long as the last would not fit, and need a copy.
+      // Start a new record now: another message as long as the last one would not fit, and would
+      // have to be copied.
       this.#cut();
       this.#begin();
     }
@@ -236,7 +240,7 @@ export class Outbox {
     this.#reportBusy();
   }
 
-  /** Notifies last, since the listener may send synchronously. */
+  /** Calls the listener as the last step, since it may send synchronously. */
   #reportBusy(): void {
     if (this.#wasReportedBusy === this.#isBusy) return;
     this.#wasReportedBusy = this.#isBusy;

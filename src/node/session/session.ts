@@ -1,8 +1,9 @@
 /**
- * An authenticated link to one run of one peer. It is a plain object, outside the charts.
+ * A session is an authenticated link to one run of one peer. It is a plain object, outside the
+ * statecharts.
  *
- * All control messages of a tick are batched into signed records. The acceptor publishes its
- * session only after the dialer's first record, which `confirmed` reports.
+ * All control messages of a tick are batched into signed records. The accepting side adds its
+ * session to the table of sessions only after the dialer's first record, which `confirmed` reports.
  */
 
 import type { Foreign } from '../../codec/foreign.ts';
@@ -295,7 +296,10 @@ export class Session {
     this.#keyedAt = now;
   }
 
-  /** Lets the inflow store a part while it arrives. Receivers still get only verified messages. */
+  /**
+   * Lets `Inflow` store a part of a large message while it is still arriving, and returns the
+   * number of bytes that it takes. Receivers still get only verified messages.
+   */
   #claim(type: number, length: number): number {
     const bodyBytes = length - this.#opener.tagBytes;
     const isPart = type === FRAME.part || type === FRAME.last;

@@ -29,7 +29,10 @@ export class About extends Part<Pick<BaseParts, 'clock' | 'config' | 'pings' | '
     this.#sendToAll();
   }
 
-  /** Calls `done` once each peer has answered a ping that follows the flag, or has timed out. */
+  /**
+   * Calls `done` once all peers have received the notice that this node is leaving, or have timed
+   * out. It sends a ping after the notice, so a pong proves that the notice has arrived.
+   */
   whenReceived(done: () => void): void {
     const { config, pings, sessions } = this.parts;
     const waiting = new Set(config.isGuest ? [] : sessions.all);
@@ -42,7 +45,10 @@ export class About extends Part<Pick<BaseParts, 'clock' | 'config' | 'pings' | '
     }
   }
 
-  /** Sends nothing until the first change, since `hello` has the metadata of the start. */
+  /**
+   * Sends the current metadata and leaving flag. Sends nothing before their first change, since
+   * `hello` already contains the initial metadata.
+   */
   sendTo(session: Session): void {
     const { metadata } = this;
     if (metadata === this.parts.config.metadata && !this.#isLeaving) return;

@@ -1,6 +1,7 @@
 /**
- * Distinguishes a dead node from a broken link. Before silence counts as a death, this node asks
- * some peers for their last contact with the silent node. Only a contact after the request counts.
+ * Distinguishes a dead node from a broken link. Before a silent node is declared dead, this node
+ * asks some peers when they last received something from it. A peer that has received something
+ * since the request is a witness that the node is alive.
  */
 import { inquiryMs } from '../../membership/liveness.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -29,7 +30,8 @@ const MAX_ASKED_BY_PEER = 32;
 
 export class Corroboration extends Part<Parts> {
   /**
-   * The open inquiries, by silent node. One ends when the node speaks again or its session ends.
+   * The open inquiries, by the id of the silent node. An inquiry ends when that node sends
+   * something again, or its session ends.
    */
   readonly #inquiries = new Map<NodeId, Inquiry>();
   readonly #askedBy = new WeakMap<Session, number>();

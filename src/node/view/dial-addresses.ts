@@ -1,7 +1,7 @@
 /**
  * The dial addresses of nodes that do not answer at the address in their id. An id is fixed for a
- * whole run, but a machine's address may change, or be unknown at the start. The node itself
- * announces its new address, and all nodes gossip it.
+ * whole run, but a host's address may change, or be unknown at the start. The node itself announces
+ * its new address, and all nodes gossip it.
  */
 import {
   formatAddress,

@@ -1,4 +1,8 @@
-/** Sends heartbeats and gossip, and compares views. */
+/**
+ * Sends heartbeats and gossip, and compares this node's view (its list of the cluster's nodes) with
+ * those of its peers by their digests. A pull is a gossip message that asks the receiver to answer
+ * with its newer entries.
+ */
 import type { GossipView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
@@ -34,9 +38,10 @@ export class GossipExchange extends Part<Parts> {
   #isServing = false;
 
   /**
-   * Sends `hello`: the view, the vitals and the first heartbeat, so a join waits for no timer. In a
-   * larger cluster `hello` has no view for a known node, and the digests show any difference.
-   * Hundreds of links with hundreds of entries each would overload a joining machine.
+   * Sends `hello`, which contains the view, this node's uptime and actor count, and the first
+   * heartbeat, so that a join waits for no timer. In a larger cluster, `hello` omits the view if
+   * the dialer already knew the other node's id, and the digests reveal any difference. Otherwise
+   * hundreds of links with hundreds of entries each would overload a joining node.
    */
   greet(session: Session, peerIncarnation: number): void {
     const { about, members, config, dialAddresses, nodes } = this.parts;
@@ -124,7 +129,8 @@ export class GossipExchange extends Part<Parts> {
    * Merges a peer's entries, and answers a pull with newer ones. A guest's entries are not merged.
    */
   receive(session: Session, chunk: GossipView): void {
-    // A joining node dials every node it learns of at once. The other nodes wait to be dialled.
+    // A joining node immediately dials every node that it learns of. The nodes that are already
+    // members wait to be dialled.
     const isJoining = session.initiator === 'local' && session.beatsReceived === 0;
     const pull = chunk.pull && this.#mayPull(session);
     const { members } = this.parts;
@@ -150,7 +156,10 @@ export class GossipExchange extends Part<Parts> {
     return session.pullCost < config.limits.maxNodes;
   }
 
-  /** Serves the waiting peers. Periodically it also expires tombstones, and syncs a random peer. */
+  /**
+   * Sends the view to the peers that are waiting for it. Periodically it also expires tombstones,
+   * and exchanges the whole view with a random peer.
+   */
   sweep(now: number): void {
     this.#serve(now);
     if (now >= this.#doubtAt) {
@@ -173,9 +182,9 @@ export class GossipExchange extends Part<Parts> {
   }
 
   /**
-   * Marks a node known only by gossip as down, unless a peer has received from it since the last
-   * check. Peers are asked well before the retention ends, so that dials to a confirmed node never
-   * stop.
+   * Marks a node known only by gossip as down, unless a peer has received something from it since
+   * the last check. Peers are asked well before `hearsayRetentionMs` ends, so that this node never
+   * stops dialling a node that peers confirm as alive.
    */
   #doubtUnmet(): void {
     const { members, corroboration, config } = this.parts;

@@ -62,7 +62,8 @@ export class KnownNodes extends Part<Parts> {
 
   receiveAbout({ peerId, peerUid: uid }: Session, about: Partial<Omit<Reported, 'uid'>>): void {
     const known = this.#reported.get(peerId);
-    // A run never stops leaving, and `hello` has no such flag.
+    // `hello` has no `isLeaving` flag. Keep the known value, since a run that has begun to leave
+    // never reverses that.
     const isLeaving = about.isLeaving ?? (known?.uid === uid && known.isLeaving);
     this.#reported.set(peerId, { uid, metadata: about.metadata ?? NO_METADATA, isLeaving });
     this.parts.changed();
@@ -93,7 +94,8 @@ export class KnownNodes extends Part<Parts> {
     const status = this.parts.peers.statusOf(id);
     const { name, host, port, processCount, lastHeartbeatAt, uptimeMs } = this.#detailsOf(id);
     const metadata = this.#metadataOf(id);
-    // Field by field: V8 is slow at objects with a spread behind other fields.
+    // List the fields one by one, because V8 is slow to create an object in which a spread follows
+    // other fields.
     return { id, name, status, host, port, processCount, lastHeartbeatAt, uptimeMs, metadata };
   }
 

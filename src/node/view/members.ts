@@ -1,6 +1,8 @@
 /**
- * Maintains the view from this node's own sessions and from gossip, and refutes wrong claims about
- * this node. Gossip never makes a node count as connected; it only provides addresses to dial.
+ * Maintains the view (this node's list of the cluster's nodes) from its own sessions and from
+ * gossip. It refutes a wrong claim that this node is dead by raising its incarnation, a version
+ * number that makes its own entry win. Gossip never makes a node count as connected; it only
+ * provides addresses to dial.
  */
 import { answersTo, type GossipView, toViewEntry, wholeView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -12,7 +14,10 @@ import type { Session } from '../session/session.ts';
 type Parts = Pick<BaseParts, 'changed' | 'clock' | 'config' | 'peers' | 'reporter' | 'sessions'>;
 
 const YEAR_MS = 31_557_600_000;
-/** An incarnation starts as a timestamp. Gossip with one further ahead than this is ignored. */
+/**
+ * An incarnation starts as a timestamp. Gossip is ignored if its incarnation is further than this
+ * in the future.
+ */
 const MAX_AHEAD_MS = 10 * YEAR_MS;
 /** A floor for the wall clock, in case this machine's clock is not set. */
 const OLDEST_DATE = Date.UTC(2026, 0);
@@ -64,7 +69,10 @@ export class Members extends Part<Parts> {
     return this.#self;
   }
 
-  /** Whether this side starts exchanges and renewals: a guest does, or else the smaller id. */
+  /**
+   * Whether this side of a session starts view exchanges and link renewals. A guest always does;
+   * between two nodes, the one with the smaller id does.
+   */
   initiates({ isGuest, peerId }: Pick<Session, 'isGuest' | 'peerId'>): boolean {
     return !isGuest && (this.parts.config.isGuest || this.#self.id < peerId);
   }
@@ -81,7 +89,8 @@ export class Members extends Part<Parts> {
   /** Raises this node's incarnation above the one that a peer holds for it. */
   raiseIncarnationAbove(incarnation: number): void {
     if (incarnation < this.#self.incarnation) return;
-    // Ignore absurd values, or a lying peer could use up the numbers of later runs.
+    // Ignore absurdly high values. Otherwise a malicious peer could push the incarnation beyond the
+    // numbers that later runs of this node will use.
     if (incarnation > this.#date() + MAX_OUTLIVED_MS) return;
     this.#self = { ...this.#self, incarnation: incarnation + 1 };
     this.#putSelf();
@@ -134,7 +143,10 @@ export class Members extends Part<Parts> {
     this.parts.changed();
   }
 
-  /** Records that a node without a session counts as alive. It is dialled, or peers are asked. */
+  /**
+   * Records that a node to which there is no session counts as alive as of now. To keep that up to
+   * date, the node is dialled, or peers are asked about it.
+   */
   unmet(id: NodeId): void {
     const { clock, config } = this.parts;
     const now = clock.now();
@@ -148,7 +160,10 @@ export class Members extends Part<Parts> {
     return this.#neverMet.has(id);
   }
 
-  /** False for a node never met that no peer has confirmed for `hearsayRetentionMs`. */
+  /**
+   * False for a node that this node has never been connected to, once no peer has confirmed it for
+   * `hearsayRetentionMs`.
+   */
   isWorthDialling(id: NodeId): boolean {
     return this.parts.clock.now() < (this.#neverMet.get(id) ?? Number.POSITIVE_INFINITY);
   }
@@ -258,7 +273,8 @@ export class Members extends Part<Parts> {
   }
 
   /**
-   * Evicts at a limited rate, so invented names cannot keep this node busy. Real ones come again.
+   * Evicts an entry for a gossiped node, at a limited rate, so that invented names cannot keep this
+   * node busy. A real node that is skipped will be gossiped again.
    */
   #makeRoom(id: NodeId): void {
     const now = this.parts.clock.now();
@@ -271,7 +287,10 @@ export class Members extends Part<Parts> {
     this.makeRoomFor(id, false);
   }
 
-  /** Handles a claim about this node. Refutes a wrong `down`, and reports another run. */
+  /**
+   * Handles a gossip entry about this node. Refutes a wrong `down`, and reports a name conflict if
+   * another live run has this node's id.
+   */
   #handleClaimAboutSelf(entry: ViewEntry): void {
     const { uid, incarnation } = this.#self;
     if (entry.incarnation < incarnation) return;
@@ -289,8 +308,8 @@ export class Members extends Part<Parts> {
   }
 
   /**
-   * Merges a claim about a connected node. One that contradicts the session is sent there to
-   * refute.
+   * Merges a gossip entry about a connected node. If the entry contradicts the session, it is sent
+   * to that node, so that the node can refute it.
    */
   #mergeClaimAboutPeer(entry: ViewEntry, session: Session): void {
     const { uid, incarnation } = entry;

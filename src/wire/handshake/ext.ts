@@ -10,7 +10,7 @@ export const EXT_TAG = {
   probe: 1,
   /** The new session replaces the session between the same two runs. */
   renew: 2,
-  /** The dialer is a guest: it talks to nodes, and is no member of the cluster. */
+  /** The dialer is a guest: it connects to nodes, but is not a member of the cluster. */
   guest: 3,
 } as const;
 

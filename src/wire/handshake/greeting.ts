@@ -1,4 +1,7 @@
-/** H1 and H2, the greetings. Each side states its identity and its terms. */
+/**
+ * The greetings: the first two messages of a handshake, HELLO (H1) and CHALLENGE (H2). In them each
+ * side states its identity, and its protocol versions, authentication suites and features.
+ */
 import { FIXED } from '../../limits.ts';
 import { type Ext, readExt, writeExt } from './ext.ts';
 import { FieldError, FieldReader, FieldWriter } from './handshake-fields.ts';

@@ -1,10 +1,10 @@
 /**
- * How the acceptor ends a handshake: with a hint after a failure, or with H4, the answer to a
- * proven dialer.
+ * How the accepting side ends a handshake: with a hint after a failure, or with ACCEPT (H4), the
+ * fourth message, which answers an authenticated dialer.
  *
- * The hint is one byte in plain text before the close. It informs the operator and proves nothing.
- * A peer which breaks the rules of the handshake gets no hint: no operator would read it, and in a
- * flood this node would wait for the end of each link.
+ * The hint is one unencrypted byte that is sent before the close. It informs the operator, and is
+ * not authenticated. A peer that breaks the rules of the handshake gets no hint: no operator would
+ * read it, and in a flood this node would have to wait for each link to close.
  */
 import { FRAME, frame } from '../framing/frame.ts';
 import { PROOF_BYTES } from '../framing/keys.ts';

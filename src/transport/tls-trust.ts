@@ -54,7 +54,7 @@ function peerCertificate(stream: TLSSocket): PeerCertificate | null {
 }
 
 function unreadable(error: unknown): string {
-  return `what TLS says about it cannot be read (${String(error)})`;
+  return `what TLS says about it cannot be read (${String(error)}). The certificate of the other side is therefore not trusted`;
 }
 
 function mistrust(problem: string): Trust {

@@ -31,7 +31,10 @@ export class ExposedActors extends NodePart<ActorServices> implements ServicePar
 
   /** Returns the same number for the same actor. @throws ActorLimitError, TypeError */
   expose(actor: unknown): number {
-    if (actor instanceof ActorRefBase) throw new TypeError('a reference can be sent as it is');
+    if (actor instanceof ActorRefBase)
+      throw new TypeError(
+        'a reference can be sent as it is. `expose` takes a local XState actor, and a reference does not need it',
+      );
     if (!isActor(actor)) throw new TypeError('expose takes an XState actor');
     refuseXState6(actor, 'the actor to expose');
     const { table, limits, self } = this.node;

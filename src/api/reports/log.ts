@@ -180,7 +180,9 @@ function dateText(at: number): string {
 
 function describeLetter(event: DeadLetterEvent, redact: Redact): string {
   const { target, from, reason, message, count, error } = event;
-  if (message === null) return `${count} messages from ${from} to ${target} were lost with it`;
+  if (message === null) {
+    return `${count} messages from ${from} to ${target} were lost with it. The node or its link was lost before they were delivered`;
+  }
   if (reason === 'entity') {
     const cause = explained(error, redact, hintOf(error) ?? 'Fix the cause, and send it again.');
     return `entity ${target}: dead letter ${preview(message)} from ${from}: ${cause}`;

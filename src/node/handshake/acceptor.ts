@@ -263,7 +263,11 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     if (!this.#isUnderWay()) return;
     this.#channel.end(this.#handshake?.answer(STATUS[status], knownIncarnation).send);
     const reason = REPORTED[status];
-    if (reason) this.#report(reason, 'the proof was correct');
+    if (reason)
+      this.#report(
+        reason,
+        'the proof was correct. The other side has authenticated, so the cause is its own node id or the one that it has dialled',
+      );
     this.#end(false);
   }
 

@@ -12,7 +12,7 @@ async function refusal(call: () => unknown): Promise<unknown> {
   }
 }
 
-test('an invalid argument is refused before anything is done', async () => {
+test('`spawn`, `register`, `monitor`, `link`, `unlink` and `ask` refuse an invalid argument with INVALID_ARGUMENT and `delivered: no`', async () => {
   const here = await startEnd('here');
   const { actors } = here.node.cluster;
   const ref = await spawnOn(here, here, silent);
@@ -55,7 +55,7 @@ test('an invalid signal is refused before anything is sent or started', async ()
   const heard: unknown[] = [];
   const ref = await spawnOn(here, there, (message: unknown) => heard.push(message));
   const [name = ''] = there.actors.behaviors.getNames();
-  // The controller in place of its signal.
+  // A common mistake: the controller is passed instead of its signal.
   const signal = new AbortController() as never;
   const refused = {
     message: 'Invalid argument: signal must be an AbortSignal, got a value of type object',
@@ -83,7 +83,7 @@ test('invalid options leave an existing link unchanged', async () => {
   expect([here.actors.node.links.size, there.actors.node.links.size]).toEqual([1, 1]);
 });
 
-test('mistakes that JavaScript lets through are refused, and name the argument', async () => {
+test('the actors API refuses wrongly typed arguments and misspelled options from JavaScript callers, and the error names the argument', async () => {
   const here = await startEnd('here');
   const { actors } = here.node.cluster;
   const ref = await spawnOn(here, here, (message: unknown) => message);

@@ -70,7 +70,7 @@ function flood(ref: Ref): number {
   throw new Error('nothing is ever refused');
 }
 
-describe('a node that does not keep up', () => {
+describe('a peer that reads more slowly than this node sends', () => {
   test('is busy once its queue is half full, which `isBusy` shows at once', async () => {
     const { world, ref, changes, isBusy } = await virtualEnds();
     world.network.stall(A, B);
@@ -85,7 +85,7 @@ describe('a node that does not keep up', () => {
     expect(changes).toEqual([{ nodeId: B_ID, busy: true }]);
   });
 
-  test('stops being busy once an eighth is left, and all messages arrive', async () => {
+  test('stops being busy once its queue has drained to an eighth of the limit, and receives all messages', async () => {
     const { world, ref, changes, heard, isBusy } = await virtualEnds();
     world.network.slowReceiver(B, 200_000);
     const sent = flood(ref);
@@ -179,7 +179,7 @@ describe('a node that does not keep up', () => {
     );
   });
 
-  test('is not busy when it is gone', async () => {
+  test('stops being reported as busy once it is lost', async () => {
     const { world, ref, changes, isBusy } = await virtualEnds();
     world.network.cut(A, B);
     flood(ref);
@@ -233,7 +233,7 @@ describe('a node that does not keep up', () => {
   });
 });
 
-test('a refused sender is notified when there is room again, even at the end of the tick', async () => {
+test('after `send` has thrown for a full local queue, `busy$` emits `busy: true` and then `busy: false`, even if the queue drains in the same tick', async () => {
   const here = await startEnd('here', { limits: { maxDataQueueBytes: 100_000 } });
   const ref = await spawnOn(here, here, (message: Uint8Array) => message.length);
   const { actors } = here.node.cluster;

@@ -9,38 +9,44 @@ import { PLACES } from './actor-places.ts';
 
 const user = new AsyncLocalStorage<string>();
 
-/** Each of many callers in a context of its own. */
+/** Calls `call` concurrently for three users, each in its own `AsyncLocalStorage` context. */
 const asEach = <T>(call: (name: string) => Promise<T>) =>
   Promise.all(['ann', 'bob', 'cid'].map((name) => user.run(name, () => call(name))));
 
-test.each(PLACES)('%s, a handler never runs in the context of another caller', async (_, start) => {
-  const { here, there } = await start();
-  const seen = (name: string) => [name, user.getStore() ?? name];
-  const ref = await spawnOn(here, there, seen);
-  const server = await spawnOn(here, there, {
-    init: () => null,
-    handleCall: async (name: string) => [seen(name), null],
-    handleCast: () => null,
-  });
-  // The connection is made, and the first message is sent, within a context.
-  for (const target of [ref, server]) {
-    const answers = await asEach((name) => target.ask(name));
-    expect(answers).toEqual(['ann', 'bob', 'cid'].map((name) => [name, name]));
-  }
-});
+test.each(PLACES)(
+  'the handler of an actor %s never runs in the AsyncLocalStorage context of another caller',
+  async (_, start) => {
+    const { here, there } = await start();
+    const seen = (name: string) => [name, user.getStore() ?? name];
+    const ref = await spawnOn(here, there, seen);
+    const server = await spawnOn(here, there, {
+      init: () => null,
+      handleCall: async (name: string) => [seen(name), null],
+      handleCast: () => null,
+    });
+    // The connection is made, and the first message is sent, within a context.
+    for (const target of [ref, server]) {
+      const answers = await asEach((name) => target.ask(name));
+      expect(answers).toEqual(['ann', 'bob', 'cid'].map((name) => [name, name]));
+    }
+  },
+);
 
-test.each(PLACES)('%s, a context that a handler enters ends with it', async (_, start) => {
-  const { here, there } = await start();
-  const ref = await spawnOn(here, there, (name: string) => {
-    const before = user.getStore();
-    user.enterWith(name);
-    return before;
-  });
-  expect(await ref.ask('ann')).toBeUndefined();
-  expect(await ref.ask('bob')).toBeUndefined();
-});
+test.each(PLACES)(
+  'an AsyncLocalStorage context that the handler of an actor %s enters does not leak to the next message',
+  async (_, start) => {
+    const { here, there } = await start();
+    const ref = await spawnOn(here, there, (name: string) => {
+      const before = user.getStore();
+      user.enterWith(name);
+      return before;
+    });
+    expect(await ref.ask('ann')).toBeUndefined();
+    expect(await ref.ask('bob')).toBeUndefined();
+  },
+);
 
-test('a link that a request has opened does not carry the context of the request', async () => {
+test('messages on a connection do not inherit the AsyncLocalStorage context in which `connect` was called', async () => {
   const { here, there } = await startPair();
   const third = await startEnd('third');
   await user.run('ann', () => third.node.cluster.connect(here.id));
@@ -50,39 +56,42 @@ test('a link that a request has opened does not carry the context of the request
   expect(there.id).not.toBe(third.id);
 });
 
-test.each(PLACES)('%s, timers, signals and monitors run in no context', async (_, start) => {
-  const { here, there } = await start();
-  const seen: unknown[] = [];
-  const see = (what: string) => seen.push([what, user.getStore()]);
-  const machine = createMachine({
-    on: { begin: '.soon' },
-    initial: 'idle',
-    states: {
-      idle: {},
-      soon: { after: { 5: 'late' } },
-      late: { type: 'final', entry: () => see('timer') },
-    },
-    output: {},
-  });
-  const timed = await user.run('ann', () => spawnOn(here, there, machine));
-  const waiting = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo) => {
-    replyTo.signal.addEventListener('abort', () => see('signal'));
-  });
-  const { actors } = here.node.cluster;
-  user.run('bob', () => {
-    waiting.ask(1, { timeoutMs: 20 }).catch(() => {});
-    actors.monitor(timed, () => see('monitor'));
-    timed.send({ type: 'begin' });
-  });
-  await expect.poll(() => seen.length).toBe(3);
-  expect(seen.map((entry) => Array.isArray(entry) && entry[1])).toEqual([
-    undefined,
-    undefined,
-    undefined,
-  ]);
-});
+test.each(PLACES)(
+  'the timers, abort signals and monitors of an actor %s run outside any AsyncLocalStorage context',
+  async (_, start) => {
+    const { here, there } = await start();
+    const seen: unknown[] = [];
+    const see = (what: string) => seen.push([what, user.getStore()]);
+    const machine = createMachine({
+      on: { begin: '.soon' },
+      initial: 'idle',
+      states: {
+        idle: {},
+        soon: { after: { 5: 'late' } },
+        late: { type: 'final', entry: () => see('timer') },
+      },
+      output: {},
+    });
+    const timed = await user.run('ann', () => spawnOn(here, there, machine));
+    const waiting = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo) => {
+      replyTo.signal.addEventListener('abort', () => see('signal'));
+    });
+    const { actors } = here.node.cluster;
+    user.run('bob', () => {
+      waiting.ask(1, { timeoutMs: 20 }).catch(() => {});
+      actors.monitor(timed, () => see('monitor'));
+      timed.send({ type: 'begin' });
+    });
+    await expect.poll(() => seen.length).toBe(3);
+    expect(seen.map((entry) => Array.isArray(entry) && entry[1])).toEqual([
+      undefined,
+      undefined,
+      undefined,
+    ]);
+  },
+);
 
-test('a node that is stopped within a context aborts signals outside any context', async () => {
+test('abort listeners do not inherit the AsyncLocalStorage context in which `stop` was called', async () => {
   const here = await startEnd('here');
   const seen: unknown[] = [];
   const ref: Ref = await spawnOn(here, here, (_: unknown, replyTo: ReplyTo) => {
@@ -95,7 +104,7 @@ test('a node that is stopped within a context aborts signals outside any context
   expect(seen).toEqual([undefined]);
 });
 
-test('a package that is imported within a context does not keep the context', async () => {
+test('callbacks of the system clock do not inherit the AsyncLocalStorage context in which the package was imported', async () => {
   vi.resetModules();
   onTestFinished(() => void vi.resetModules());
   const { systemClock } = await user.run('ann', () => import('../../src/system/clock.ts'));

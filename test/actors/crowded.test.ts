@@ -53,7 +53,10 @@ class Pair {
     return spawned ?? this.#none();
   }
 
-  /** The outcome of the promise after some time. */
+  /**
+   * Advances the clock by `forMs`, and returns the value or error of the promise, or `'open'` if it
+   * is still pending.
+   */
   async outcome(promise: Promise<unknown>, forMs: number): Promise<unknown> {
     let outcome: unknown = 'open';
     const settle = (value: unknown) => {
@@ -87,11 +90,11 @@ function fill(sink: Ref): void {
   try {
     for (;;) sink.send(new Uint8Array(10_000));
   } catch {
-    // Full.
+    // `send` throws once the queue is full.
   }
 }
 
-test('a reply does not overtake earlier notifications while a large message is in flight', async () => {
+test('while a large message is in flight, `register`, `join` and `link` resolve only after their effect is visible on the calling node', async () => {
   const pair = await Pair.open();
   const sink = await pair.spawn(pair.b, A_ID);
   const far = await pair.spawn(pair.a, B_ID);

@@ -21,7 +21,7 @@ export class Downs {
   }
 }
 
-/** The only report about an actor. */
+/** Monitors an actor, and resolves with the report of its exit. */
 export function downOf(end: ActorEnd, ref: Ref): Promise<Down> {
   return new Promise((resolve) => end.node.cluster.actors.monitor(ref, resolve));
 }

@@ -40,7 +40,8 @@ async function startWorkers(config = {}, notes: string[] = []) {
   ] as const) {
     refs.push(await spawnOn(here, place, named(name, notes)));
   }
-  // Joined in another order than the order of members.
+  // The actors join in reverse, so that the order of `members` cannot come from the order of
+  // joining.
   for (const ref of [...refs].reverse()) await groupOf(here).join(ref);
   await heard(there, here);
   const [a, b, c] = refs;
@@ -125,7 +126,7 @@ test('members$ emits once for all members that leave in one tick', async () => {
   expect(seen).toEqual([20, 0]);
 });
 
-test('send goes to every member, and returns their number', async () => {
+test('`send` on a group reaches every member, and returns the number of members', async () => {
   const notes: string[] = [];
   const { there, a, b, c } = await startWorkers({}, notes);
   expect(groupOf(there).send('hello')).toBe(3);
@@ -136,7 +137,7 @@ test('send goes to every member, and returns their number', async () => {
   expect(() => groupOf(there).send({ no: () => 1 })).toThrow(NotSerializableError);
 });
 
-test('send reaches those that keep up, and throws for those that do not', async () => {
+test('`send` on a group throws OverloadedError if the queue to some members is full, and still reaches the other members', async () => {
   const notes: string[] = [];
   const { there } = await startWorkers({ limits: { maxDataQueueBytes: 100_000 } }, notes);
   const [first, , last] = groupOf(there).members;
@@ -146,7 +147,7 @@ test('send reaches those that keep up, and throws for those that do not', async 
   expect(notes.filter((note) => note.endsWith('hello'))).toEqual(['c: hello']);
 });
 
-test('asks go to one member after the other', async () => {
+test('by default, the asks of a group go to its members round robin', async () => {
   const { here } = await startWorkers();
   const answers: unknown[] = [];
   for (let asked = 0; asked < 9; asked += 1) answers.push(await groupOf(here).ask('who?'));
@@ -155,7 +156,7 @@ test('asks go to one member after the other', async () => {
   expect([x, y, z].sort()).toEqual(['a', 'b', 'c']);
 });
 
-test('asks by key go to the same member from every node', async () => {
+test('asks of a group with the same `by: { key }` go to the same member from every node', async () => {
   const { here, there } = await startWorkers();
   const asked = async (end: ActorEnd) => {
     const keys = Array.from({ length: 50 }, (_, i) => `key ${i}`);
@@ -166,7 +167,7 @@ test('asks by key go to the same member from every node', async () => {
   expect([...new Set(answers)].sort()).toEqual(['a', 'b', 'c']);
 });
 
-test('`leastPending` asks skip members that have not answered', async () => {
+test('asks of a group with `by: leastPending` avoid a member that has an unanswered ask', async () => {
   const { here, there } = await startPair();
   const open: (() => void)[] = [];
   const slow = () => new Promise<string>((resolve) => open.push(() => resolve('slow')));
@@ -185,7 +186,7 @@ test('`leastPending` asks skip members that have not answered', async () => {
   expect((await Promise.all(asked)).filter((answer) => answer === 'slow')).toHaveLength(1);
 });
 
-test('an ask that has failed is not counted as pending', async () => {
+test('`by: leastPending` does not count an ask that has timed out as pending', async () => {
   const here = await startEnd('here');
   const member = (name: string) => (event: unknown) =>
     event === 'hang' ? new Promise(() => {}) : name;

@@ -11,24 +11,27 @@ const A_ID = NodeId.parse('a@10.0.0.1:4369');
 const B_ID = NodeId.parse('b@10.0.0.2:4369');
 const ENDS = ['stop', 'disconnect'] as const;
 
-test.each(ENDS)('megabytes of queued messages arrive before a %s', async (end) => {
-  // Enough for a busy machine.
-  const limits = { closeTimeoutMs: 60_000 };
-  const { here, there } = await startPair({ leaveTimeoutMs: 60_000, limits });
-  const heard: unknown[] = [];
-  const ref = await spawnOn(here, there, (message: unknown) => {
-    heard.push(message instanceof Uint8Array ? message.length : message);
-  });
-  // More than the operating system accepts at once.
-  const sizes = Array.from({ length: 15 }, (_, n) => 1_000_000 + n);
-  for (const size of sizes) ref.send(new Uint8Array(size));
-  ref.send('last words');
-  const { cluster } = here.node;
-  await (end === 'stop' ? cluster.stop() : cluster.disconnect(there.id));
-  const { reason } = await there.node.journal.waitForDown(here.id, 2_000);
-  expect(heard).toEqual([...sizes, 'last words']);
-  expect(reason).toBe(end === 'stop' ? 'graceful_shutdown' : 'connection_closed');
-});
+test.each(ENDS)(
+  'megabytes of messages that are queued when `%s` is called still reach the peer',
+  async (end) => {
+    // The timeout is long enough for a host under load.
+    const limits = { closeTimeoutMs: 60_000 };
+    const { here, there } = await startPair({ leaveTimeoutMs: 60_000, limits });
+    const heard: unknown[] = [];
+    const ref = await spawnOn(here, there, (message: unknown) => {
+      heard.push(message instanceof Uint8Array ? message.length : message);
+    });
+    // More than the operating system accepts at once.
+    const sizes = Array.from({ length: 15 }, (_, n) => 1_000_000 + n);
+    for (const size of sizes) ref.send(new Uint8Array(size));
+    ref.send('last words');
+    const { cluster } = here.node;
+    await (end === 'stop' ? cluster.stop() : cluster.disconnect(there.id));
+    const { reason } = await there.node.journal.waitForDown(here.id, 2_000);
+    expect(heard).toEqual([...sizes, 'last words']);
+    expect(reason).toBe(end === 'stop' ? 'graceful_shutdown' : 'connection_closed');
+  },
+);
 
 /** Node a has sent 20 messages to b, over a link with a limited rate. */
 async function floodedLine(bytesPerSecond: number, size = 60_000) {
@@ -67,7 +70,7 @@ describe('the queue for a node on a slow link', () => {
   });
 
   test.each(ENDS)(
-    'delays a %s only up to the timeout; the remaining messages are counted',
+    'delays a %s only up to the timeout, and the unsent messages are counted as lost',
     async (end) => {
       const { world, a, counters, downs, heard } = await floodedLine(500_000);
       let isOver = false;
@@ -80,7 +83,7 @@ describe('the queue for a node on a slow link', () => {
       await world.advance(910);
       expect(isOver).toBe(true);
       expect(downs).toEqual([end === 'stop' ? 'graceful_shutdown' : 'connection_closed']);
-      // The network had taken the rest.
+      // The remaining messages had already been handed to the network.
       expect([heard(), counters.get('letters.lost')]).toEqual([14, end === 'stop' ? 5 : 6]);
     },
   );
@@ -103,7 +106,8 @@ describe('the queue for a node on a slow link', () => {
     world.network.crash(B);
     await world.advance(100);
     expect(await disconnected).toBe(true);
-    // A new run has other random numbers. Without a seed, the node does not find its way back.
+    // A new run has other random numbers. The restarted node has no seeds, so only a redial by node
+    // a could connect the two.
     await world.start(world.node(B, { random: seededRandom(99) }), { host: B });
     await world.advance(60_000);
     expect(a.cluster.getConnectedNodeCount()).toBe(0);

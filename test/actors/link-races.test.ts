@@ -64,8 +64,8 @@ async function startApart(limits: Partial<Limits> = {}) {
   };
 }
 
-describe('a failed link does not leave the next one, which the peer requests, one-sided', () => {
-  test('while its unlink message waits for room', async () => {
+describe('after `link` has failed, a new `link` from the peer does not leave the actors linked on one side only', () => {
+  test('while the rollback of the failed link waits for room in the outbox', async () => {
     const { world, outbox, outcomes, linkFromA, linkFromB, halves } = await startApart();
     // There is room for the monitor, but for no further message.
     const { open } = outbox;
@@ -85,7 +85,7 @@ describe('a failed link does not leave the next one, which the peer requests, on
     expect([outcomes.at(-1), halves()]).toEqual(['linked', [1, 1]]);
   });
 
-  test('while its unlink message is in flight', async () => {
+  test('while the rollback of the failed link is in flight', async () => {
     const { world, outcomes, linkFromA, linkFromB, halves } = await startApart();
     world.network.stall(B, A);
     linkFromA({ timeoutMs: 100 });

@@ -62,8 +62,8 @@ async function startCounter() {
   return { here, there, counter };
 }
 
-describe('a machine', () => {
-  test('sends to an actor on another node by sendTo, as to any other', {
+describe('an XState machine in a cluster', () => {
+  test('sends to an actor on another node with `sendTo`, just as to a local actor', {
     tags: 'slow',
   }, async () => {
     const { counter } = await startCounter();
@@ -117,14 +117,14 @@ describe('a machine', () => {
     expect(await ref.ask({ type: 'who' })).toBe('the guest');
   });
 
-  test('answers by the action `reply`, which ignores events that were only sent', async () => {
+  test('answers an ask with the action `reply`, which does nothing for an event that came from `send`', async () => {
     const { counter } = await startCounter();
     counter.send({ type: 'read' });
     counter.send({ type: 'add', by: 2 });
     expect(await counter.ask({ type: 'read' })).toBe(2);
   });
 
-  test('answers by sendTo to event.replyTo', async () => {
+  test('answers an ask with `sendTo(event.replyTo)`', async () => {
     const { here, there } = await startPair();
     const answering = setup({
       types: { events: {} as { readonly type: 'who'; readonly replyTo: ReplyTo<{ type: 'me' }> } },
@@ -139,20 +139,23 @@ describe('a machine', () => {
   test.each([
     ['holds a function', { maxDataQueueBytes: 1_000_000 }, { no: () => 1 }, 'not_serializable'],
     ['finds no room', { maxDataQueueBytes: 70_000 }, { filler: 'x'.repeat(60_000) }, 'overloaded'],
-  ])('keeps running when what it sends by sendTo %s', async (_, limits, payload, reason) => {
-    const { here, there } = await startPair({ limits });
-    const sink = await spawnOn(here, there, () => {});
-    const letters: DeadLetter[] = [];
-    here.node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
-    const sender = setup({}).createMachine({
-      on: { go: { actions: sendTo(sink, { type: 'news', ...payload }) } },
-    });
-    const actor = createActor(sender).start();
-    for (let count = 0; count < 5; count += 1) actor.send({ type: 'go' });
-    expect(actor.getSnapshot().status).toBe('active');
-    expect(letters.at(-1)).toMatchObject({ target: sink.id, reason, message: 'news' });
-    actor.stop();
-  });
+  ])(
+    'keeps running, and causes a dead letter, when an event that it sends with `sendTo` %s',
+    async (_, limits, payload, reason) => {
+      const { here, there } = await startPair({ limits });
+      const sink = await spawnOn(here, there, () => {});
+      const letters: DeadLetter[] = [];
+      here.node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
+      const sender = setup({}).createMachine({
+        on: { go: { actions: sendTo(sink, { type: 'news', ...payload }) } },
+      });
+      const actor = createActor(sender).start();
+      for (let count = 0; count < 5; count += 1) actor.send({ type: 'go' });
+      expect(actor.getSnapshot().status).toBe('active');
+      expect(letters.at(-1)).toMatchObject({ target: sink.id, reason, message: 'news' });
+      actor.stop();
+    },
+  );
 
   test.each([
     ['an actor on its own node', 'there'],
@@ -220,7 +223,7 @@ describe('a machine', () => {
   test('ignores an invalid `replyTo`', async () => {
     const { counter } = await startCounter();
     for (const replyTo of [undefined, null, 5, {}, { send: 'x' }]) {
-      // Anybody can send anything.
+      // A sender can put any value into `replyTo`.
       counter.send({ type: 'read', replyTo: replyTo as unknown as ReplyTo<number> });
     }
     expect(await counter.ask({ type: 'read' })).toBe(0);
@@ -247,7 +250,7 @@ describe('a machine', () => {
     expect(await down).toEqual({ ref, reason: 'normal', output: { sum: 3 } });
   });
 
-  test('that is done at once still spawns successfully', async () => {
+  test('that finishes during its start is still spawned without an error', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(
       here,
@@ -267,7 +270,7 @@ describe('a reference', () => {
 });
 
 describe('the types of a reference', () => {
-  test('know the events and the answers', async () => {
+  test('accept only the events of its machine, and infer the type of the reply', async () => {
     const { counter } = await startCounter();
     expectTypeOf(counter.ask({ type: 'read' })).resolves.toEqualTypeOf<number>();
     // Never called: the compiler is what is tested.
@@ -281,7 +284,7 @@ describe('the types of a reference', () => {
     expect(await counter.ask({ type: 'read' })).toBe(0);
   });
 
-  test('are kept where a context holds it', () => {
+  test('are still checked by `sendTo` when the reference is stored in the context of a machine', () => {
     const keeper = setup({
       types: { context: {} as { counter: Ref<MessageOf<typeof counterMachine>> } },
     });
@@ -300,7 +303,7 @@ describe('the types of a reference', () => {
     expect(machines).toBeTypeOf('function');
   });
 
-  test('know what functions and servers return', () => {
+  test('infer the messages and replies of function actors and servers', () => {
     const half = async (whole: number) => ({ half: whole / 2 });
     const stack = {
       init: () => [] as string[],

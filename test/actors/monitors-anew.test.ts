@@ -33,7 +33,7 @@ function toldAnew(monitors: number, error: string): readonly unknown[] {
   return peer.heard.slice(before).map((news) => (Array.isArray(news) ? news[2] : news));
 }
 
-test('exit reasons are remembered for as many bytes as a lost link may have held', () => {
+test('a node remembers 256 KiB of exit reasons for monitors that a peer resends, and reports older exits as `no_actor`', () => {
   // The limit is 262,144 bytes, and each exit takes 16 plus the length of its error string.
   expect(toldAnew(300, 'x'.repeat(1_000))).toEqual([
     ...new Array(42).fill('no_actor'),
@@ -42,11 +42,11 @@ test('exit reasons are remembered for as many bytes as a lost link may have held
   expect(toldAnew(300, 'x')).toEqual(new Array(300).fill('error'));
 });
 
-describe('when a node resends three monitors', () => {
+describe('when a node resends its monitors to a peer after message loss', () => {
   test.each([
     ['all are kept when the last was lost on the way', 3, 3],
     ['those are forgotten that it did not name', 2, 2],
-  ])('%s', (_, named, kept) => {
+  ])('the peer compares the resent monitors with the reported count: %s', (_, named, kept) => {
     const { peer, here } = startMonitored(3);
     here.sends['watches.anew']([3], peer.association);
     for (const token of [1, 2]) here.sends.watch([token, ACTOR], peer.association);
@@ -56,7 +56,7 @@ describe('when a node resends three monitors', () => {
     expect(here.size).toBe(kept + 1);
   });
 
-  test('it reports how many it has resent', () => {
+  test('it omits stopped monitors, and ends with the number of monitors that it has resent', () => {
     const peer = new NarrowPeer();
     const outgoingMonitors = new OutgoingMonitors(partHost(peer.clock));
     const ends = [1, 2, 3].map(() =>

@@ -54,7 +54,7 @@ test.each([
   [3, 'n1', 'n4'],
   [4, 'n4', 'n1'],
 ] as const)(
-  'seed %d: all nodes agree on the actor of %s, and only %s is notified',
+  'seed %d: when a partition heals, the actor that %s registered first keeps the name on all nodes, and only %s emits `nameLost$`',
   async (seed, first, second) => {
     const { sim, told } = world(seed);
     sim.start();
@@ -91,7 +91,10 @@ test('the earlier holder keeps a name after a partition, despite clock skew', as
   expect(told).toEqual([{ on: 'n1', winner, loser }]);
 });
 
-/** Two separated nodes, with a full queue from the first to the second. */
+/**
+ * Starts two nodes, cuts the network between them, and fills the queue from the first to the
+ * second.
+ */
 async function stuck() {
   const config = { limits: { maxDataQueueBytes: 100_000 } };
   const sim = createSimulation({ nodes: 2, config });
@@ -130,7 +133,7 @@ test('a node that stops during a partition forgets all names', async () => {
   await sim.dispose();
 });
 
-test('a name registered on both sides at the same moment ends up with one holder', {
+test('a name that is registered on both sides of a partition at the same moment ends up with one holder', {
   tags: 'slow',
 }, async () => {
   const { sim, told } = world(6);
@@ -151,7 +154,7 @@ test('a name registered on both sides at the same moment ends up with one holder
   expect(told[0]).toMatchObject({ on: 'n4', winner: leaders(sim)[0] });
 });
 
-test('connected nodes that register a name at the same moment agree, too', async () => {
+test('when four connected nodes register the same name at the same moment, they agree on one holder', async () => {
   const { sim, told } = world(7);
   sim.start();
   await sim.waitForConvergence();

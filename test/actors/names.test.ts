@@ -56,7 +56,7 @@ function nextMillisecond(): void {
   while (Date.now() === now);
 }
 
-describe('a name of the cluster', () => {
+describe('a cluster-wide actor name', () => {
   test.each([['here'], ['there']])('is found on every node (actor %s)', async (place) => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, place === 'here' ? here : there, echo);
@@ -85,7 +85,7 @@ describe('a name of the cluster', () => {
     expect(first.equals(namesOf(there).whereis('x'))).toBe(true);
   });
 
-  test('is refused by the node of the actor when the calling node does not know it yet', async () => {
+  test('that is taken is refused by the node of the actor, even if the calling node does not know the holder yet', async () => {
     const { here, there } = await startPair();
     const [first, second] = [await spawnOn(there, there, echo), await spawnOn(here, there, echo)];
     const asked = [
@@ -101,7 +101,7 @@ describe('a name of the cluster', () => {
     ]);
   });
 
-  test('is refused when the calling node knows it, and the node of the actor does not', async () => {
+  test('is refused when the calling node knows that it is taken, even if the node of the actor does not', async () => {
     const { here, there } = await startPair();
     const third = await join('third', there);
     await here.node.journal.waitForUp(third.id, 2_000);
@@ -151,7 +151,7 @@ describe('a name of the cluster', () => {
     expect(await seen).toBeUndefined();
   });
 
-  test('is known to a newcomer after its first round trip, and so are many', {
+  test('is known to a joining node after its first round trip, even if there are 1,000 names', {
     tags: 'slow',
   }, async () => {
     const first = await startEnd('first');
@@ -164,8 +164,8 @@ describe('a name of the cluster', () => {
   });
 });
 
-describe('a name on one node', () => {
-  test('is found there, and by others only if they ask that node', async () => {
+describe('an actor name with `scope: node`', () => {
+  test('is found on the node of the actor, and from other nodes only by `whereis` with `on`', async () => {
     const { here, there } = await startPair();
     const [mine, its] = [await spawnOn(here, here, echo), await spawnOn(here, there, echo)];
     await namesOf(here).register('x', mine, { scope: 'node' });
@@ -196,7 +196,7 @@ describe('a name on one node', () => {
 });
 
 test.each([[{}], [{ scope: 'cluster' as const }]])(
-  'is not unregistered with `on` when %j does not select the scope `node`',
+  '`unregister` with `on` and %j fails with INVALID_ARGUMENT, because `on` requires `scope: node`',
   async (scope) => {
     const here = await startEnd('here');
     const ref = await spawnOn(here, here, echo);
@@ -209,7 +209,7 @@ test.each([[{}], [{ scope: 'cluster' as const }]])(
   },
 );
 
-describe('a registration fails', () => {
+describe('registering an actor name fails', () => {
   test('for an actor that has ended, and one whose node is gone', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
@@ -228,7 +228,7 @@ describe('a registration fails', () => {
     });
   });
 
-  test.each([[''], ['x'.repeat(256)], ['\ud800']])('for the name %j', async (name) => {
+  test.each([[''], ['x'.repeat(256)], ['\ud800']])('for the invalid name %j', async (name) => {
     const here = await startEnd('here');
     const ref = await spawnOn(here, here, echo);
     for (const scope of ['node', 'cluster'] as const) {
@@ -238,7 +238,7 @@ describe('a registration fails', () => {
     }
   });
 
-  test('beyond the limit of the node, until there is room', async () => {
+  test('when the node has `maxNames` names and group memberships, until some are released', async () => {
     const here = await startEnd('here', { limits: { maxNames: 2 } });
     const [first, second] = [await spawnOn(here, here, echo), await spawnOn(here, here, echo)];
     await namesOf(here).register('a', first, { scope: 'node' });
@@ -261,7 +261,7 @@ describe('a registration fails', () => {
     });
   });
 
-  test('while the node is not running; no names are known then', async () => {
+  test('while the node is not running, and such a node finds no names', async () => {
     const here = await startEnd('here');
     const ref = await spawnOn(here, here, echo);
     const before = new Actors();
@@ -328,7 +328,7 @@ test('a restarted node has none of its former names, and can register them again
 });
 
 test('the older registration of a name wins when two nodes meet, and the loser is notified', async () => {
-  // The smaller node id has the later registration: only the age counts.
+  // The node with the smaller id registers later, to show that the time decides and not the id.
   const [older, younger] = [await startEnd('zoe'), await startEnd('adam')];
   const told: (readonly [string, NameLost])[] = [];
   for (const end of [older, younger]) {
@@ -358,8 +358,11 @@ test('the older registration of a name wins when two nodes meet, and the loser i
   expect(namesOf(younger).whereis('x')).toBeUndefined();
 });
 
-describe('with a peer that sends invalid data', () => {
-  /** A node that counts ignored entries, and the association with the node. */
+describe('in the exchange of actor names with a peer', () => {
+  /**
+   * Starts a node that counts ignored entries (`told`), and a peer (`teller`) from which `tell`
+   * sends it raw messages.
+   */
   async function startTold(limits: ClusterConfig['limits'] = {}) {
     const counters = createCounters();
     const actors = new Actors();
@@ -417,7 +420,7 @@ describe('with a peer that sends invalid data', () => {
   test.each([
     ['one node', { maxNames: 3 }],
     ['all', { maxNamesInAll: 3 }],
-  ])('no more is kept than the limit for %s allows', async (_, limits) => {
+  ])('entries beyond the limit on the names of %s are counted and ignored', async (_, limits) => {
     const { told, tell, ignored } = await startTold(limits);
     const entries = ['a', 'b', 'c', 'd', 'e'].map((name) => ['name', true, name, 1, 1]);
     await tell('entries', entries);

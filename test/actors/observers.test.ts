@@ -112,7 +112,7 @@ class Stage {
   }
 }
 
-describe('a full queue', () => {
+describe('a full queue to a node that observes the state of an actor', () => {
   test('does not keep an observer from receiving the latest state, once there is room', () => {
     const stage = new Stage();
     const association = stage.association();
@@ -132,7 +132,7 @@ describe('a full queue', () => {
     expect(stage.clock.pending).toBe(0);
   });
 
-  test('does not keep an observer from receiving the end, which is sent once', () => {
+  test('delays the last state and the notice that the actor has ended, and each is sent once', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -162,7 +162,7 @@ describe('a full queue', () => {
   });
 });
 
-describe('an actor', () => {
+describe('an actor whose state other nodes observe', () => {
   test('has one subscription for all observers, and none when they are gone', () => {
     const stage = new Stage();
     const [one, two] = [stage.association(), stage.association()];
@@ -192,7 +192,7 @@ describe('an actor', () => {
     expect(stage.told.slice(1)).toEqual([['observed', 1, 'third']]);
   });
 
-  test('whose last state cannot be sent publishes only an end with that error', () => {
+  test('and whose last state cannot be serialized ends the subscription with `not_serializable`', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -204,7 +204,7 @@ describe('an actor', () => {
     ]);
   });
 
-  test('that has no state yet publishes its first state as soon as it has one', () => {
+  test('publishes nothing before it has a state, and its first state as soon as it has one', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.actor.present = null;
@@ -214,7 +214,7 @@ describe('an actor', () => {
     expect(stage.told).toEqual([['observed', 1, 'second']]);
   });
 
-  test('publishes its last state at its end, though the previous state is still in flight', () => {
+  test('publishes its last state when it ends, even if the previous state is not acknowledged yet', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -243,7 +243,7 @@ describe('an actor', () => {
   });
 });
 
-describe('an observation', () => {
+describe('a subscription to the state of a remote actor', () => {
   class Sink {
     readonly heard: unknown[] = [];
 
@@ -260,7 +260,7 @@ describe('an observation', () => {
     }
   }
 
-  test('asks again after a timeout, and fails if that is refused', async () => {
+  test('repeats its request after a timeout, and fails if the repeated request is refused', async () => {
     const stage = new Stage();
     const sink = new Sink();
     const association = stage.association();
@@ -316,7 +316,7 @@ describe('an observation', () => {
     expect(sink.heard).toEqual(['first', 'second']);
   });
 
-  test('ignores messages from a node that was not asked', () => {
+  test('ignores states from any node other than that of the actor', () => {
     const stage = new Stage();
     const sink = new Sink();
     const subscriptions = new StateSubscriptions(stage.clock, () => false);

@@ -22,7 +22,7 @@ export const idleActor: LocalActor = {
   stop: () => {},
 };
 
-/** Takes data only: no actor can be in a message. */
+/** A codec for actor references that supports none, so messages can contain only plain data. */
 export const foreign = { toParts: () => null, fromParts: () => undefined };
 
 export function partHost(clock: Clock, limits: Partial<Limits> = {}): PartHost {

@@ -19,7 +19,7 @@ function node(id: NodeId | undefined, processCount = 0): NodeInfo {
 
 const NODES = [node(A), node(B), node(C)];
 
-describe('the candidate nodes', () => {
+describe('the candidate nodes for the `on` option of `spawn`', () => {
   test('are only this node for `local`, and only the given node for an id', () => {
     const placements = new Placements(() => 0);
     expect(placements.candidates('local', NODES)).toEqual([A]);
@@ -40,7 +40,7 @@ describe('the candidate nodes', () => {
     expect(placements.candidates('least', nodes)).toEqual([B, A, C]);
   });
 
-  test('are those that a function chooses among all', () => {
+  test('are only the node that is returned, if `on` is a function', () => {
     const placements = new Placements(() => 0);
     const last = (nodes: readonly NodeInfo[]) => nodes.at(-1)?.id ?? nodes[0]?.id;
     expect(placements.candidates((nodes) => last(nodes) ?? NodeId.parse('z@h:1'), NODES)).toEqual([
@@ -48,7 +48,7 @@ describe('the candidate nodes', () => {
     ]);
   });
 
-  test('rotate for `least` until their next heartbeat reports the new actors', () => {
+  test("rotate for `least`, because recent spawns are added to a node's count until its next heartbeat", () => {
     const placements = new Placements(() => 0);
     const turns = NODES.map(() => {
       const [first] = placements.candidates('least', NODES);
@@ -61,7 +61,7 @@ describe('the candidate nodes', () => {
     expect(placements.candidates('least', told)[0]).toBe(B);
   });
 
-  test('do not count the actors that were started on a node before it was lost', () => {
+  test('are ordered without the recent spawns on a node that has been lost since', () => {
     const placements = new Placements(() => 0);
     const nodes = [node(A, 2), node(B, 1)];
     for (let n = 0; n < 2; n += 1) placements.starting(nodes[1]);
@@ -71,7 +71,7 @@ describe('the candidate nodes', () => {
   });
 });
 
-test('actors that are started at the same moment are spread over the nodes', async () => {
+test('concurrent spawns with `on: least` are spread evenly over the nodes', async () => {
   const { here, there } = await startPair();
   for (const { actors } of [here, there])
     actors.behaviors.register('echo', (message: unknown) => message);
@@ -97,19 +97,22 @@ async function refusal(promise: Promise<unknown>): Promise<SpawnError> {
 }
 
 describe('spawn', () => {
-  test('starts on this node by default', async () => {
+  test('starts the actor on the calling node by default', async () => {
     const here = await startEnd('here');
     here.actors.behaviors.register('counter', counter);
     expect((await here.actors.spawn('counter')).nodeId).toBe(here.id);
   });
 
-  test.each(['any', 'least'] as const)('on `%s` skips nodes that lack the behavior', async (on) => {
-    const { here, there } = await startPair();
-    there.actors.behaviors.register('counter', counter);
-    expect((await here.actors.spawn('counter', { on })).nodeId).toBe(there.id);
-  });
+  test.each(['any', 'least'] as const)(
+    'with `on: %s` skips nodes on which the behavior is not registered',
+    async (on) => {
+      const { here, there } = await startPair();
+      there.actors.behaviors.register('counter', counter);
+      expect((await here.actors.spawn('counter', { on })).nodeId).toBe(there.id);
+    },
+  );
 
-  test('reports that a node is busy with other spawns, or skips it', {
+  test('fails with `busy` on a node with too many pending spawns, and `on: any` skips that node', {
     tags: 'slow',
   }, async () => {
     const there = await startEnd('there', { limits: { maxPendingAsks: 1 } });
@@ -130,7 +133,7 @@ describe('spawn', () => {
     expect((await here.actors.spawn('counter', { on: 'any' })).nodeId).toBe(here.id);
   });
 
-  test('spreads `least` evenly over equally loaded nodes', async () => {
+  test('with `on: least` spreads successive actors evenly over equally loaded nodes', async () => {
     const { here, there } = await startPair();
     for (const end of [here, there]) end.actors.behaviors.register('counter', counter);
     const refs = [];
@@ -155,7 +158,7 @@ describe('spawn', () => {
   });
 
   test.each(['any', 'least'] as const)(
-    'on `%s` tries no other node once the actor has failed to start',
+    'with `on: %s` tries no other node once the actor has thrown during its start',
     async (on) => {
       const { here, there } = await startPair();
       let started = 0;
@@ -182,7 +185,7 @@ describe('spawn', () => {
     await expect(here.actors.spawn('counter')).rejects.toBeInstanceOf(ClusterNotStartedError);
   });
 
-  test('gives the actor the id that was asked for', async () => {
+  test('passes its `id` option to the XState actor as `self.id`', async () => {
     const here = await startEnd('here');
     const named = setup({
       types: { context: {} as { readonly name: string } },

@@ -49,9 +49,9 @@ async function noters(seed: number, limits: { readonly closeTimeoutMs?: number }
   return { world, a, b, toA, toB, changeSecret, opened: () => opened };
 }
 
-describe('while one link replaces another', () => {
+describe('while a secret rotation replaces the link between two nodes', () => {
   test.each(SEEDS)(
-    'all messages arrive, once and in order (world %d)',
+    'all messages arrive, once and in order (seed %d)',
     { tags: 'slow' },
     async (seed) => {
       const { world, a, b, toA, toB, changeSecret, opened } = await noters(seed);
@@ -75,7 +75,7 @@ describe('while one link replaces another', () => {
     },
   );
 
-  test.each(SEEDS)('pending asks are answered (world %d)', async (seed) => {
+  test.each(SEEDS)('pending asks are answered (seed %d)', async (seed) => {
     const { world, toA, toB, changeSecret } = await noters(seed);
     changeSecret();
     const outcomes: unknown[] = [];
@@ -92,7 +92,7 @@ describe('while one link replaces another', () => {
     expect(outcomes).toEqual(new Array(2_000).fill(true));
   });
 
-  test.each(SEEDS)('large messages arrive whole, in order (world %d)', async (seed) => {
+  test.each(SEEDS)('large messages arrive whole, in order (seed %d)', async (seed) => {
     const { world, b, toB, changeSecret } = await noters(seed);
     changeSecret();
     for (let size = 100_000; size < 100_050; size += 1) {
@@ -147,7 +147,7 @@ describe('while one link replaces another', () => {
     ['disconnects', 'a'],
     ['disconnects', 'b'],
   ])(
-    'what was sent arrives before a node %s (%s), whenever it does',
+    'all sent messages arrive, at whatever moment the sender %s (sender: %s)',
     { tags: 'slow' },
     async (end, name) => {
       for (let afterMs = 0; afterMs < 80; afterMs += inGate(10, 20)) {
@@ -204,7 +204,7 @@ describe('while one link replaces another', () => {
   });
 });
 
-describe.each(['a', 'b'] as const)('a flood from %s over a slow link', (from) => {
+describe.each(['a', 'b'] as const)('a flood of messages from node %s over a slow link', (from) => {
   async function flooded(seed: number) {
     const { world, a, b, toA, toB, opened } = await noters(seed, {}, { heartbeatMissThreshold: 9 });
     const letters: unknown[] = [];
@@ -231,7 +231,7 @@ describe.each(['a', 'b'] as const)('a flood from %s over a slow link', (from) =>
   }
 
   test.each(SEEDS)(
-    'loses nothing when new links follow at once (world %d)',
+    'loses nothing when the link is replaced four times in quick succession (seed %d)',
     { tags: 'slow' },
     async (seed) => {
       const { world, receiver, letters, sizes, renew } = await flooded(seed);
@@ -242,24 +242,27 @@ describe.each(['a', 'b'] as const)('a flood from %s over a slow link', (from) =>
     },
   );
 
-  test.each(['a new secret', 'a pause'])('loses nothing in a pause after %s', async (cause) => {
-    const { world, b, receiver, letters, sizes, renew, floodUntilRenewed } = await flooded(1);
-    const pause = async ({ node }: typeof b, ms: number) => {
-      node.clock.freeze();
-      await world.advance(ms);
-      node.clock.thaw();
-    };
-    if (cause === 'a pause') {
-      // Long enough for `a` to dial a new link.
-      await pause(b, 7_000);
-      await floodUntilRenewed();
-    } else await renew([NEW, OLD]);
-    await world.advance(700);
-    await pause(receiver, 3_000);
-    await world.advance(10_000);
-    expect(letters).toEqual([]);
-    expect(receiver.heard).toEqual(sizes);
-  });
+  test.each(['a new secret', 'a pause'])(
+    'loses nothing when the receiver freezes for 3 s, shortly after %s has caused a link replacement',
+    async (cause) => {
+      const { world, b, receiver, letters, sizes, renew, floodUntilRenewed } = await flooded(1);
+      const pause = async ({ node }: typeof b, ms: number) => {
+        node.clock.freeze();
+        await world.advance(ms);
+        node.clock.thaw();
+      };
+      if (cause === 'a pause') {
+        // Long enough for `a` to dial a new link.
+        await pause(b, 7_000);
+        await floodUntilRenewed();
+      } else await renew([NEW, OLD]);
+      await world.advance(700);
+      await pause(receiver, 3_000);
+      await world.advance(10_000);
+      expect(letters).toEqual([]);
+      expect(receiver.heard).toEqual(sizes);
+    },
+  );
 });
 
 describe('a replaced link that has gone silent', () => {
@@ -291,20 +294,20 @@ describe('a replaced link that has gone silent', () => {
     return { ...pair, ends, swallow, delayMs };
   }
 
-  test('is closed after `closeTimeoutMs` if it was replaced for its silence', async () => {
+  test('is closed after `closeTimeoutMs` if missing heartbeats caused the replacement', async () => {
     const { swallow, delayMs } = await withLink();
     swallow();
     expect(await delayMs()).toBeLessThan(300);
   });
 
-  test('is closed after the silence limit if it was replaced for its secret', async () => {
+  test('is closed after the heartbeat timeout if a secret rotation caused the replacement', async () => {
     const { changeSecret, swallow, delayMs } = await withLink();
     changeSecret();
     swallow();
     expect(Math.floor((await delayMs()) / 500)).toBe(6);
   });
 
-  test('is closed after `closeTimeoutMs` if the new link is not a renewal', async () => {
+  test('is closed after `closeTimeoutMs` if the peer has lost the session and opened the new link to rejoin', async () => {
     const { a, ends, changeSecret, swallow, delayMs } = await withLink();
     swallow();
     // Only `a` sees the end, and joins again. After a renewal, the new secret would make `b` wait.
@@ -356,7 +359,7 @@ test('a flood over real sockets, with megabytes in flight, is unaffected by a se
   while (!isRenewed) await flood();
   // The same amount goes over the new link while the old link is still being read.
   for (const enough = sent + 500; sent < enough; ) await flood();
-  // The ask waits behind 8 MB, which can take a busy machine longer than the default timeout.
+  // The ask waits behind 8 MB, which can take longer than the default timeout on a host under load.
   await ref.ask([sent, ''], { timeoutMs: 60_000 });
   expect(heard).toEqual(Array.from({ length: sent + 1 }, (_, n) => n));
   expect(letters).toEqual([]);

@@ -65,7 +65,7 @@ describe('the schema of a behavior', () => {
     });
     ref.send({ type: 'add', by: 'much' });
     ref.send({ type: 'add', by: 2 });
-    // A strict schema gets no `replyTo`.
+    // The strict schema accepts the ask, because it is not shown the `replyTo` field.
     expect(await ref.ask({ type: 'read' })).toBe(2);
   });
 
@@ -81,7 +81,7 @@ describe('the schema of a behavior', () => {
     expect(await asked.ask({ type: 'read' })).toBe(0);
   });
 
-  test('gives the value that the actor sees', async () => {
+  test('passes its output to the actor, with defaults and transformations applied', async () => {
     const { here, there } = await startPair();
     there.actors.behaviors.register('counter', counterMachine, { schema: counterEvent });
     const ref: Ref = await here.actors.spawn('counter', { on: there.id });
@@ -119,7 +119,7 @@ describe('the schema of a behavior', () => {
     expect(counters.get('letters.dead')).toBe(1);
   });
 
-  test('has its error message truncated, however much is wrong', async () => {
+  test('has its error message cut to five issues and 1,000 characters', async () => {
     const { ref } = await startLocal(echo, v.array(v.string()));
     const seven = await failure(ref.ask([1, 2, 3, 4, 5, 6, 7]));
     expect(seven).toMatchObject({
@@ -141,7 +141,7 @@ describe('the schema of a behavior', () => {
     });
   });
 
-  test('must not return a promise: messages would overtake each other', async () => {
+  test('refuses every message if it is asynchronous, because messages could overtake each other', async () => {
     const { ref, counters } = await startLocal(
       echo,
       schemaOf(async () => {

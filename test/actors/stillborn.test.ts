@@ -4,7 +4,7 @@ import { downOf } from './downs.ts';
 
 const echo = (message: unknown) => message;
 
-/** Logic with an initial state for a limited number of starts. */
+/** Actor logic that starts successfully only `starts` times, and throws on every event. */
 function brief(starts: number) {
   let left = starts;
   return {

@@ -83,8 +83,8 @@ class Stage {
   }
 }
 
-describe('an actor that is to be restarted on errors', () => {
-  test('starts again with its number and its input, from its initial state', async () => {
+describe('an actor with a restart policy for errors', () => {
+  test('restarts from its initial state and input after an error, and its reference stays valid', async () => {
     const stage = await Stage.open();
     const ref = await stage.spawn(counter, { restart: { when: 'onError', ...SECOND } });
     ref.send({ type: 'add' });
@@ -230,7 +230,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(await stage.ask(other, 'read')).toBe(7);
   });
 
-  test('ends for good when it fails too often', async () => {
+  test('is not restarted once it has exceeded `maxRestarts`', async () => {
     const stage = await Stage.open();
     const restart = { when: 'onError', maxRestarts: 2, withinMs: 5_000, ...SECOND } as const;
     const ref = await stage.spawn(counter, { restart });
@@ -247,7 +247,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(stage.restarts).toHaveLength(2);
   });
 
-  test('has only its errors within `withinMs` counted', async () => {
+  test('has only the errors of the last `withinMs` counted toward `maxRestarts`', async () => {
     const stage = await Stage.open();
     const restart = { when: 'onError', maxRestarts: 1, withinMs: 2_000, ...SECOND } as const;
     const ref = await stage.spawn(counter, { restart });
@@ -259,7 +259,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(await stage.ask(ref, 'read')).toBe(5);
   });
 
-  test('ends for good when it is done', async () => {
+  test('is not restarted when it reaches a final state', async () => {
     const stage = await Stage.open();
     const ref = await stage.spawn(counter, { restart: { when: 'onError', ...SECOND } });
     ref.send({ type: 'finish' });
@@ -281,7 +281,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(stage.restarts).toEqual([]);
   });
 
-  test('is stopped for good, also while it waits for its restart', async () => {
+  test('is not restarted if `stop` is called during its backoff', async () => {
     const stage = await Stage.open();
     const ref = await stage.spawn(counter, { restart: { when: 'always', ...SECOND } });
     ref.send({ type: 'fail' });
@@ -315,7 +315,7 @@ describe('an actor that is to be restarted on errors', () => {
   });
 });
 
-describe('an actor that is to run always', () => {
+describe('an actor with the restart policy `always`', () => {
   test('starts again after a normal end', async () => {
     const stage = await Stage.open();
     const ref = await stage.spawn(counter, { restart: { when: 'always', ...SECOND } });
@@ -349,7 +349,7 @@ describe('an actor that is to run always', () => {
     expect(stage.processCount).toBe(0);
   });
 
-  test('fails in the end when it ends too often', async () => {
+  test('ends with an error when it finishes normally more often than `maxRestarts` allows', async () => {
     const stage = await Stage.open();
     const restart = { when: 'always', maxRestarts: 1, ...SECOND } as const;
     const ref = await stage.spawn(counter, { restart });
@@ -397,7 +397,7 @@ describe('an actor that is to run always', () => {
   });
 });
 
-describe('a server that is to be restarted', () => {
+describe('a server actor with a restart policy', () => {
   const ends: string[] = [];
   let starts: (() => Promise<number>)[] = [];
   const server = {
@@ -409,7 +409,7 @@ describe('a server that is to be restarted', () => {
     terminate: (reason: string) => ends.push(reason),
   };
 
-  test('may fail to start, and is tried again', async () => {
+  test('is restarted again if its `init` fails during a restart', async () => {
     starts = [
       async () => 1,
       async () => {
@@ -469,7 +469,7 @@ describe('a server that is to be restarted', () => {
     expect([begun, stage.processCount]).toEqual([3, 0]);
   });
 
-  test('that is stopped while it starts again ends once it has started', async () => {
+  test('that is stopped during a restart is terminated as soon as its `init` finishes', async () => {
     let finish = (_: number) => {};
     starts = [
       async () => 1,

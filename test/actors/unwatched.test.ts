@@ -19,32 +19,35 @@ const BEHAVIORS = {
   }),
 };
 
-test.each(Object.entries(BEHAVIORS))('%s emits `actor.failed`', async (name, behavior) => {
-  const world = virtualWorld();
-  const node = world.node(A);
-  const failures: ClusterEvent[] = [];
-  const lines: string[] = [];
-  const log = (_: object, text: string) => lines.push(text);
-  node.cluster.events$.subscribe((event) => {
-    if (event.type === 'actor.failed') failures.push(event);
-  });
-  const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: log };
-  await world.start(node, { host: A, logger });
-  const { actors } = node.cluster;
-  actors.behaviors.register(name, behavior);
-  const spawned = actors.spawn(name);
-  await world.advance(10);
-  const { number } = await spawned;
-  const error = expect.objectContaining({ message: 'broken' });
-  expect(failures).toEqual([
-    { type: 'actor.failed', behavior: name, number, error, suppressed: 0 },
-  ]);
-  expect(lines).toEqual([`chartmesh actor ${number} (${name}) ended with Error: broken`]);
-  // Many equal failures make few lines.
-  for (let i = 0; i < 20; i += 1) void actors.spawn(name);
-  await world.advance(20);
-  expect(failures.length).toBe(1);
-});
+test.each(Object.entries(BEHAVIORS))(
+  'an unmonitored actor that fails in %s causes an `actor.failed` event and a log line, both rate-limited',
+  async (name, behavior) => {
+    const world = virtualWorld();
+    const node = world.node(A);
+    const failures: ClusterEvent[] = [];
+    const lines: string[] = [];
+    const log = (_: object, text: string) => lines.push(text);
+    node.cluster.events$.subscribe((event) => {
+      if (event.type === 'actor.failed') failures.push(event);
+    });
+    const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: log };
+    await world.start(node, { host: A, logger });
+    const { actors } = node.cluster;
+    actors.behaviors.register(name, behavior);
+    const spawned = actors.spawn(name);
+    await world.advance(10);
+    const { number } = await spawned;
+    const error = expect.objectContaining({ message: 'broken' });
+    expect(failures).toEqual([
+      { type: 'actor.failed', behavior: name, number, error, suppressed: 0 },
+    ]);
+    expect(lines).toEqual([`chartmesh actor ${number} (${name}) ended with Error: broken`]);
+    // Repeats of the same failure are suppressed.
+    for (let i = 0; i < 20; i += 1) void actors.spawn(name);
+    await world.advance(20);
+    expect(failures.length).toBe(1);
+  },
+);
 
 test('a function that throws on a sent message has its error logged', async () => {
   const world = virtualWorld();

@@ -1,4 +1,4 @@
-/** Nodes that are gone for good, or never were, and what they cost the others. */
+/** Tests how much dialling is spent on nodes that are permanently gone or were never reachable. */
 import { expect, it } from 'vitest';
 import { createSimulation, type SimulatedConfig } from '../../src/testing/index.ts';
 
@@ -26,7 +26,7 @@ function watched(count: number, config: SimulatedConfig) {
   return { sim, dialsMs };
 }
 
-it('an address that answers is dialled in time, however many do not', {
+it('an address that refuses connections is redialled on schedule, however many other addresses time out', {
   tags: 'slow',
 }, async () => {
   // Ten absent nodes with `maxDials: 1` correspond to eighty with the default limit.
@@ -34,7 +34,7 @@ it('an address that answers is dialled in time, however many do not', {
   sim.start();
   await sim.waitForConvergence();
   for (let lost = 3; lost <= 12; lost += 1) sim.kill(`n${lost}`, { power: false });
-  // The process has ended, and its machine refuses dials until the next one listens there.
+  // Only the process ends, so its host refuses connections instead of ignoring them.
   sim.kill('n2');
   await sim.advance(30_000);
   dialsMs.clear();
@@ -61,12 +61,14 @@ it('a node known only by gossip is dialled for `hearsayRetentionMs`, and no long
   dialsMs.clear();
   await sim.advance(3_600_000);
   expect(dialsMs.get('10.0.0.3')).toBeUndefined();
-  // n1 was connected to that node, which may return for a day.
+  // n1 had been connected to n2, so it keeps dialling n2 for up to a day.
   expect(dialsMs.get('10.0.0.2')?.length).toBeGreaterThan(100);
   await sim.dispose();
 });
 
-it('a node that others confirm is dialled until it can be reached', { tags: 'slow' }, async () => {
+it('an unreachable node is dialled beyond `hearsayRetentionMs` while other nodes report it as alive', {
+  tags: 'slow',
+}, async () => {
   const { sim } = watched(3, { limits: { hearsayRetentionMs: 60_000 } });
   sim.cut('n1', 'n3');
   sim.start();

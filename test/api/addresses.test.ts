@@ -6,7 +6,7 @@ import { A, B, C, type VirtualNode, virtualWorld, type World } from './virtual-n
 
 const LATER = '10.0.0.4';
 const SEEDS = ['10.0.0.2:4369'];
-/** The machine had no network when the node started. */
+/** Makes a node advertise a loopback address, as if its host had no network at the start. */
 const hidden = { advertise: (_: unknown, done: (host: string) => void) => done('127.0.0.1') };
 
 function met(...nodes: readonly VirtualNode[]): readonly number[] {
@@ -37,7 +37,9 @@ function movable(world: World, from: string, to: string) {
   return { node: world.node(from, { network }), move };
 }
 
-it('two nodes that started without a network meet through a third', { tags: 'slow' }, async () => {
+it('two nodes that advertise a loopback address still connect to each other through a common seed', {
+  tags: 'slow',
+}, async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A, hidden), world.node(B), world.node(C, hidden)];
   const events: string[] = [];
@@ -54,7 +56,7 @@ it('two nodes that started without a network meet through a third', { tags: 'slo
   expect([a, b, c].flatMap(({ warnings }) => warnings)).not.toContain('CHARTMESH_ADDRESS');
 });
 
-it('a node that is the seed of others is found at the address that they dialled', async () => {
+it('nodes form a full mesh when all of them, including the seed, advertise a loopback address', async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A, hidden), world.node(B, hidden), world.node(C, hidden)];
   await world.start(b, { host: B });
@@ -95,7 +97,7 @@ it('a node whose address changes is dialled at the new one, also by nodes that j
 });
 
 it.each([1, 2, 3, 4, 5, 6])(
-  'nodes whose addresses change at any time end as one cluster (%d)',
+  'nodes whose IP addresses change at random times end up fully connected (seed %d)',
   { tags: 'slow' },
   async (seed) => {
     const world = virtualWorld(seed, { min: 1, max: 20 });
@@ -106,7 +108,7 @@ it.each([1, 2, 3, 4, 5, 6])(
       await world.start(node, { host: [A, B, C][at] ?? A, seeds: ['10.0.0.1:4369'], ...config });
     }
     await world.advance(1_000);
-    // One machine stays, as otherwise no node would know where to find another.
+    // One host keeps its address, because otherwise no node would know where to find another.
     const stays = seed % 3;
     for (const [at, { move }] of moving.entries()) {
       if (at === stays) continue;
@@ -146,7 +148,7 @@ it('a node connects to the next owner of its former address, and each can dial t
   }
 });
 
-it('a configured address that nobody can dial is printed, with the remedy', async () => {
+it('a node whose `advertiseHost` cannot be dialled prints a warning with the remedy', async () => {
   const world = virtualWorld();
   const texts: string[] = [];
   const a = world.node(A, { warn: (message) => texts.push(message) });

@@ -28,7 +28,7 @@ async function watched(options: SimulationOptions = {}) {
 }
 
 describe('setMetadata', () => {
-  test('replaces all metadata, once for the changes of a tick', async () => {
+  test('replaces all metadata, and peers see one update for all calls of a tick', async () => {
     const { sim, n1, n2, lists } = await watched();
     for (let count = 0; count < 2_000; count += 1) n2.setMetadata({ role: `${count}`.repeat(200) });
     n2.setMetadata({ role: 'primary', note: undefined });
@@ -38,7 +38,7 @@ describe('setMetadata', () => {
     expect(lists).toEqual({ available: ['replica', 'primary'], connected: ['replica', 'primary'] });
   });
 
-  test('reaches a peer after a partition, and ends with the run', async () => {
+  test('during a partition reaches the peer afterwards, and a restart restores the configured metadata', async () => {
     const { sim, n2, lists } = await watched();
     sim.cut('n1', 'n2');
     n2.setMetadata({ role: 'primary' });
@@ -60,15 +60,15 @@ describe('setMetadata', () => {
     },
   );
 
-  test('needs a running node', () => {
+  test('throws on a node that is not running, and on a guest', () => {
     expect(() => createCluster().setMetadata({})).toThrow(ClusterNotStartedError);
     const guest = virtualWorld().node(A, { isGuest: true }).cluster;
     expect(() => guest.setMetadata({})).toThrow('leave it out for a guest');
   });
 });
 
-describe('a connected node is not available', () => {
-  test('while it is suspect', async () => {
+describe('`availableNodes$` omits a connected node', () => {
+  test('while its heartbeats are overdue', async () => {
     const { sim, lists } = await watched();
     sim.freeze('n2');
     sim.run(9_500);
@@ -78,7 +78,7 @@ describe('a connected node is not available', () => {
     expect(lists).toEqual({ available: ['replica', '', 'replica'], connected: ['replica'] });
   });
 
-  test('from its call of stop', async () => {
+  test('from the moment that it calls `stop`', async () => {
     const { sim, n2, lists } = await watched();
     void (await addWorker(sim, 'n2')).ask(3_000);
     void n2.stop();
@@ -86,7 +86,7 @@ describe('a connected node is not available', () => {
     expect(lists).toEqual({ available: ['replica', ''], connected: ['replica'] });
   });
 
-  test('from a remote drain, also for a peer that connects later', async () => {
+  test('once it has been drained by a management command, also on a peer that connects later', async () => {
     const { sim, n2, lists } = await watched();
     sim.resetLinks('n1', 'n2');
     await sim.settle(ActorsOwner.internals(n2.actors)?.actors.manager?.handOver());
@@ -97,18 +97,21 @@ describe('a connected node is not available', () => {
   test.each([
     ['one round trip', false, 10],
     ['250 ms for a frozen peer', true, 250],
-  ])('from its signal, which waits %s', async (_, isFrozen, waitMs) => {
-    const announcers = new Map();
-    const { sim, lists } = await watched({
-      ports: ({ name }) => ({
-        stopOnSignals: (_stop, announce) => {
-          announcers.set(name, announce);
-          return () => {};
-        },
-      }),
-    });
-    if (isFrozen) sim.freeze('n1');
-    expect(await timeOf(sim, announcers.get('n2')())).toBe(waitMs);
-    expect(lists.available.at(-1)).toBe(isFrozen ? 'replica' : '');
-  });
+  ])(
+    'once it has received a stop signal, and announcing that takes %s',
+    async (_, isFrozen, waitMs) => {
+      const announcers = new Map();
+      const { sim, lists } = await watched({
+        ports: ({ name }) => ({
+          stopOnSignals: (_stop, announce) => {
+            announcers.set(name, announce);
+            return () => {};
+          },
+        }),
+      });
+      if (isFrozen) sim.freeze('n1');
+      expect(await timeOf(sim, announcers.get('n2')())).toBe(waitMs);
+      expect(lists.available.at(-1)).toBe(isFrozen ? 'replica' : '');
+    },
+  );
 });

@@ -3,7 +3,7 @@ import { ClusterStartError } from '../../src/errors.ts';
 import type { Network, Resolver } from '../../src/ports.ts';
 import { LOCAL, localNode, startedNode } from './local-nodes.ts';
 
-/** A bug below the charts, whose functions must not throw. */
+/** A network that simulates a bug: the node's statecharts assume that `listen` never throws. */
 const broken: Network = {
   dial: () => () => {},
   listen: () => {
@@ -11,7 +11,7 @@ const broken: Network = {
   },
 };
 
-describe('an internal error', () => {
+describe('an internal error during `start`', () => {
   it('fails the start with the error, emits a warning, and leaves nothing hanging', async () => {
     const warnings: string[] = [];
     const cluster = localNode({ network: broken, warn: (_, code) => warnings.push(code) });

@@ -5,7 +5,10 @@ import { A, B, C, virtualPair, virtualWorld } from './virtual-nodes.ts';
 
 const B_ID = 'b@10.0.0.2:4369';
 
-/** The outcome as a value, so that nothing stays unhandled while the clock moves. */
+/**
+ * Records the outcome of a promise, so that no rejection is unhandled while the test advances the
+ * clock.
+ */
 function outcome<T>(promise: Promise<T>): { value?: T; error?: unknown } {
   const settled: { value?: T; error?: unknown } = {};
   promise.then(
@@ -143,7 +146,7 @@ describe('connect', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('refuses what is neither an id nor an address', async () => {
+  it('refuses a target that is neither a node id nor an address', async () => {
     const { a } = await virtualPair();
     await expect(a.cluster.connect('nonsense')).rejects.toThrow(InvalidNodeIdError);
     await expect(a.cluster.roundTrip('b@h:0')).rejects.toThrow(InvalidNodeIdError);
@@ -151,7 +154,7 @@ describe('connect', () => {
     expect(await a.cluster.ping('nonsense')).toBe(false);
   });
 
-  it('limits the number of pending calls', async () => {
+  it('fails with `busy` when `maxPendingCalls` calls are pending', async () => {
     const world = virtualWorld();
     const a = world.node(A);
     world.network.host(B);
@@ -194,7 +197,7 @@ describe('disconnect', () => {
 });
 
 describe('ping and roundTrip', () => {
-  it('measure a connected node by one message each way', async () => {
+  it('take one message in each direction for a connected node', async () => {
     const { world, a } = await virtualPair();
     const ping = outcome(a.cluster.ping(B_ID));
     const trip = outcome(a.cluster.roundTrip(B_ID));
@@ -204,16 +207,19 @@ describe('ping and roundTrip', () => {
     expect(trip.value).toBeLessThan(4);
   });
 
-  it.each(['10.0.0.2:4369', 'b@10.0.0.2'])('leave no connection behind with %s', async (target) => {
-    const { world, a, b } = await twoStrangers();
-    const ups: string[] = [];
-    for (const { cluster } of [a, b]) cluster.onNodeUp(({ id }) => ups.push(id));
-    const ping = outcome(a.cluster.ping(target));
-    await world.advance(2_000);
-    expect(ping).toEqual({ value: true });
-    expect([a.cluster.getNodes(), b.cluster.getNodes(), ups]).toEqual([[], [], []]);
-    expect([world.network.linkCount(A), world.network.linkCount(B)]).toEqual([0, 0]);
-  });
+  it.each(['10.0.0.2:4369', 'b@10.0.0.2'])(
+    'leave no connection behind after probing the unconnected node %s',
+    async (target) => {
+      const { world, a, b } = await twoStrangers();
+      const ups: string[] = [];
+      for (const { cluster } of [a, b]) cluster.onNodeUp(({ id }) => ups.push(id));
+      const ping = outcome(a.cluster.ping(target));
+      await world.advance(2_000);
+      expect(ping).toEqual({ value: true });
+      expect([a.cluster.getNodes(), b.cluster.getNodes(), ups]).toEqual([[], [], []]);
+      expect([world.network.linkCount(A), world.network.linkCount(B)]).toEqual([0, 0]);
+    },
+  );
 
   it('return false or reject with the reason when nobody answers', async () => {
     const { world, a } = await virtualPair();
@@ -274,8 +280,8 @@ describe('health', () => {
   });
 });
 
-describe('calls and stop', () => {
-  it('are rejected without a running node; ping is false', async () => {
+describe('calls such as `connect` and `roundTrip`', () => {
+  it('reject while the node is not running, and `ping` returns false', async () => {
     const { cluster } = virtualWorld().node(A);
     await expect(cluster.connect('10.0.0.2:4369')).rejects.toThrow(ClusterNotStartedError);
     await expect(cluster.disconnect('10.0.0.2:4369')).rejects.toThrow(ClusterNotStartedError);
@@ -283,7 +289,7 @@ describe('calls and stop', () => {
     expect(await cluster.ping('10.0.0.2:4369')).toBe(false);
   });
 
-  it('are rejected at once when the node stops', async () => {
+  it('reject immediately if the node stops while they are pending', async () => {
     const { world, a, b } = await virtualPair();
     b.clock.freeze();
     world.network.host(C);

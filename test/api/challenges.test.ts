@@ -38,9 +38,9 @@ async function pair(world: World, limits = {}) {
   return { a, b };
 }
 
-describe('a session whose node id another process claims', () => {
+describe('the session with a peer whose node id is claimed by a second process', () => {
   it.each([5, 6, 7, 8, 9, 10])(
-    'is kept when the answer waited unread during a pause (%d ms)',
+    "is kept if the peer's reply to the liveness check stayed unread while this node was frozen (from %d ms on)",
     async (pausedAtMs) => {
       const world = virtualWorld();
       const { a } = await pair(world);
@@ -56,7 +56,7 @@ describe('a session whose node id another process claims', () => {
     },
   );
 
-  it('is kept when this node itself dials the claimant', async () => {
+  it('is kept when this node dials the second process, and `connect` fails with `name_conflict`', async () => {
     const world = virtualWorld();
     const { a } = await pair(world);
     const seen = watch(a);
@@ -70,7 +70,7 @@ describe('a session whose node id another process claims', () => {
     expect(other.cluster.getConnectedNodeCount()).toBe(0);
   });
 
-  it('is kept when it cannot be challenged because too many calls are pending', async () => {
+  it('is kept when `maxPendingCalls` prevents the liveness check of the peer', async () => {
     const world = virtualWorld();
     const { a, b } = await pair(world, { maxPendingCalls: 1 });
     const seen = watch(a);
@@ -85,7 +85,7 @@ describe('a session whose node id another process claims', () => {
     expect(await asking).toBe(true);
   });
 
-  it('is not replaced if this node stops while it waits for the reply to the challenge', async () => {
+  it('is not replaced if this node stops during the liveness check of the peer', async () => {
     const world = virtualWorld();
     const { a } = await pair(world);
     // A peer that does not receive the goodbye keeps the node in `stopping`.

@@ -13,14 +13,17 @@ async function freshCopy() {
   return Cluster;
 }
 
-/** Start fails because of its options, so the test needs no port. The copy counts all the same. */
+/**
+ * Calls `start` without options, so that it fails and the test needs no port. The copy still counts
+ * as used.
+ */
 function tryToStart(cluster: Awaited<ReturnType<typeof freshCopy>>): Promise<unknown> {
   const started: Promise<void> = Reflect.apply(cluster.start, cluster, [undefined]);
   return started.catch(({ code }) => code);
 }
 
 describe('two copies of the package in one process', () => {
-  it('are warned about once both are used', async () => {
+  it('cause the warning CHARTMESH_SECOND_COPY once `start` has been called on both', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue(undefined);
     const [one, two] = [await freshCopy(), await freshCopy()];
     expect(one).not.toBe(two);

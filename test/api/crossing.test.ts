@@ -13,7 +13,7 @@ const B_ID = 'b@10.0.0.2:4369';
 const clusterSecret = 'a-secret-of-16-bytes';
 
 it.each([1, 2, 3, 4, 5])(
-  'lets two nodes connect to each other at the same moment (world %d)',
+  'when two nodes call `connect` on each other at the same moment, both calls succeed (seed %d)',
   async (seed) => {
     const world = virtualWorld(seed);
     const a = world.node(A);
@@ -34,7 +34,7 @@ it.each([1, 2, 3, 4, 5])(
   },
 );
 
-it('connects two nodes at once that join the same seed at the same moment', async () => {
+it('two nodes that join the same seed at the same moment connect to each other without waiting for a heartbeat', async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A), world.node(B), world.node(C)];
   await world.start(a, { host: A });
@@ -75,7 +75,7 @@ function claimant(world: World): void {
     .listen({ host: C, port: 4369 }, { listening: () => {}, failed: () => {}, link: open });
 }
 
-it('keeps a joining node waiting for about a second when another process claims its id', async () => {
+it('a stalled handshake with a process that claims the id of a joining node delays that node by at most about a second', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   claimant(world);

@@ -12,7 +12,7 @@ function unreachables({ cluster }: VirtualNode): ClusterEvent[] {
   return told;
 }
 
-it('reports on both nodes within five seconds that the address of a newcomer times out', async () => {
+it('if dialling the advertised address of a joining node times out, both nodes emit `address.unreachable` once, within five seconds', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -33,7 +33,7 @@ it('reports on both nodes within five seconds that the address of a newcomer tim
   expect([ofA, ofB]).toEqual([[told], [told]]);
 });
 
-it('reports a newcomer that restarted before its address was checked', async () => {
+it('`address.unreachable` is also emitted for a joining node that restarted before its advertised address was checked', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -49,7 +49,7 @@ it('reports a newcomer that restarted before its address was checked', async () 
   expect(ofB).toMatchObject([{ nodeId: 'a@10.1.0.1:4369' }]);
 });
 
-it('accepts a host name if one of its two addresses answers', async () => {
+it('an advertised host name is not reported as unreachable if one of its two addresses answers', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -62,7 +62,7 @@ it('accepts a host name if one of its two addresses answers', async () => {
   expect(told).toEqual([[], []]);
 });
 
-it('waits while handshakes are slow, since a busy machine proves nothing about an address', async () => {
+it('`address.unreachable` is delayed after a slow handshake, because a timeout on a busy host proves nothing about an address', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -83,7 +83,7 @@ it('waits while handshakes are slow, since a busy machine proves nothing about a
   expect(ofB).toMatchObject([{ nodeId: 'a@10.1.0.1:4369' }]);
 });
 
-it('reports no address while the peer is too busy to answer at all', async () => {
+it('no `address.unreachable` is emitted when the check fails because the peer is frozen', async () => {
   const world = virtualWorld();
   const config = { heartbeatIntervalMs: 20_000 };
   const [a, b] = [world.node(A), world.node(B)];
@@ -98,7 +98,7 @@ it('reports no address while the peer is too busy to answer at all', async () =>
   expect(told).toEqual([[], []]);
 });
 
-it('reports no address while neither process gets to run', async () => {
+it('no `address.unreachable` is emitted while both processes are starved of CPU time', async () => {
   const world = virtualWorld();
   const config = { heartbeatIntervalMs: 20_000 };
   const [a, b] = [world.node(A), world.node(B)];

@@ -3,7 +3,7 @@ import { A, B, PACE, virtualWorld, type World } from './virtual-nodes.ts';
 
 const B_ID = 'b@10.0.0.2:4369';
 
-/** Far more than may be dialled at once; nothing answers there. */
+/** Returns far more seeds than a node may dial concurrently. None of them answers. */
 function deadSeeds(world: World): string[] {
   return Array.from({ length: 60 }, (_, index) => {
     const address = `10.1.0.${index + 1}`;
@@ -13,7 +13,7 @@ function deadSeeds(world: World): string[] {
   });
 }
 
-it('lets connect and ping through while many dead seeds are dialled', {
+it('`connect` and `ping` are not delayed while many dead seeds are being dialled', {
   tags: 'slow',
 }, async () => {
   const world = virtualWorld();
@@ -30,7 +30,7 @@ it('lets connect and ping through while many dead seeds are dialled', {
   expect(await pinging).toBe(true);
 });
 
-it('joins at once through the one live seed among many dead ones', async () => {
+it('a node joins immediately through its one live seed among sixty dead ones', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(b, { host: B });
@@ -45,7 +45,7 @@ it('joins at once through the one live seed among many dead ones', async () => {
   expect(b.cluster.getConnectedNodes().map(({ id }) => id)).toEqual(['a@10.0.0.1:4369']);
 });
 
-it('finds the next node at a seed after one that died before its greeting', async () => {
+it('after a node at a seed address has died before its greeting, the next node at that address is still found', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   const patient = { heartbeatMissThreshold: 15 };
@@ -79,7 +79,7 @@ it('finds the next node at a seed after one that died before its greeting', asyn
   expect(a.cluster.getConnectedNodes().map(({ id }) => id)).toEqual(['newcomer@10.0.0.2:4369']);
 });
 
-it('stops for good when stop() follows start() inside a status callback', async () => {
+it('a node stays stopped when a status callback calls `start()` and then `stop()`', async () => {
   const world = virtualWorld();
   const a = world.node(A);
   await world.start(a, { host: A });

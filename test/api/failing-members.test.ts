@@ -20,16 +20,19 @@ async function withSuspects(...names: string[]) {
   return { sim, workers, owners, askKeys };
 }
 
-describe('a group with a member on a suspect node', () => {
-  it.each(['roundRobin', 'leastPending'] as const)('spreads %s over the others', async (by) => {
-    const { sim, workers } = await withSuspects('n3');
-    const replies = await sim.settle(
-      Promise.all([0, 0, 0, 0, 0, 0].map((ms) => workers.ask(ms, { by }))),
-    );
-    expect(replies.sort()).toEqual(['n2', 'n2', 'n2', 'n4', 'n4', 'n4']);
-  });
+describe('a group with a member on a node whose heartbeats are overdue', () => {
+  it.each(['roundRobin', 'leastPending'] as const)(
+    'spreads asks with `by: %s` over the other members',
+    async (by) => {
+      const { sim, workers } = await withSuspects('n3');
+      const replies = await sim.settle(
+        Promise.all([0, 0, 0, 0, 0, 0].map((ms) => workers.ask(ms, { by }))),
+      );
+      expect(replies.sort()).toEqual(['n2', 'n2', 'n2', 'n4', 'n4', 'n4']);
+    },
+  );
 
-  it('keeps the keys of that member with it', async () => {
+  it('keeps routing the keys of that member to it, so that those asks time out', async () => {
     const { owners, askKeys } = await withSuspects('n3');
     expect(owners).toContain('n3');
     expect(await askKeys()).toEqual(
@@ -38,7 +41,7 @@ describe('a group with a member on a suspect node', () => {
   });
 
   it.each(['roundRobin', 'leastPending'] as const)(
-    'asks it by %s if all are suspect',
+    'still asks such a member with `by: %s` if the nodes of all members are overdue',
     async (by) => {
       const { sim, workers } = await withSuspects('n2', 'n3', 'n4');
       const asked = outcomeOf(workers.ask(0, { by, timeoutMs: 50 }));
@@ -51,18 +54,21 @@ describe('a node that restarts every two seconds', () => {
   it.each([
     ['stop', []],
     ['kill', [1_000, 2_000, 4_000, 8_000]],
-  ] as const)('after a %s has its nodeUp delayed by %j', async (end, expected) => {
-    const { sim } = await services({ nodes: 2 });
-    const holds: number[] = [];
-    sim.node('n1').cluster.events$.subscribe((event) => {
-      if (event.type === 'node.held') holds.push(event.holdMs);
-    });
-    for (let restarts = 0; restarts < 6; restarts += 1) {
-      sim[end]('n2');
-      await sim.advance(500);
-      sim.start('n2');
-      await sim.advance(1_500);
-    }
-    expect(holds).toEqual(expected);
-  });
+  ] as const)(
+    'after a %s each time has its `nodeUp` events delayed by %j ms',
+    async (end, expected) => {
+      const { sim } = await services({ nodes: 2 });
+      const holds: number[] = [];
+      sim.node('n1').cluster.events$.subscribe((event) => {
+        if (event.type === 'node.held') holds.push(event.holdMs);
+      });
+      for (let restarts = 0; restarts < 6; restarts += 1) {
+        sim[end]('n2');
+        await sim.advance(500);
+        sim.start('n2');
+        await sim.advance(1_500);
+      }
+      expect(holds).toEqual(expected);
+    },
+  );
 });

@@ -4,28 +4,31 @@ import { A, B, C, virtualWorld } from './virtual-nodes.ts';
 
 const A_ID = 'a@10.0.0.1:4369';
 
-describe('a node that another one cannot reach', () => {
+describe('a joining node that another node cannot reach', () => {
   // The node with the smaller id opens the exchange, which must help either node.
   it.each([
     { behind: A, hub: B, newcomer: C },
     { behind: C, hub: A, newcomer: B },
-  ])('is known at $behind within two heartbeats, through $hub', async (roles) => {
-    const world = virtualWorld();
-    const [behind, hub, newcomer] = [roles.behind, roles.hub, roles.newcomer].map((host) =>
-      Object.assign(world.node(host), { host }),
-    );
-    if (!behind || !hub || !newcomer) throw new Error('there are three');
-    await world.start(hub, { host: hub.host });
-    const seeds = [hub.cluster.getLocalNodeId()];
-    await world.start(behind, { host: behind.host, seeds });
-    await world.advance(50);
-    world.network.cut(behind.host, newcomer.host);
-    await world.start(newcomer, { host: newcomer.host, seeds });
-    await world.advance(2_500);
-    const id = newcomer.cluster.getLocalNodeId();
-    expect(behind.cluster.getNodeIds()).toContain(id);
-    expect(behind.cluster.isNodeConnected(id)).toBe(false);
-  });
+  ])(
+    'becomes known to that node ($behind) within two heartbeats, through gossip from $hub',
+    async (roles) => {
+      const world = virtualWorld();
+      const [behind, hub, newcomer] = [roles.behind, roles.hub, roles.newcomer].map((host) =>
+        Object.assign(world.node(host), { host }),
+      );
+      if (!behind || !hub || !newcomer) throw new Error('there are three');
+      await world.start(hub, { host: hub.host });
+      const seeds = [hub.cluster.getLocalNodeId()];
+      await world.start(behind, { host: behind.host, seeds });
+      await world.advance(50);
+      world.network.cut(behind.host, newcomer.host);
+      await world.start(newcomer, { host: newcomer.host, seeds });
+      await world.advance(2_500);
+      const id = newcomer.cluster.getLocalNodeId();
+      expect(behind.cluster.getNodeIds()).toContain(id);
+      expect(behind.cluster.isNodeConnected(id)).toBe(false);
+    },
+  );
 });
 
 describe('a cluster of sixteen nodes', () => {
@@ -63,7 +66,8 @@ describe('a cluster of sixteen nodes', () => {
   }, async () => {
     const { world } = await crowd();
     await world.advance(2_000);
-    // The smallest of all ids: the node would have to open each exchange.
+    // The newcomer has the smallest id, so it is the side that would open each exchange of node
+    // lists.
     const counters = createCounters();
     const newcomer = world.node(A, { counters });
     await world.start(newcomer, { host: A, nodeName: 'a', seeds: ['10.0.1.10:4369'] });
@@ -72,7 +76,7 @@ describe('a cluster of sixteen nodes', () => {
     expect(counters.get('bytes.out')).toBeLessThan(10_000);
   });
 
-  it('updates a node that was cut off within two heartbeats', {
+  it('brings the node list of a partitioned node up to date soon after one of its links is restored', {
     tags: 'slow',
   }, async () => {
     const { world, hub, others } = await crowd();
@@ -91,8 +95,8 @@ describe('a cluster of sixteen nodes', () => {
   });
 });
 
-describe('nodes that agree', () => {
-  it('send one small record per heartbeat and peer, and no lists', async () => {
+describe('nodes whose membership views are equal', () => {
+  it('send each peer one small record per heartbeat, and no node lists', async () => {
     const world = virtualWorld();
     const counters = createCounters();
     const a = world.node(A, { counters });

@@ -1,4 +1,7 @@
-/** A guest dials a node only when it has a message for it, so its dial may cross a stop. */
+/**
+ * A guest dials a node only when it has a message for it, so the node may be stopping just as the
+ * guest dials it.
+ */
 import { describe, expect, it } from 'vitest';
 import type { MemberChoice } from '../../src/api/group.ts';
 import { joinAsGuest } from '../../src/api/guest.ts';
@@ -44,7 +47,7 @@ async function guestOfGroup() {
 
 describe('the ask of a guest to a group', () => {
   it.each([-7, -6, -5, -4, -3, 0, 1])(
-    'is answered once if it is made %i ms after the stop of an unlinked member',
+    'is handled exactly once if it is made %i ms after `stop` on the node of a member, to which the guest is not connected',
     { tags: 'slow' },
     async (afterMs) => {
       const { world, settled, b, askAll, handled } = await guestOfGroup();
@@ -59,7 +62,9 @@ describe('the ask of a guest to a group', () => {
     },
   );
 
-  it('keeps a key with a member that only the guest cannot reach', { tags: 'slow' }, async () => {
+  it('by key fails with `node_down`, and is not rerouted, if only the guest cannot reach the member for that key', {
+    tags: 'slow',
+  }, async () => {
     const { world, settled, askAll } = await guestOfGroup();
     world.network.cut(G, B);
     const outcomes = await settled(askAll([...'abcdefgh'].map((key) => ({ key }))));

@@ -14,7 +14,7 @@ const STEPS = 40;
 const runs = Array.from({ length: inGate(40, 2) }, (_, at) => at + 1);
 
 test.each(runs)(
-  'after storm %i guests know all names, and reach them',
+  'after random starts, stops, freezes and registrations (seed %i), guests know all actor names and can ask each actor',
   { tags: 'slow' },
   async (seed) => {
     const random = seededRandom(seed);

@@ -1,4 +1,7 @@
-/** Guests on a virtual clock. Every hop takes a millisecond, and T is three seconds. */
+/**
+ * Guests on a virtual clock. Every hop takes a millisecond, and the heartbeat timeout is three
+ * seconds.
+ */
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { LocalCluster } from '../../src/api/cluster.ts';
@@ -62,7 +65,9 @@ const known = (of: LocalCluster) => of.getNodeIds().map((id) => id.split('@')[0]
 const names = (of: LocalCluster) => of.getConnectedNodes().map(({ id }) => id.split('@')[0]);
 
 describe('a guest', () => {
-  it('knows all nodes over one link, and is not a node itself', { tags: 'slow' }, async () => {
+  it('learns of all nodes over a single connection, and is not listed as a node itself', {
+    tags: 'slow',
+  }, async () => {
     const { world, clusters, events, settled, visit } = await cluster([A, B, C]);
     const guest = await visit();
     expect(known(guest)).toEqual(['a', 'b', 'c']);
@@ -89,7 +94,7 @@ describe('a guest', () => {
     expect(told?.map(({ type }) => type)).toEqual([...opened, 'session.closed', 'guest.left']);
   });
 
-  it('has a link to another node while it uses it, and for a minute more', {
+  it('connects to a further node on demand, and closes that connection after about a minute without use', {
     tags: 'slow',
   }, async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
@@ -145,7 +150,7 @@ describe('a guest', () => {
     expect(await settled(guest.actors.whereis('echo')?.ask(2))).toBe(2);
   });
 
-  it('is reached by all nodes while it has actors', { tags: 'slow' }, async () => {
+  it('stays connected to all nodes while it runs actors of its own', { tags: 'slow' }, async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
     const guest = await visit();
     const links = () => clusters.map((node) => node.getGuests().length);
@@ -160,7 +165,9 @@ describe('a guest', () => {
     expect(links()).toEqual([1, 0, 0]);
   });
 
-  it('starts actors soon when it cannot reach some nodes', { tags: 'slow' }, async () => {
+  it('spawns actors without long waits while some nodes are unreachable', {
+    tags: 'slow',
+  }, async () => {
     const { world, network, clusters, settled, visit } = await cluster([A, B, C], {
       guestsMayManage: true,
     });
@@ -185,7 +192,7 @@ describe('a guest', () => {
     expect(names(guest)).toEqual(['a', 'b', 'c']);
   });
 
-  it('starts actors on any node that it can reach', { tags: 'slow' }, async () => {
+  it('spawns with `on: any` on the only node that it can reach', { tags: 'slow' }, async () => {
     const { network, clusters, settled, visitor, join } = await cluster([A, B, C], {
       guestsMayManage: true,
     });
@@ -200,7 +207,9 @@ describe('a guest', () => {
     }
   });
 
-  it('gives up soon on any node when it can reach none', { tags: 'slow' }, async () => {
+  it('fails a spawn with `on: any` within about two seconds when no node is reachable', {
+    tags: 'slow',
+  }, async () => {
     const hosts = [A, B, C, '10.0.0.4', '10.0.0.5'];
     const { world, network, settled, visit } = await cluster(hosts);
     const guest = await visit();
@@ -238,7 +247,7 @@ describe('a guest', () => {
     expect(new Set(names(guest))).toEqual(new Set(['a', nodeId.split('@')[0]]));
   });
 
-  it('uses names, groups, monitors and states, and is called back', async () => {
+  it('can use names, groups and monitors, and receives messages that nodes send to its own actors', async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
     const [, b, c] = clusters;
     const double = (number: number) => 2 * number;
@@ -264,7 +273,7 @@ describe('a guest', () => {
     const back = await settled(guest.actors.spawn('ear'));
     const caller = await settled(b.actors.spawn('caller'));
     await settled(b.actors.register('caller', caller));
-    // From b to the guest over a.
+    // The new name travels from b to the guest by way of a.
     await world.advance(2);
     await settled(guest.actors.whereis('caller')?.ask({ back, text: 'hello' }));
     await settled(back.ask('and more'));
@@ -308,7 +317,7 @@ describe('a guest', () => {
     ['serves entities', 0],
     ['serves none', 1],
   ])(
-    'finds new owners of entities soon when its first node %s',
+    "soon finds the new owners of a frozen node's entities, when the node that it first connected to %s",
     { tags: 'slow' },
     async (_, others) => {
       const slow = { heartbeatIntervalMs: 5_000, heartbeatMissThreshold: 3 };
@@ -352,7 +361,7 @@ describe('a guest', () => {
     expect(await inThreeSeconds()).toBe(9);
   });
 
-  it('changes nothing without `guestsMayManage`, and cannot name its own actors', async () => {
+  it('can spawn, register and stop actors on nodes only with `guestsMayManage`, and can never register its own actors', async () => {
     for (const guestsMayManage of [false, true]) {
       const { clusters, settled, visit } = await cluster([A, B], { guestsMayManage });
       const [a] = clusters;
@@ -407,7 +416,7 @@ describe('a guest', () => {
 
   it.each([
     ['has died', 1_000],
-    // The silence limit, and a dial.
+    // The heartbeat timeout, plus the time for one dial.
     ['stands still', 3_200],
   ])(
     'gets its updates from another node soon when its only seed %s',
@@ -452,7 +461,7 @@ describe('a guest', () => {
     expect(world.clock.now() - before).toBeLessThan(3 * 1_100);
   });
 
-  it('does not delay a shard subscription while it is paused', async () => {
+  it("that is frozen does not delay a node's `subscribeShard`", async () => {
     const { world, clusters, settled, visitor, join } = await cluster([A, B]);
     const [a] = clusters;
     if (!a) throw new Error('it was started');
@@ -491,7 +500,7 @@ describe('a guest', () => {
     expect(names(guest)).toEqual([]);
   });
 
-  it('stays connected if it gets the new secret, and is disconnected otherwise', {
+  it('stays connected during a secret rotation if it gets the new secret, and is disconnected otherwise', {
     tags: 'slow',
   }, async () => {
     const [old, fresh] = ['an old secret of the cluster', 'a new secret of the cluster'];

@@ -7,7 +7,9 @@ import { A, B, C, virtualWorld } from './virtual-nodes.ts';
 const A_ID = 'a@10.0.0.1:4369';
 const B_ID = 'b@10.0.0.2:4369';
 
-it('a disconnect ends when the node that called it restarts', { tags: 'slow' }, async () => {
+it('after `disconnect`, the peer reconnects only once the node that called it has restarted', {
+  tags: 'slow',
+}, async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(a, { host: A });
@@ -17,13 +19,14 @@ it('a disconnect ends when the node that called it restarts', { tags: 'slow' }, 
   await world.advance(20_000);
   expect(b.cluster.getConnectedNodeCount()).toBe(0);
   world.network.crash(A);
-  // A new run has other random numbers. Without a seed, the node does not find its way back.
+  // A new run has other random numbers. The restarted node has no seeds, so only b can reconnect
+  // the two.
   await world.start(world.node(A, { random: seededRandom(99) }), { host: A });
   await world.advance(15_000);
   expect(b.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([A_ID]);
 });
 
-it('a disconnect is not reported as a seed outage, and does not hide one', {
+it('`disconnect` from a seed emits no `seed.unreachable`, but a later crash of that seed does', {
   tags: 'slow',
 }, async () => {
   const world = virtualWorld();

@@ -29,7 +29,7 @@ async function ask(url: string): Promise<readonly [status: number, body: unknown
 const READY = { isReady: true, reason: null, detail: null };
 const STOPPED = { isReady: false, reason: 'stopped', detail: 'the node does not run' };
 
-test('/livez and /readyz answer beside the paths of a service', async () => {
+test('`healthHandler` answers /livez and /readyz, and passes other paths to the next handler', async () => {
   const { cluster } = new LocalNode({ nodeName: 'a' });
   onTestFinished(() => cluster.stop());
   const health = healthHandler(cluster);
@@ -59,7 +59,7 @@ test('the handler refuses a value that is not a cluster', () => {
   expect(() => healthHandler(nothing as LocalCluster)).toThrow('needs Cluster, or the result of');
 });
 
-test('only a node that can never run again is not alive', async () => {
+test('/livez answers 503 when the node has failed permanently', async () => {
   const { cluster } = await LocalNode.start({ nodeName: 'a' });
   const address = await addressOf(createServer(healthHandler(cluster)));
   cluster.actor.stop();
@@ -71,7 +71,7 @@ test('only a node that can never run again is not alive', async () => {
   expect(await ask(`${address}/readyz`)).toEqual([503, { isReady: false, ...cause }]);
 });
 
-test('a node is not ready while others refuse it, and is ready when it may be the first', {
+test('a node is not ready while its seed refuses its secret, and is ready once the seed is down, because it may be the first node', {
   tags: 'slow',
 }, async () => {
   const clusterSecret = 'the secret of the other nodes';

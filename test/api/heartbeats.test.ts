@@ -4,10 +4,11 @@ import { A, B, C, virtualWorld } from './virtual-nodes.ts';
 
 const SEEDS = ['a@10.0.0.1:4369'];
 
-it('sends one heartbeat per interval and peer, in step with other nodes of its machine', async () => {
+it('a node sends each peer one heartbeat per interval, at the same moments as other nodes on its host', async () => {
   const world = virtualWorld();
   const counters = createCounters();
-  // The first two nodes share a machine, and so the time since its start. The third does not.
+  // The first two nodes have the same monotonic clock, as processes on one host do. The third does
+  // not.
   const [a, b] = [world.node(A, { counters }), world.node(B)];
   await world.start(a, { host: A });
   await world.advance(370);

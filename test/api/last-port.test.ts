@@ -15,7 +15,7 @@ test('three nodes that start at once with the same options form a cluster', asyn
     .toEqual([2, 2, 2]);
 });
 
-test('a node fails to start if its range is taken, or its only port', async () => {
+test('`start` fails with `port_in_use` if every port from `port` to `lastPort` is taken', async () => {
   const port = await freePort();
   await LocalNode.start({ nodeName: 'web', port });
   for (const lastPort of [port, undefined]) {
@@ -25,7 +25,7 @@ test('a node fails to start if its range is taken, or its only port', async () =
   }
 });
 
-test('a range may have 256 ports, and replaces that of a node with a store', () => {
+test('`lastPort` allows a range of 256 ports, and overrides the default range of a node with a store', () => {
   expect(
     parseConfig({ nodeName: 'a', port: 4000, lastPort: 4255, seeds: '127.0.0.1:4000' }).lastPort,
   ).toBe(4255);
@@ -38,7 +38,7 @@ test.each([
   [{ port: 65_535, lastPort: 65_536 }, 'lastPort must be an integer from 1 to 65535, got 65536'],
   [{ lastPort: 4001 }, 'lastPort needs seeds or a store'],
   [{ lastPort: 4001, advertisePort: 80 }, 'lastPort cannot be combined with advertisePort'],
-])('%j is refused', (options, reason) => {
+])('the invalid port range options %j are refused', (options, reason) => {
   const parse = () => parseConfig({ nodeName: 'a', port: 4000, ...options });
   expect(parse).toThrow(InvalidClusterConfigError);
   expect(parse).toThrow(reason);

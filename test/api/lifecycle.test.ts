@@ -24,7 +24,7 @@ async function foreignListener(): Promise<number> {
 }
 
 describe('start', () => {
-  it('goes through starting to running', async () => {
+  it('changes the status to `starting` and then to `running`', async () => {
     const cluster = localNode();
     const statuses = statusesOf(cluster);
     expect(cluster.getStatus()).toBe('stopped');
@@ -75,7 +75,7 @@ describe('start', () => {
     expect(cluster.getStatus()).toBe('running');
   });
 
-  it('names a taken port each time, and works on another one', async () => {
+  it('fails with `port_in_use` each time that the port is taken, and then succeeds on a free port', async () => {
     const port = await foreignListener();
     const cluster = localNode();
     const statuses = statusesOf(cluster);
@@ -96,7 +96,7 @@ describe('start', () => {
     expect(statuses).toEqual(['starting', 'stopped', 'starting', 'stopped', 'starting', 'running']);
   });
 
-  it('distinguishes an address of another machine from a taken port', async () => {
+  it('fails with `address_unavailable` if `host` is not an address of this computer', async () => {
     const started = localNode({ warn: () => {} }).start({
       nodeName: 'a',
       host: '192.0.2.1',
@@ -108,7 +108,7 @@ describe('start', () => {
     });
   });
 
-  it('fails when no usable address is found to advertise, and works with another', async () => {
+  it('fails when no usable address is found to advertise, and succeeds once there is one', async () => {
     let host = 'fe80::1%eth0';
     const cluster = localNode({ advertise: (_config, done) => done(host) });
     await expect(cluster.start({ nodeName: 'a', ...LOCAL })).rejects.toMatchObject({
@@ -121,18 +121,21 @@ describe('start', () => {
     expect(cluster.getStatus()).toBe('running');
   });
 
-  it.each(['127.0.0.1', '0.0.0.0'])('on %s resolves under fake timers', async (host) => {
-    vi.useFakeTimers();
-    onTestFinished(() => {
-      vi.useRealTimers();
-    });
-    const cluster = localNode({ warn: () => {} });
-    await cluster.start({ nodeName: 'a', ...LOCAL, host });
-    expect(cluster.getStatus()).toBe('running');
-    expect(cluster.getLocalNodeId()).not.toContain('0.0.0.0');
-    await cluster.stop();
-    expect(cluster.getStatus()).toBe('stopped');
-  });
+  it.each(['127.0.0.1', '0.0.0.0'])(
+    'with `host: %s` resolves even under fake timers',
+    async (host) => {
+      vi.useFakeTimers();
+      onTestFinished(() => {
+        vi.useRealTimers();
+      });
+      const cluster = localNode({ warn: () => {} });
+      await cluster.start({ nodeName: 'a', ...LOCAL, host });
+      expect(cluster.getStatus()).toBe('running');
+      expect(cluster.getLocalNodeId()).not.toContain('0.0.0.0');
+      await cluster.stop();
+      expect(cluster.getStatus()).toBe('stopped');
+    },
+  );
 
   it('succeeds although no seed answers', async () => {
     const cluster = await startedNode('a', { seeds: ['b@127.0.0.1:1'], joinTimeoutMs: 1_000 });
@@ -140,7 +143,7 @@ describe('start', () => {
     expect(cluster.getNodes()).toEqual([]);
   });
 
-  it('may be called by the callback that is notified of the stop, but only once', async () => {
+  it('succeeds from a status callback for `stopped`, and a second call from there is rejected', async () => {
     const cluster = await startedNode('a');
     const starts: Promise<void>[] = [];
     const again = () => starts.push(cluster.start({ nodeName: 'again', ...LOCAL }));
@@ -168,7 +171,7 @@ describe('stop', () => {
     expect(statuses).toEqual(['starting', 'running', 'stopping', 'stopped']);
   });
 
-  it('during start rejects the start, resolves itself and ends stopped', async () => {
+  it('during `start` makes `start` reject, and leaves the node stopped and able to start again', async () => {
     const cluster = localNode();
     const statuses = statusesOf(cluster);
     const started = cluster.start({ nodeName: 'a', ...LOCAL }).catch((error) => error);
@@ -181,7 +184,7 @@ describe('stop', () => {
     expect(cluster.getStatus()).toBe('running');
   });
 
-  it('during start works from a subscriber of a warning', async () => {
+  it('also aborts `start` when it is called by a subscriber of a start-up warning', async () => {
     const cluster = localNode();
     let stopped: Promise<void> | undefined;
     cluster.events$.subscribe(({ type }) => {
@@ -194,7 +197,7 @@ describe('stop', () => {
     expect([stopped !== undefined, cluster.getStatus()]).toEqual([true, 'stopped']);
   });
 
-  it('during start works while a seed is being tried', async () => {
+  it('also aborts `start` while a seed is being dialled', async () => {
     const silent = await foreignListener();
     const cluster = localNode();
     const started = cluster
@@ -209,7 +212,7 @@ describe('stop', () => {
     expect(await started).toMatchObject({ reason: 'stopped' });
   });
 
-  it('may be called by the callback that is notified of the start', async () => {
+  it('may be called from a status callback for `running`', async () => {
     const cluster = localNode();
     const statuses = statusesOf(cluster);
     let stopped = Promise.resolve();

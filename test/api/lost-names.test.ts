@@ -25,21 +25,21 @@ async function conflict(names: string[], { isSubscribed = false } = {}) {
   return { warnings, lost };
 }
 
-test('a node warns when its actor loses a name', async () => {
+test('a node warns when its actor loses a registered name to an older registration after a partition', async () => {
   const { warnings } = await conflict(['dispatcher']);
   expect(warnings).toEqual([
     expect.stringMatching(/^the actor n2@\S+ has lost the name "dispatcher" to n1@/),
   ]);
 });
 
-test('a subscriber of nameLost$ replaces the warning', async () => {
+test('a node does not warn about a lost name if `nameLost$` has a subscriber', async () => {
   expect(await conflict(['dispatcher'], { isSubscribed: true })).toEqual({
     warnings: [],
     lost: ['dispatcher'],
   });
 });
 
-test('the warnings about many lost names are limited', async () => {
+test('a node that loses twenty names warns only eight times', async () => {
   const { warnings } = await conflict(Array.from({ length: 20 }, (_, index) => `room-${index}`));
   expect(warnings).toHaveLength(8);
 });

@@ -35,11 +35,11 @@ it.each([
     { seeds: ['10.0.0.1:4369'], clusterSecret: `${SECRET}\n` },
     /The secret of this node ends with white space/,
   ],
-])('%s at a seed is printed once, with the cause', async (_, config, text) => {
+])('a misconfigured seed (%s) causes one warning that names the cause', async (_, config, text) => {
   expect(await printedBy(config)).toEqual([expect.stringMatching(text)]);
 });
 
-it('a secret with a line break at the seed is mentioned, too', async () => {
+it("the warning about differing secrets mentions trailing white space, even if it is the seed's secret that has it", async () => {
   const ofSeed = { clusterSecret: `${SECRET}\n` };
   expect(await printedBy({ seeds: ['10.0.0.1:4369'] }, ofSeed)).toEqual([
     expect.stringMatching(/White space at the end of a secret counts/),
@@ -49,7 +49,7 @@ it('a secret with a line break at the seed is mentioned, too', async () => {
 it.each([
   ['a seed that never answers is printed after a minute, once', ['10.0.0.9:4369'], 1],
   ['a node whose only seed is itself prints nothing', ['10.0.0.2:4369'], 0],
-])('%s', { tags: 'slow' }, async (_, seeds, count) => {
+])('warnings about staying alone: %s', { tags: 'slow' }, async (_, seeds, count) => {
   const world = virtualWorld();
   const printed: string[] = [];
   const b = world.node(B, { warn: (message) => printed.push(message) });
@@ -61,7 +61,7 @@ it.each([
   expect(printed).toEqual(new Array(count).fill(expect.stringMatching(text)));
 });
 
-it('a seed that ends each connection is printed after a minute, once', {
+it('a seed that closes each connection causes exactly one warning', {
   tags: 'slow',
 }, async () => {
   const world = virtualWorld();
@@ -76,7 +76,7 @@ it('a seed that ends each connection is printed after a minute, once', {
   ]);
 });
 
-it('a node that has met another one prints nothing when it is alone later', async () => {
+it('a node that has been connected once prints no warning about its seeds when it is alone later', async () => {
   const world = virtualWorld();
   const printed: string[] = [];
   const a = world.node(A);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LOCAL, localNode, startedNode } from './local-nodes.ts';
 
-describe('arguments that the types would reject', () => {
+describe('when a JavaScript caller passes a wrongly typed argument to the cluster', () => {
   it.each([undefined, null, 5])(
     'a target of %s is refused as an invalid node id',
     async (target) => {
@@ -26,7 +26,7 @@ describe('arguments that the types would reject', () => {
     await expect(cluster.health(options)).rejects.toMatchObject(refused);
   });
 
-  it('the info of a node in place of its id is refused', async () => {
+  it('a `NodeInfo` object in place of a node id is refused', async () => {
     const cluster = await startedNode('a');
     for (const name of ['getNode', 'isNodeConnected', 'node$'] as const) {
       const call = () => Reflect.apply(cluster[name], cluster, [cluster.getLocalNodeInfo()]);
@@ -44,7 +44,7 @@ describe('arguments that the types would reject', () => {
       const refused = (path: string) => ({ code: 'INVALID_ARGUMENT', path });
       await expect(call({ timeout: 100 })).rejects.toMatchObject(refused('timeout'));
       await expect(call(100)).rejects.toMatchObject(refused(''));
-      // The controller in place of its signal.
+      // A common mistake: the controller is passed instead of its signal.
       const signal = new AbortController();
       await expect(call({ signal })).rejects.toMatchObject(refused('signal'));
     },
@@ -70,8 +70,8 @@ describe("the cluster's own actor, if it is stopped directly,", () => {
   });
 });
 
-describe('a secret that is changed to a weak one', () => {
-  it('is warned about as at the start', async () => {
+describe('a weak secret that is passed to `setSecrets`', () => {
+  it('causes the warning CHARTMESH_WEAK_SECRET, as it does in `start`', async () => {
     const warnings: string[] = [];
     const clusterSecret = 'long enough for anybody to like';
     const ports = { warn: (_: string, code: string) => warnings.push(code) };

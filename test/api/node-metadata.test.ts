@@ -7,7 +7,7 @@ import { A, B, C, virtualWorld } from './virtual-nodes.ts';
 
 const seeds = ['a@10.0.0.1:4369'];
 
-test('every node has the name and the metadata of a peer at its nodeUp', async () => {
+test('`onNodeUp` receives the name and the metadata of the peer, and later heartbeats do not erase them', async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A), world.node(B), world.node(C)];
   const seen: unknown[] = [];
@@ -29,7 +29,7 @@ test('every node has the name and the metadata of a peer at its nodeUp', async (
   expect([metadata, Object.isFrozen(metadata)]).toEqual([{ role: 'pricing' }, true]);
 });
 
-test('the next run of a node replaces the metadata', async () => {
+test('when a node restarts with other metadata, its peers see only the new metadata', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   const seen: unknown[] = [];
@@ -44,7 +44,7 @@ test('the next run of a node replaces the metadata', async () => {
   expect(seen).toEqual([{ version: '1' }, { version: '2' }, {}]);
 });
 
-test('a run that is known only by gossip does not get the metadata of the run before', async () => {
+test('a restarted node that is known only by gossip is not shown with the metadata from before its restart', async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A), world.node(B), world.node(C)];
   await world.start(a, { host: A });
@@ -59,7 +59,7 @@ test('a run that is known only by gossip does not get the metadata of the run be
   expect(onC?.metadata).toEqual({});
 });
 
-test('1,024 bytes of UTF-8 are accepted', () => {
+test('node metadata with exactly 1,024 bytes of UTF-8 is accepted', () => {
   const metadata = { note: 'ä'.repeat(510) };
   expect(parseConfig({ nodeName: 'a', metadata }).metadata).toEqual(metadata);
 });
@@ -76,13 +76,13 @@ test.each([
   expect(() => parseConfig({ nodeName: 'a', metadata })).toThrow(`metadata ${rule}`);
 });
 
-test('the error about an entry does not blame the object around it', () => {
+test('the error for an invalid metadata entry ends with the remedy, and does not describe the whole metadata object', () => {
   expect(() => parseConfig({ nodeName: 'a', metadata: { port: 8080 } })).toThrow(
     /convert "port" with String\(\)$/,
   );
 });
 
-test('a guest has no metadata', () => {
+test('the option `metadata` is refused for a guest', () => {
   const config = { nodeName: 'a', seeds, metadata: { role: 'script' } };
   expect(() => parseConfig(config, { isGuest: true })).toThrow('leave it out for a guest');
 });
@@ -98,11 +98,11 @@ test.each([[7], [['role']], [[['port', 80]]], [[['note', 'x'.repeat(1_021)]]]])(
   (field) => expect(received(field)).toBeUndefined(),
 );
 
-test('the name __proto__ is a name like any other', () => {
+test('a metadata key named __proto__ from a peer is decoded as an ordinary key', () => {
   expect(Object.entries(received([['__proto__', 'x']]) ?? {})).toEqual([['__proto__', 'x']]);
 });
 
-test('the text of metadata quotes what would read as further pairs', () => {
+test('`metadataText` quotes values that are empty, or that could be mistaken for further key=value pairs', () => {
   expect(metadataText({ role: 'gateway', note: 'a b=c\n', empty: '' })).toBe(
     'role=gateway note="a b=c\\n" empty=""',
   );

@@ -6,7 +6,7 @@ import { A, B, virtualPair, virtualWorld } from './virtual-nodes.ts';
 
 const ids = (nodes: readonly NodeInfo[]) => nodes.map(({ id }) => id);
 
-it('has observables as fields, which can be spread, wrapped and replaced', () => {
+it('the observables of a cluster are own properties, so they survive a spread or a Proxy, and can be replaced', () => {
   const { cluster } = virtualWorld().node(A);
   const names = (owner: object) => Object.keys({ ...owner }).filter((name) => name.endsWith('$'));
   expect(names(cluster).join()).toBe(
@@ -17,7 +17,7 @@ it('has observables as fields, which can be spread, wrapped and replaced', () =>
   expect(Object.assign(cluster, { nodeUp$: EMPTY }).nodeUp$).toBe(EMPTY);
 });
 
-describe('observables of state', () => {
+describe("the observables of the cluster's state, such as `status$` and `nodes$`,", () => {
   it('replay the current value to a late subscriber', async () => {
     const { a, b } = await virtualPair();
     const { cluster } = a;
@@ -79,7 +79,7 @@ describe('observables of state', () => {
     expect(lists).toEqual([['connected'], []]);
   });
 
-  it('pass through connecting on the way up and stay disconnected on the way down', async () => {
+  it('show a peer as `connecting` and then `connected`, and as `disconnected` after its crash', async () => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     await world.start(a, { host: A });
@@ -109,7 +109,7 @@ describe('observables of state', () => {
     expect(states.at(-1)).toBe('connected');
   });
 
-  it('follow a node by the address through which it was dialled', async () => {
+  it('find a node in `node$` by the host name through which it was dialled', async () => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     await world.start(b, { host: B });
@@ -119,8 +119,8 @@ describe('observables of state', () => {
   });
 });
 
-describe('observables of events', () => {
-  it('do not replay', async () => {
+describe('the event observables `nodeUp$`, `nodeDown$` and `events$`', () => {
+  it('do not replay earlier events to a late subscriber', async () => {
     const { world, a } = await virtualPair();
     const seen: unknown[] = [];
     a.cluster.nodeUp$.subscribe((value) => seen.push(value));

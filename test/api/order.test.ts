@@ -19,8 +19,8 @@ function record(cluster: LocalCluster): string[] {
   return seen;
 }
 
-describe('the order of notifications', () => {
-  it('is running, then start resolved, then the nodes found while starting', async () => {
+describe('the order of lifecycle notifications:', () => {
+  it('the status becomes `running`, then `start` resolves, then `nodeUp` fires for the nodes found during the start', async () => {
     const world = virtualWorld();
     await world.start(world.node(A), { host: A });
     const b = world.node(B);
@@ -29,7 +29,8 @@ describe('the order of notifications', () => {
       seen.push('start resolved');
     });
     while (b.cluster.getStatus() !== 'running') world.clock.runNext();
-    // The release waits for a poll. The reaction to the promise comes earlier.
+    // The buffered `nodeUp` events wait for the next I/O poll, so the `then` callback of `start`
+    // runs first.
     await flush();
     world.clock.advance(5);
     expect(seen).toEqual([
@@ -44,7 +45,7 @@ describe('the order of notifications', () => {
     ]);
   });
 
-  it('is queries, lists, observables, callbacks when a node leaves or joins', async () => {
+  it('when a node leaves or joins, queries change first, then list observables, event observables and callbacks follow', async () => {
     const { world, a, b } = await virtualPair();
     const seen = record(a.cluster);
     b.cluster.stop();
@@ -61,7 +62,7 @@ describe('the order of notifications', () => {
     ]);
   });
 
-  it('of a stop has no nodeDown, but an empty list', async () => {
+  it('a stopping node emits an empty node list before its status changes, and no `nodeDown`', async () => {
     const { world, a } = await virtualPair();
     const seen = record(a.cluster);
     a.cluster.stop();
@@ -75,7 +76,7 @@ describe('the order of notifications', () => {
     ]);
   });
 
-  it('lets a stop in a nodeUp callback suppress the remaining buffered nodeUps', async () => {
+  it('calling `stop` in a `nodeUp` callback suppresses the remaining buffered `nodeUp` events', async () => {
     const world = virtualWorld();
     await world.start(world.node(A), { host: A });
     await world.start(world.node(B), { host: B, seeds: ['a@10.0.0.1:4369'] });
@@ -92,7 +93,7 @@ describe('the order of notifications', () => {
     expect(c.cluster.getStatus()).toBe('stopped');
   });
 
-  it('waits for silent seeds no longer than the join timeout', async () => {
+  it('`start` resolves after `joinTimeoutMs` if the seeds stay silent', async () => {
     const world = virtualWorld();
     const b = world.node(B);
     world.network.host(A);
@@ -103,7 +104,7 @@ describe('the order of notifications', () => {
     expect(world.clock.now() - startedAt).toBeLessThanOrEqual(702);
   });
 
-  it('has connect resolve after the nodeUp', async () => {
+  it('`connect` resolves after the `nodeUp` for that peer', async () => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     await world.start(a, { host: A });

@@ -20,8 +20,8 @@ function spawnServer(sim: Simulation, terminate: (reason: string, count: number)
 
 const stop = (sim: Simulation) => sim.node('n2').cluster.stop();
 
-describe('the asks of a node that stops', () => {
-  it('finish if they have begun, and are refused as not delivered if they come later', async () => {
+describe('while a node stops gracefully', () => {
+  it('asks that have begun finish, and later asks are refused with `delivered: no`', async () => {
     const { sim, actorsOf, warnings } = await services();
     await addWorker(sim, 'n2');
     const ask = () => outcomeOf(actorsOf('n1').whereis('n2')?.ask(1_900));
@@ -37,7 +37,7 @@ describe('the asks of a node that stops', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('are not left in doubt when they cross the goodbye of an idle node', async () => {
+  it('an ask that is in flight to it fails with `delivered: no` rather than `maybe`, even if the node was idle', async () => {
     const { sim, actorsOf } = await services();
     await addWorker(sim, 'n2');
     const asked = outcomeOf(actorsOf('n1').whereis('n2')?.ask(0));
@@ -45,7 +45,7 @@ describe('the asks of a node that stops', () => {
     expect(await sim.settle(asked)).toBe('stopping, no');
   });
 
-  it('include those that the node has sent', async () => {
+  it('it also waits for the replies to asks that it has sent itself', async () => {
     const { sim, actorsOf } = await services();
     await addWorker(sim, 'n3');
     const ask = (ms: number) => outcomeOf(actorsOf('n2').whereis('n3')?.ask(ms));
@@ -57,7 +57,7 @@ describe('the asks of a node that stops', () => {
     expect(outcomes).toEqual(['n3', 'n3', 'node_down, no']);
   });
 
-  it('are cut off after leaveTimeoutMs, with a warning', async () => {
+  it('unanswered asks are cut off after `leaveTimeoutMs`, with a warning', async () => {
     const { sim, actorsOf, warnings } = await services({ config: { leaveTimeoutMs: 500 } });
     await addWorker(sim, 'n2');
     const asked = outcomeOf(actorsOf('n1').group('workers').ask(4_000));
@@ -67,7 +67,7 @@ describe('the asks of a node that stops', () => {
     expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
   });
 
-  it('add no time to the stop of an idle node', async () => {
+  it('idle actors add no time to the stop', async () => {
     const { sim } = await services();
     await addWorker(sim, 'n2');
     await spawnServer(sim, () => {});
@@ -76,7 +76,7 @@ describe('the asks of a node that stops', () => {
     expect([withActors, await timeOf(sim, sim.node('n3').cluster.stop())]).toEqual([10, 10]);
   });
 
-  it('spawn no actor there, so that the next node is chosen', async () => {
+  it('a spawn on it fails with `node_down`', async () => {
     const { sim, actorsOf } = await services();
     await spawnServer(sim, () => sleep(sim.node('n2'), 500));
     void stop(sim);
@@ -98,7 +98,7 @@ describe('the ask of a group', () => {
     },
   );
 
-  it('keeps its timeout across members', async () => {
+  it('has one timeout in total, even if it is passed on to a second member', async () => {
     const { sim, actorsOf } = await services({ network: { latencyMs: { min: 50, max: 50 } } });
     await addWorker(sim, 'n2');
     await addWorker(sim, 'n3');
@@ -107,7 +107,7 @@ describe('the ask of a group', () => {
     expect(await timeOf(sim, Promise.all([ask(), ask()]))).toBe(200);
   });
 
-  it('fails with the refusal if no other member exists', async () => {
+  it('fails with `stopping` if its only member is on a stopping node', async () => {
     const { sim, actorsOf } = await services();
     await addWorker(sim, 'n2');
     void stop(sim);
@@ -116,8 +116,8 @@ describe('the ask of a group', () => {
   });
 });
 
-describe('terminate', () => {
-  it('follows the queued messages, is awaited, and can call other nodes', async () => {
+describe('when a node stops, the `terminate` callback of a server', () => {
+  it('runs after the queued messages, is awaited, and can still call other nodes', async () => {
     const { sim, actorsOf } = await services();
     await addWorker(sim, 'n3');
     const seen: unknown[] = [];
@@ -130,14 +130,14 @@ describe('terminate', () => {
     expect(seen).toEqual(['stopped', 2, 'n3']);
   });
 
-  it('of an earlier ref.stop() is awaited by the node, and not by that call', async () => {
+  it('that an earlier `ref.stop()` has started is awaited by the node, although `ref.stop()` did not wait for it', async () => {
     const { sim } = await services();
     const ref = await spawnServer(sim, () => sleep(sim.node('n2'), 300));
     expect(await timeOf(sim, ref.stop())).toBe(0);
     expect(await timeOf(sim, stop(sim))).toBeGreaterThanOrEqual(300);
   });
 
-  it('still gets time after an ask that is stuck', async () => {
+  it('still has time to finish after a stuck ask has timed out the drain', async () => {
     const { sim, warnings } = await services();
     let isFlushed = false;
     const ref = await spawnServer(sim, async () => {
@@ -150,7 +150,7 @@ describe('terminate', () => {
     expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
   });
 
-  it('does not wait for a server that it has spawned itself', async () => {
+  it('does not delay the stop by trying to spawn another server', async () => {
     const { sim, actorsOf, warnings } = await services();
     await spawnServer(sim, () =>
       actorsOf('n2')
@@ -161,15 +161,18 @@ describe('terminate', () => {
     expect(warnings).toEqual([]);
   });
 
-  it.each(['ref', 'node'])('may await the stop of its node, when the %s stops', async (first) => {
-    const { sim, warnings } = await services();
-    const ref = await spawnServer(sim, () => stop(sim));
-    void (first === 'ref' ? outcomeOf(ref.stop()) : stop(sim));
-    await sim.advance(50);
-    expect([sim.node('n2').status, warnings]).toEqual(['stopped', []]);
-  });
+  it.each(['ref', 'node'])(
+    'may await `cluster.stop()` without a deadlock, if the %s is stopped first',
+    async (first) => {
+      const { sim, warnings } = await services();
+      const ref = await spawnServer(sim, () => stop(sim));
+      void (first === 'ref' ? outcomeOf(ref.stop()) : stop(sim));
+      await sim.advance(50);
+      expect([sim.node('n2').status, warnings]).toEqual(['stopped', []]);
+    },
+  );
 
-  it('is cut off with a warning, even if it awaits the stop after other work', async () => {
+  it('is cut off with a warning if it deadlocks by awaiting `cluster.stop()` after other async work', async () => {
     const { sim, warnings } = await services();
     await spawnServer(sim, () => sleep(sim.node('n2'), 10).then(() => stop(sim)));
     expect(await timeOf(sim, stop(sim))).toBe(2_010);
@@ -192,8 +195,8 @@ describe('terminate', () => {
   });
 });
 
-describe('a stop with entities', () => {
-  it('lets terminate reach the entities that the node has handed over', {
+describe('`stop` on a node that serves entities', () => {
+  it('lets the `terminate` callback of a server create entities on the node that has taken over', {
     tags: 'slow',
   }, async () => {
     const { sim } = await services({ nodes: 2 });
@@ -207,7 +210,7 @@ describe('a stop with entities', () => {
     expect(await sim.settle(there.count())).toBe(6);
   });
 
-  it('shows its phases, and lets a running step use local actors and groups', async () => {
+  it('goes through its phases in order, and lets a running step still ask local actors and groups', async () => {
     const { sim, actorsOf } = await services();
     const { cluster } = sim.node('n2');
     const log: unknown[] = [];

@@ -18,7 +18,7 @@ const QUERIES: Readonly<Record<string, (cluster: LocalCluster) => unknown>> = {
   setSecrets: (cluster) => cluster.setSecrets('a secret of enough length'),
 };
 
-describe.each(Object.entries(QUERIES))('%s', (_, query) => {
+describe.each(Object.entries(QUERIES))('the cluster method `%s`', (_, query) => {
   it('throws before start, while starting and after stop', async () => {
     const world = virtualWorld();
     const { cluster } = world.node(A);
@@ -36,7 +36,7 @@ describe.each(Object.entries(QUERIES))('%s', (_, query) => {
   });
 });
 
-it('queries answer while the node says goodbye to a peer that hangs, and commands fail', async () => {
+it('while `stop` waits for a frozen peer, getters such as `getNodeIds` still work, but `connect` and `setSecrets` fail', async () => {
   const { world, a, b } = await virtualPair();
   b.clock.freeze();
   a.cluster.stop();
@@ -52,7 +52,7 @@ it('queries answer while the node says goodbye to a peer that hangs, and command
   expect(() => a.cluster.getNodes()).toThrow(ClusterNotStartedError);
 });
 
-describe('lists', () => {
+describe('the node lists of `getNodes` and `getNodeIds`', () => {
   it('contain the other nodes, sorted, and never this node', async () => {
     const { world, a } = await virtualPair();
     const c = world.node(C);
@@ -75,7 +75,7 @@ describe('lists', () => {
     expect(a.cluster.isNodeConnected('b@10.0.0.2:4369')).toBe(false);
   });
 
-  it('drop a node that has left', async () => {
+  it('omit a node that has stopped gracefully', async () => {
     const { world, a, b } = await virtualPair();
     b.cluster.stop();
     await world.advance(20);
@@ -84,8 +84,8 @@ describe('lists', () => {
   });
 });
 
-describe('the info about a node', () => {
-  it('has our time of reception, even when its own clock is years off', async () => {
+describe('the `NodeInfo` of a node', () => {
+  it('has a `lastHeartbeatAt` by the local clock, even when the clock of that node is years off', async () => {
     const yearMs = 31_536_000_000;
     const { world, a } = await virtualPair({ wallOffsetOfBMs: -5 * yearMs });
     await world.advance(2_500);
@@ -94,7 +94,7 @@ describe('the info about a node', () => {
     expect(a.clock.wallNow() - heardAt).toBeLessThanOrEqual(1_100);
   });
 
-  it('has the uptime it reported itself', async () => {
+  it('contains the uptime that the node has reported', async () => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     await world.start(a, { host: A });
@@ -107,7 +107,7 @@ describe('the info about a node', () => {
     expect(a.cluster.getUptimeMs()).toBeGreaterThanOrEqual(6_500);
   });
 
-  it('has the number of actors it reported itself', async () => {
+  it('contains the number of actors that the node has reported', async () => {
     const world = virtualWorld();
     const counters = createCounters();
     const [a, b] = [world.node(A), world.node(B, { counters })];
@@ -144,8 +144,8 @@ describe('the info about a node', () => {
   });
 });
 
-describe('an alias', () => {
-  it('finds the node dialled through it; lists have the canonical id only', async () => {
+describe('a node id with an alternative host name, such as `localhost`,', () => {
+  it('finds the node that was dialled by that name, while node lists contain only the canonical id', async () => {
     const b = await startedNode('b');
     const port = b.getLocalNodeId().split(':')[1];
     const a = await startedNode('a', { seeds: [`b@localhost:${port}`] });
@@ -163,7 +163,7 @@ describe('an alias', () => {
 });
 
 describe('two nodes in one process', () => {
-  it('share nothing', async () => {
+  it('are independent, so that stopping one leaves the other running', async () => {
     const [a, b] = await Promise.all([startedNode('a'), startedNode('b')]);
     expect(a.getLocalNodeId()).not.toBe(b.getLocalNodeId());
     await a.stop();

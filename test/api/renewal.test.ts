@@ -32,7 +32,7 @@ async function pairOnOldSecret(world = virtualWorld(), graceMs = 1_000, strikes 
 }
 
 it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'a renewal causes no nodeDown although latencies differ widely (world %d)',
+  'replacing a link after a secret rotation causes no `nodeDown`, although latencies vary widely (seed %d)',
   async (seed) => {
     const { world, a, b } = await pairOnOldSecret(virtualWorld(seed, { min: 5, max: 60 }));
     const [ofA, ofB] = [watch(a), watch(b)];
@@ -42,7 +42,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 );
 
-it('a failed renewal is retried before the old secret expires', async () => {
+it('a failed link replacement after a secret rotation is retried before the old secret expires', async () => {
   let isBroken = true;
   const { world, a, b } = await pairOnOldSecret(virtualWorld(), 10_000, () => isBroken);
   const ofA = watch(a);
@@ -57,7 +57,7 @@ it('a failed renewal is retried before the old secret expires', async () => {
   expect(ofA).toEqual(RENEWED);
 });
 
-it('a renewal that never succeeds ends the session at the end of the grace period', async () => {
+it('if the peer never gets the new secret, the session ends with `secret_retired` after `secretGraceMs`', async () => {
   const { world, a, b } = await pairOnOldSecret(virtualWorld(), 10_000);
   const ofA = watch(a);
   // The peer never learns the new secret.
@@ -70,7 +70,7 @@ it('a renewal that never succeeds ends the session at the end of the grace perio
   expect(b.cluster.getConnectedNodeCount()).toBe(0);
 });
 
-it('the grace period of a failing renewal is not extended by setting the secrets again', async () => {
+it('calling `setSecrets` again does not extend the grace period of a session that uses a removed secret', async () => {
   const { world, a } = await pairOnOldSecret(virtualWorld(), 10_000);
   const ofA = watch(a);
   for (let times = 0; times < 3; times += 1) {
@@ -81,7 +81,7 @@ it('the grace period of a failing renewal is not extended by setting the secrets
 });
 
 it.each([10, 30, 50, 70, 90, 110, 130, 150, 170])(
-  'a renewal does not bring back a node that was disconnected meanwhile (%d ms)',
+  'a link replacement does not reconnect a peer that called `disconnect` %d ms after the secret rotation',
   async (atMs) => {
     const { world, a, b } = await pairOnOldSecret(virtualWorld(1, { min: 20, max: 20 }), 2);
     await world.advance(1_500);
@@ -94,7 +94,7 @@ it.each([10, 30, 50, 70, 90, 110, 130, 150, 170])(
 );
 
 it.each(['session.closed', 'session.opened'] as const)(
-  'a renewal leaves no link behind when a subscriber disconnects at once (%s)',
+  'no link is left open if a subscriber of `%s` calls `disconnect` during a link replacement',
   async (type) => {
     const { world, a, b } = await pairOnOldSecret();
     for (const { cluster } of [a, b]) {
@@ -113,7 +113,7 @@ it.each(['session.closed', 'session.opened'] as const)(
 // Hops of 20 ms: the answer to the challenge is under way for 40 ms. The renewal begins up to 100
 // ms after the change of secrets, and in some of these cases ends within the 40 ms.
 it.each([0, 20, 40, 60, 80])(
-  'a renewal during a challenge is not mistaken for the death of the peer (%d ms)',
+  'a link replacement during the liveness check for a name conflict is not mistaken for the death of the peer (offset %d ms)',
   async (atMs) => {
     const { world, a, b } = await pairOnOldSecret(virtualWorld(1, { min: 20, max: 20 }), 2);
     await world.advance(1_500 + atMs);
@@ -136,7 +136,7 @@ it.each([0, 20, 40, 60, 80])(
   },
 );
 
-it('getSecretUse shows which secret each session uses, before and after a renewal', async () => {
+it('`getSecretUse` counts the sessions per secret, before and after they move to a new secret', async () => {
   const { world, a, b } = await pairOnOldSecret();
   const uses = () => [a, b].map(({ cluster }) => cluster.getSecretUse());
   expect(uses()).toEqual([[{ index: 0, sessions: 1 }], [{ index: 0, sessions: 1 }]]);
@@ -155,7 +155,7 @@ it('getSecretUse shows which secret each session uses, before and after a renewa
 });
 
 it.each([2, 3, 4, 5])(
-  'a session whose handshake was in progress when the secrets changed is renewed (%d ms before)',
+  'a session moves to the new secret even if its handshake began %d ms before `setSecrets`',
   async (aheadMs) => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
@@ -216,7 +216,7 @@ function losing(network: Network): { readonly network: Network; release(): void 
   };
 }
 
-it('a renewal waits for the previous one, whose first packets are lost', async () => {
+it('a second link replacement waits for the first one, whose initial packets are delayed', async () => {
   const world = virtualWorld();
   const lossy = losing(world.network.host(A, world.clock.node()));
   const [a, b] = [world.node(A, { network: lossy.network }), world.node(B)];
@@ -236,7 +236,7 @@ it('a renewal waits for the previous one, whose first packets are lost', async (
   expect([ofA, ofB]).toEqual([twice, twice]);
 });
 
-it('a renewal that arrives after a disconnect and a reconnect does not end the new session', async () => {
+it('a delayed link replacement that arrives after a `disconnect` and a `connect` does not end the new session', async () => {
   const world = virtualWorld();
   const lossy = losing(world.network.host(A, world.clock.node()));
   const [a, b] = [world.node(A, { network: lossy.network }), world.node(B)];
@@ -263,7 +263,7 @@ it.each([
   ['dials', 220],
   ['dials', 270],
 ])(
-  'a node that %s refuses a secret that was removed %d ms into the handshake',
+  'a node that %s a connection refuses it if its secret is removed %d ms into the handshake',
   async (side, afterMs) => {
     const world = virtualWorld(1, { min: 50, max: 50 });
     const [a, b] = [world.node(A), world.node(B)];

@@ -28,7 +28,7 @@ describe('after stop', () => {
     expect(world.clock.pending).toBe(0);
   });
 
-  it('nothing is left of a node whose peer hangs, within the leave timeout', async () => {
+  it('no timer and no link is left within `leaveTimeoutMs`, even if a peer is frozen', async () => {
     const { world, a, b } = await virtualPair();
     b.clock.freeze();
     const startedAt = world.clock.now();
@@ -42,7 +42,7 @@ describe('after stop', () => {
     expect(world.network.linkCount(A)).toBe(0);
   });
 
-  it('nothing is left of a start that failed or was stopped', async () => {
+  it('no timer is left by a start that failed, and no timer or link by a start that was aborted', async () => {
     const world = virtualWorld();
     const [a, again, given] = [world.node(A), world.node(A), world.node(B)];
     await world.start(a, { host: A });
@@ -62,7 +62,7 @@ describe('after stop', () => {
   });
 });
 
-describe('after a node was forgotten', () => {
+describe('after a lost node has expired from the node list', () => {
   it('its host is not looked up again, and no timer for it is left', { tags: 'slow' }, async () => {
     const world = virtualWorld();
     const names = world.network.resolver({});
@@ -92,7 +92,7 @@ describe('after a node was forgotten', () => {
 });
 
 describe('after a session has ended', () => {
-  it('no renewal of it stays scheduled', { tags: 'slow' }, async () => {
+  it('no timer for moving it to a newer secret is left', { tags: 'slow' }, async () => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     const [fresh, old] = ['the new secret of us all', 'the old secret of us all'];

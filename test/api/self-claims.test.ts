@@ -15,7 +15,10 @@ interface Guest {
   hits(): number;
 }
 
-/** Listens at the address of B. Passes all bytes to another node, and some answers back. */
+/**
+ * A proxy at the address of B. It forwards all bytes to the node `to`, and passes back the first
+ * `answers` chunks of the reply.
+ */
 function passingOn(world: World, to: string, answers = Infinity): Guest {
   let hits = 0;
   const host = world.network.host(B, world.clock.node());
@@ -47,7 +50,10 @@ function passingOn(world: World, to: string, answers = Infinity): Guest {
   return { stop: () => listener.close(() => {}), hits: () => hits };
 }
 
-/** Listens at the address of B, without the secret. Answers every greeting with a hint. */
+/**
+ * Listens at the address of B, without the secret. Rejects every greeting with the claim that the
+ * dialer has reached itself.
+ */
 function liar(world: World): Guest {
   let hits = 0;
   const open = (link: Link) => {
@@ -70,7 +76,7 @@ const GUESTS = [
 ] as const;
 
 it.each(GUESTS)(
-  'keeps dialling a seed that is not this node, though an impostor there %s',
+  'a node does not mistake a seed for itself, and keeps dialling it, when an impostor at that address %s',
   async (_, guest) => {
     const world = virtualWorld();
     const stranger = guest(world);
@@ -86,29 +92,32 @@ it.each(GUESTS)(
   },
 );
 
-it.each(GUESTS)('keeps dialling a lost peer, though an impostor there %s', async (_, guest) => {
-  const world = virtualWorld();
-  const a = world.node(A);
-  await world.start(a, { host: A, clusterSecret, reconnectMaxDelayMs });
-  await world.start(world.node(B), { host: B, seeds: ['a@10.0.0.1:4369'], clusterSecret });
-  await world.advance(50);
-  expect(a.cluster.getConnectedNodeCount()).toBe(1);
-  world.network.crash(B);
-  const stranger = guest(world);
-  await world.advance(8_000);
-  expect(stranger.hits()).toBeGreaterThan(0);
-  stranger.stop();
-  await world.advance(10);
-  await world.start(world.node(B), { host: B, clusterSecret });
-  await world.advance(5_000);
-  expect(a.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([B_ID]);
-});
+it.each(GUESTS)(
+  'a node does not mistake a lost peer for itself, and keeps dialling it, when an impostor at that address %s',
+  async (_, guest) => {
+    const world = virtualWorld();
+    const a = world.node(A);
+    await world.start(a, { host: A, clusterSecret, reconnectMaxDelayMs });
+    await world.start(world.node(B), { host: B, seeds: ['a@10.0.0.1:4369'], clusterSecret });
+    await world.advance(50);
+    expect(a.cluster.getConnectedNodeCount()).toBe(1);
+    world.network.crash(B);
+    const stranger = guest(world);
+    await world.advance(8_000);
+    expect(stranger.hits()).toBeGreaterThan(0);
+    stranger.stop();
+    await world.advance(10);
+    await world.start(world.node(B), { host: B, clusterSecret });
+    await world.advance(5_000);
+    expect(a.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([B_ID]);
+  },
+);
 
 it.each([
   ['it knows', 1],
   ['it gets to know meanwhile', 22],
 ])(
-  'keeps dialling a seed, though an impostor there relayed the greeting of a node %s',
+  'a node keeps dialling a seed although an impostor at that address has relayed the greeting of another node, which %s',
   async (_, hopMs) => {
     const world = virtualWorld();
     for (const [from, to, ms] of [
@@ -134,7 +143,7 @@ it.each([
   },
 );
 
-it('keeps the first of two processes with the same id, though both are dialled at once', async () => {
+it('a node that dials two processes with the same id concurrently keeps its session with the first', async () => {
   const world = virtualWorld();
   await world.start(world.node(B), { host: B, clusterSecret });
   await world.start(world.node(C), { host: C, nodeName: 'b', advertiseHost: B, clusterSecret });

@@ -9,7 +9,7 @@ describe('nodes behind a load balancer', () => {
     expect((await startsMs(2)).filter((ms) => ms >= 30_000)).toEqual([]);
   });
 
-  it('find each other when two halves have long been clusters of their own', {
+  it('merge after a long partition in which two halves have formed separate clusters', {
     tags: 'slow',
   }, async () => {
     const { sim } = balanced(1, 6);
@@ -28,7 +28,7 @@ describe('nodes behind a load balancer', () => {
     await sim.dispose();
   });
 
-  it('dial the seed at most eight times per longest backoff, in total', {
+  it('together dial the balancer at most about eight times per backoff period, once all are connected', {
     tags: 'slow',
   }, async () => {
     const world = balanced(1, 10);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { A, B, PACE, virtualWorld } from './virtual-nodes.ts';
 
-it('does not time out the handshake with a distant node that has authenticated', async () => {
+it('a handshake over a high-latency link succeeds beyond `handshakeTimeoutMs`, once the peer has authenticated', async () => {
   // From SYN to the last message a handshake takes seven hops here, and the limit is three seconds.
   const world = virtualWorld(1, { min: 700, max: 700 });
   const limits = { helloTimeoutMs: 2_000, handshakeTimeoutMs: 3_000 };
@@ -17,7 +17,7 @@ it('does not time out the handshake with a distant node that has authenticated',
   expect(a.cluster.getConnectedNodeCount()).toBe(1);
 });
 
-it('does not refuse a peer whose greeting waited unread beyond the handshake timeout', async () => {
+it('a handshake succeeds although the greeting stayed unread beyond the timeout, while both nodes were frozen', async () => {
   // Both processes are paused for longer than a handshake may take.
   const world = virtualWorld(1, { min: 100, max: 100 });
   const [a, b] = [world.node(A), world.node(B)];
@@ -40,7 +40,7 @@ it('does not refuse a peer whose greeting waited unread beyond the handshake tim
   expect(a.cluster.getConnectedNodeCount()).toBe(1);
 });
 
-it('fails as retryable when the other node stops in the middle of a handshake', async () => {
+it('`connect` fails with the retryable reason `busy` when the other node stops in the middle of the handshake', async () => {
   const world = virtualWorld(1, { min: 100, max: 100 });
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(a, { host: A });

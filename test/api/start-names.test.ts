@@ -19,7 +19,7 @@ async function withoutN3(options = {}) {
 }
 
 describe('when start resolves', () => {
-  it('the names and groups of a node that only the seed has listed are known', async () => {
+  it('the node knows the actor names and groups of a peer that it has learned of only from its seed', async () => {
     const { sim, ref, cluster } = await withoutN3();
     const order: string[] = [];
     cluster.onNodeUp(() => order.push('up'));
@@ -32,7 +32,7 @@ describe('when start resolves', () => {
     expect(order).toEqual(['started', 'up', 'up']);
   });
 
-  it('the names of the nodes in the store are known', async () => {
+  it('the node knows the actor names of the peers that it has discovered through the store', async () => {
     const { sim, actorsOf } = await services({
       nodes: ['n1', 'n2', 'n3'].map((name) => ({ name })),
     });
@@ -78,7 +78,7 @@ describe('a start', () => {
     expect(await timeOf(sim, restart(sim))).toBeLessThan(200);
   });
 
-  it('takes no time without peers', async () => {
+  it('resolves without delay if there are no peers', async () => {
     const { sim } = await withoutN3();
     expect(await timeOf(sim, restart(sim, {}))).toBe(0);
   });
@@ -86,19 +86,22 @@ describe('a start', () => {
   it.each([
     ['seed.settled', ['n1'], ['binding', 'joining', 'running']],
     ['listener.bound', [], ['binding', 'running']],
-  ])('ends with %s, after the states of earlier releases', async (last, names, states) => {
-    const { sim } = await withoutN3();
-    const seen = new Map<unknown, string>();
-    const inspect = (event: InspectionEvent) => {
-      if (event.type !== '@xstate.snapshot' || event.actorRef.sessionId !== event.rootId) return;
-      const state = 'value' in event.snapshot && leafOf(event.snapshot.value as StateValue);
-      if (!seen.has(state)) seen.set(state, event.event.type);
-    };
-    await sim.settle(restart(sim, { seeds: names.map((name) => sim.node(name).id), inspect }));
-    expect([[...seen.keys()], seen.get('running')]).toEqual([states, last]);
-  });
+  ])(
+    'reaches `running` on the event `%s`, through the same statechart states as in earlier releases',
+    async (last, names, states) => {
+      const { sim } = await withoutN3();
+      const seen = new Map<unknown, string>();
+      const inspect = (event: InspectionEvent) => {
+        if (event.type !== '@xstate.snapshot' || event.actorRef.sessionId !== event.rootId) return;
+        const state = 'value' in event.snapshot && leafOf(event.snapshot.value as StateValue);
+        if (!seen.has(state)) seen.set(state, event.event.type);
+      };
+      await sim.settle(restart(sim, { seeds: names.map((name) => sim.node(name).id), inspect }));
+      expect([[...seen.keys()], seen.get('running')]).toEqual([states, last]);
+    },
+  );
 
-  it('needs no promise to settle', async () => {
+  it('reaches `running` under a synchronous simulation run, in which no promise can settle', async () => {
     const { sim } = await withoutN3();
     sim.start('n3');
     sim.run(200);

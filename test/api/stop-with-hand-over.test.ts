@@ -21,7 +21,7 @@ async function site({ stepMs = 8_000, handOverMs = 20_000 } = {}) {
   return { sim, node, warnings, caller, members, ask, stop: () => node.cluster.stop() };
 }
 
-test('a named actor and the last member of a group answer until the hand-over ends', async () => {
+test('on a stopping node, a named actor and the last member of a group keep answering until the entities are handed over', async () => {
   const { sim, caller, ask, stop, warnings } = await site();
   const stopped = stop();
   await sim.advance(7_500);
@@ -36,14 +36,14 @@ test('a named actor and the last member of a group answer until the hand-over en
   expect(warnings).toEqual([]);
 });
 
-test('spawns are refused at once', async () => {
+test('a stopping node refuses spawns immediately, while it still hands over its entities', async () => {
   const { sim, node, caller, stop } = await site();
   void stop();
   const spawned = caller.spawn('work', { on: node.cluster.getLocalNodeId() });
   await expect(sim.settle(spawned)).rejects.toMatchObject({ reason: 'node_down' });
 });
 
-test('a member leaves at once if another node has one', async () => {
+test('an actor on a stopping node leaves its group immediately if another node has a member', async () => {
   const { sim, members, stop } = await site();
   await addWorker(sim, 'n1');
   void stop();
@@ -51,7 +51,7 @@ test('a member leaves at once if another node has one', async () => {
   expect(members()).toEqual(['n1']);
 });
 
-test('the last member leaves when its replacement has joined', async () => {
+test('the last member of a group stays in it while its node hands over entities, until a member on another node joins', async () => {
   const { sim, members, stop } = await site();
   void stop();
   await sim.advance(50);
@@ -61,7 +61,7 @@ test('the last member leaves when its replacement has joined', async () => {
 });
 
 test.for([5_000, 300])(
-  'no ask below leaveTimeoutMs is cut off, with a handOverMs of %i',
+  'a stop with `handOverMs: %i` cuts off no ask that takes less than `leaveTimeoutMs`',
   async (handOverMs) => {
     const { sim, ask, stop, warnings } = await site({ stepMs: 0, handOverMs });
     const asks = [];
@@ -77,7 +77,7 @@ test.for([5_000, 300])(
   },
 );
 
-test('stuck asks delay the goodbye by at most leaveTimeoutMs and handOverMs', async () => {
+test('stuck asks delay `stop` by at most `leaveTimeoutMs` plus `handOverMs`', async () => {
   const { sim, ask, stop, warnings } = await site({ stepMs: 0, handOverMs: 1_000 });
   void ask(50_000);
   await sim.advance(50);
@@ -87,7 +87,7 @@ test('stuck asks delay the goodbye by at most leaveTimeoutMs and handOverMs', as
   expect(warnings).toEqual([expect.stringContaining('asks without a reply: 2')]);
 });
 
-test('an ask that was accepted during the hand-over takes no time from terminate', async () => {
+test('an ask that a stopping node accepts during the hand-over does not shorten the time for `terminate`', async () => {
   const { sim, node, ask, stop, warnings } = await site({ stepMs: 1_000, handOverMs: 5_000 });
   const terminate = () => sleep(node, 1_900);
   node.cluster.actors.behaviors.register('log', {
@@ -104,7 +104,7 @@ test('an ask that was accepted during the hand-over takes no time from terminate
   expect([await asked, warnings]).toEqual(['n2', []]);
 });
 
-test('a member returns if the others leave too', async () => {
+test('an actor on a stopping node rejoins its group if all other members leave during the hand-over', async () => {
   const { sim, members, stop } = await site();
   const other = await addWorker(sim, 'n1');
   void stop();

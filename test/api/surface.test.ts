@@ -18,7 +18,7 @@ import {
   retryPolicy,
 } from '../../src/index.ts';
 
-describe('errors', () => {
+describe('the errors of the cluster', () => {
   it.each([
     [new InvalidClusterConfigError('port must be'), 'INVALID_CLUSTER_CONFIG', false],
     [new InvalidNodeIdError('x', 'has no "@"'), 'INVALID_NODE_ID', false],
@@ -31,7 +31,7 @@ describe('errors', () => {
     [new ConnectError('b:1', 'certificate'), 'CONNECT_FAILED', false],
     [new ConnectError('b:1', 'plaintext'), 'CONNECT_FAILED', false],
     [new BehaviorAlreadyRegisteredError('counter'), 'BEHAVIOR_ALREADY_REGISTERED', false],
-  ])('%s has the code %s; worth a retry: %s', (error, code, retryable) => {
+  ])('include "%s", with the code %s and `retryable: %s`', (error, code, retryable) => {
     expect(error).toBeInstanceOf(ClusterError);
     expect(error).toBeInstanceOf(Error);
     expect(error).toMatchObject({ code, retryable, name: error.constructor.name });
@@ -45,7 +45,7 @@ describe('errors', () => {
     expect('cause' in new ClusterNotStartedError()).toBe(false);
   });
 
-  it('of another copy of the package are recognised, others are not', () => {
+  it('are recognised by `ClusterError.is` even if another copy of the package threw them, and other values are not', () => {
     const foreign = Object.assign(new Error('from another copy'), {
       [Symbol.for('chartmesh.ClusterError')]: true,
     });
@@ -55,7 +55,7 @@ describe('errors', () => {
     }
   });
 
-  it('can be distinguished by their classes, too', () => {
+  it('can be told apart by the static `is` of their classes', () => {
     const refused: unknown = new ConnectError('b:1', 'timeout');
     expect([ConnectError.is(refused), ClusterStartError.is(refused)]).toEqual([true, false]);
     if (ConnectError.is(refused)) expectTypeOf(refused.reason).toEqualTypeOf<ConnectReason>();
@@ -88,7 +88,7 @@ describe('the behavior registry', () => {
     expect(BehaviorRegistry.has('z')).toBe(false);
   });
 
-  it('counts what is registered now', () => {
+  it('reports the number and the names of its current behaviors in `getStats`', () => {
     expect(BehaviorRegistry.getStats()).toEqual({ count: 0, names: [] });
     const own = createBehaviors();
     for (const name of ['z', 'gone', 'a']) own.register(name, one);
@@ -96,7 +96,7 @@ describe('the behavior registry', () => {
     expect(own.getStats()).toEqual({ count: 2, names: ['a', 'z'] });
   });
 
-  it('refuses a name twice until it is free again', () => {
+  it('refuses a name that is already registered, until it is unregistered', () => {
     const own = createBehaviors();
     own.register('counter', one);
     expect(() => own.register('counter', two)).toThrow(BehaviorAlreadyRegisteredError);

@@ -37,7 +37,7 @@ async function subscribed(options: SimulationOptions = {}) {
   return { sim, logs, warnings, publish };
 }
 
-describe('a message', () => {
+describe('a message that is published to a topic', () => {
   test('reaches every node as a copy, in order, and only in its topic', async () => {
     const { sim, logs, publish } = await subscribed();
     const changed = { at: new Date(5) };
@@ -80,13 +80,13 @@ describe('a message', () => {
     expect(logs.n2).toEqual(['next']);
   });
 
-  test('whose getter publishes is refused', async () => {
+  test('is refused if one of its getters calls `publish` during serialization', async () => {
     const { publish } = await subscribed();
     const message = Object.defineProperty({}, 'a', { enumerable: true, get: () => publish(1) });
     expect(() => publish(message)).toThrow('must not send messages itself');
   });
 
-  test('is refused before the start, and from the goodbye on', async () => {
+  test('is refused before the node has started, and once its status is `stopping`', async () => {
     expect(() => createCluster().topic('news').publish(1)).toThrow(ClusterNotStartedError);
     const { sim, publish } = await subscribed();
     sim.stop('n1');
@@ -94,7 +94,7 @@ describe('a message', () => {
     expect(() => publish(1)).toThrow(ClusterNotStartedError);
   });
 
-  test('waits for a starting node, which buffers 1,000', async () => {
+  test('is buffered on a node that is still starting, up to 1,000 messages, and the excess is reported as a gap', async () => {
     const { sim, logs, publish } = await subscribed();
     sim.kill('n2');
     sim.node('n1').cluster.events$.subscribe(({ type }) => {
@@ -106,16 +106,19 @@ describe('a message', () => {
   });
 });
 
-test.each(['', 'x'.repeat(256), 7, undefined])('an invalid name is refused: %#', (name) => {
-  expect(() => createCluster().topic(name as string)).toThrow(NameError);
-});
+test.each(['', 'x'.repeat(256), 7, undefined])(
+  '`topic` throws NameError for an invalid topic name (case %#)',
+  (name) => {
+    expect(() => createCluster().topic(name as string)).toThrow(NameError);
+  },
+);
 
-test('a guest has no topics', () => {
+test('`topic` throws on a guest', () => {
   const { cluster } = virtualWorld().node(A, { isGuest: true });
   expect(() => cluster.topic('news')).toThrow('a guest has no topics');
 });
 
-describe('a gap', () => {
+describe("a report of lost messages on a topic's `gaps$`", () => {
   test('follows an outage that drops messages without a nodeDown', async () => {
     const { sim, logs, publish } = await subscribed();
     sim.node('n2').cluster.onNodeDown(() => logs.n2?.push('down'));
@@ -129,7 +132,7 @@ describe('a gap', () => {
     expect(logs.n2).toEqual(['gap of n1', 'next']);
   });
 
-  test('reports a crash, and the next run of that node', async () => {
+  test('is emitted when a node crashes, and again when it has restarted', async () => {
     const { sim, logs } = await subscribed();
     sim.kill('n1');
     sim.run(100);
@@ -139,7 +142,7 @@ describe('a gap', () => {
     expect(logs.n2).toEqual(['gap of n1', 'gap of n1']);
   });
 
-  test('reaches only the restarted node in a graceful restart', async () => {
+  test('is emitted only on the restarted node after a graceful restart', async () => {
     const { sim, logs, publish } = await subscribed();
     sim.node('n2').cluster.topic('news').publish('last');
     sim.run(1);
@@ -153,7 +156,7 @@ describe('a gap', () => {
     expect(logs).toEqual({ n1: ['last', 'next'], n2: ['last', 'gap of n2', 'gap of n1', 'next'] });
   });
 
-  test('replaces what a slow node cannot take, while the others get everything', async () => {
+  test('replaces the messages that are dropped for a slow node, while other nodes get all messages', async () => {
     const { sim, logs, warnings, publish } = await subscribed({ nodes: 3, config: SMALL_QUEUE });
     sim.freeze('n2');
     for (let sent = 0; sent < 100; sent += 1) {
@@ -176,7 +179,7 @@ describe('a gap', () => {
     expect(logs.n2?.slice(-2)).toEqual(['gap of n1', 'next']);
   });
 
-  test('follows a goodbye that overtakes the report of dropped messages', async () => {
+  test('is still emitted if the publisher stops before it could report its dropped messages', async () => {
     const { sim, logs, publish } = await subscribed({ config: SMALL_QUEUE });
     for (let sent = 0; sent < 10; sent += 1) publish('x'.repeat(40_000));
     sim.stop('n1');
@@ -185,7 +188,9 @@ describe('a gap', () => {
   });
 });
 
-test('random faults lose no message without a gap', { tags: 'slow' }, () => {
+test('under random faults, a topic loses no message without reporting a gap', {
+  tags: 'slow',
+}, () => {
   for (let seed = 1; seed <= inGate(30, 5); seed += 1) {
     expect(play(seed).finding, `seed ${seed}`).toBeNull();
   }

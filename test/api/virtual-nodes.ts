@@ -36,7 +36,7 @@ export interface World {
   start(node: VirtualNode, config: Partial<ClusterConfig> & { host: string }): Promise<void>;
 }
 
-/** Machines on a virtual clock. Every hop takes a millisecond by default. */
+/** Simulated hosts on a virtual clock. Every hop takes a millisecond by default. */
 export function virtualWorld(seed = 1, latencyMs = { min: 1, max: 1 }): World {
   const clock = new TestClock();
   const random = seededRandom(seed);
@@ -90,7 +90,7 @@ export function virtualWorld(seed = 1, latencyMs = { min: 1, max: 1 }): World {
   return world;
 }
 
-/** Long enough for a chain of a few `then`s. */
+/** Yields to the microtask queue long enough for a chain of a few `then` callbacks to run. */
 export async function flush(): Promise<void> {
   for (let turn = 0; turn < 5; turn += 1) await null;
 }

@@ -23,14 +23,17 @@ function simulation(config: Partial<ClusterConfig>, options: SimulationOptions =
   return { sim, warnings, codes };
 }
 
-describe('a bad value', () => {
-  test.for([0, -1, 1.5, '2', Number.NaN, true])('%s is refused by name', (waitForNodes) => {
-    const parse = () => parseConfig({ nodeName: 'a', waitForNodes });
-    expect(parse).toThrow(InvalidClusterConfigError);
-    expect(parse).toThrow('waitForNodes must be an integer from 1 to');
-  });
+describe('validation of `waitForNodes`:', () => {
+  test.for([0, -1, 1.5, '2', Number.NaN, true])(
+    '%s is refused with an error that names the option',
+    (waitForNodes) => {
+      const parse = () => parseConfig({ nodeName: 'a', waitForNodes });
+      expect(parse).toThrow(InvalidClusterConfigError);
+      expect(parse).toThrow('waitForNodes must be an integer from 1 to');
+    },
+  );
 
-  test('more nodes than the view can hold are refused', () => {
+  test('a value above `limits.maxNodes` is refused', () => {
     expect(() => parseConfig({ nodeName: 'a', waitForNodes: 9, limits: { maxNodes: 8 } })).toThrow(
       'waitForNodes must not exceed limits.maxNodes, got 9 and 8',
     );
@@ -42,7 +45,7 @@ describe('a bad value', () => {
   });
 });
 
-describe('a waiting node', { tags: 'slow' }, () => {
+describe('a node that has fewer peers than `waitForNodes` requires', { tags: 'slow' }, () => {
   test('is starting and not ready, and runs once enough nodes are connected', async () => {
     const { sim } = simulation({ waitForNodes: 3 });
     sim.start(['a', 'b']);
@@ -77,7 +80,7 @@ describe('a waiting node', { tags: 'slow' }, () => {
     ]);
   });
 
-  test('rejects its start at a stop, and serves none of the calls that were waiting', async () => {
+  test('rejects the waiting calls of rooms, singletons and shard servers when it is stopped, and starts none of them', async () => {
     const { sim } = simulation({ waitForNodes: 3 });
     sim.start(['a', 'b']);
     await sim.advance(1_000);
@@ -99,7 +102,7 @@ describe('a waiting node', { tags: 'slow' }, () => {
   });
 
   test.for([{ numShards: 4 }, { shards: [0, 1], drainTimeoutMs: 50 }])(
-    'lets a Node with %o stop before the wait has ended',
+    'lets a shard server (`Node`) with %o stop before the wait has ended',
     async (shards) => {
       const { sim } = simulation({ waitForNodes: 2 });
       sim.start('a');
@@ -135,7 +138,7 @@ describe('a waiting node', { tags: 'slow' }, () => {
     expect(await sim.settle(carts.get('c1').snapshot())).toMatchObject({ value: 'paid' });
   });
 
-  test('runs no schedule, and starts it after the wait', async () => {
+  test('runs no cron schedule until enough nodes are connected', async () => {
     const runs: number[] = [];
     const machine = createMachine({ entry: () => void runs.push(1) });
     const kind = defineKind({ name: 'reports', machine, schedule: cron('* * * * *', 'UTC') });
@@ -168,7 +171,7 @@ describe('a waiting node', { tags: 'slow' }, () => {
   });
 });
 
-describe('the only seed', { tags: 'slow' }, () => {
+describe('the only seed of a cluster', { tags: 'slow' }, () => {
   const wrong = { config: { clusterSecret: 'a secret that the others do not have' } };
 
   test('warns once if its secret is wrong', async () => {
@@ -183,7 +186,7 @@ describe('the only seed', { tags: 'slow' }, () => {
     ]);
   });
 
-  test('does not warn of a wrong secret once another node has accepted its own', async () => {
+  test("does not warn about a joining node's wrong secret once another node has connected successfully", async () => {
     const { sim, codes } = simulation({});
     sim.start(['a', 'b']);
     await sim.advance(2_000);
@@ -193,18 +196,21 @@ describe('the only seed', { tags: 'slow' }, () => {
   });
 });
 
-describe('a node that stops without having met another', { tags: 'slow' }, () => {
+describe('a node that stops without ever having connected to another', { tags: 'slow' }, () => {
   test.for([
     ['warns if it has published', 'b', 1, ['b CHARTMESH_ALONE']],
     ['does not warn if it has not published', 'b', 0, []],
     ['does not warn if it is its own only seed', 'a', 1, []],
-  ] as const)('%s', async ([, name, messages, expected]) => {
-    const { sim, codes } = simulation({});
-    sim.start(name);
-    await sim.advance(100);
-    const { cluster } = sim.node(name);
-    if (messages > 0) cluster.topic('prices').publish('tea');
-    await sim.settle(cluster.stop());
-    expect(codes()).toEqual(expected);
-  });
+  ] as const)(
+    'may have published topic messages to nobody, so it %s',
+    async ([, name, messages, expected]) => {
+      const { sim, codes } = simulation({});
+      sim.start(name);
+      await sim.advance(100);
+      const { cluster } = sim.node(name);
+      if (messages > 0) cluster.topic('prices').publish('tea');
+      await sim.settle(cluster.stop());
+      expect(codes()).toEqual(expected);
+    },
+  );
 });

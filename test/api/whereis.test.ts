@@ -20,7 +20,7 @@ function holdersOn({ cluster }: VirtualNode) {
   return { seen, subscription: holders$.subscribe((ref) => seen.push(ref?.nodeId[0])) };
 }
 
-test('follows a name through the starts and stops of both nodes', async () => {
+test('`whereis$` follows the holder of a name across the starts and stops of both nodes', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   const { seen } = holdersOn(a);
@@ -46,7 +46,7 @@ test('follows a name through the starts and stops of both nodes', async () => {
   expect(seen.slice(5)).toEqual(['a', undefined, 'a']);
 });
 
-test('emits the winner of a conflict, and nothing where the holder stays', async () => {
+test('after a name conflict, `whereis$` emits the winner only on the node where the holder has changed', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(a, { host: A });
@@ -59,7 +59,7 @@ test('emits the winner of a conflict, and nothing where the holder stays', async
   expect([onA.seen, onB.seen]).toEqual([['a'], ['b', 'a']]);
 });
 
-test('ends one subscription without the others', async () => {
+test('unsubscribing from `whereis$` does not affect other subscribers for the same name', async () => {
   const world = virtualWorld();
   const a = world.node(A);
   await world.start(a, { host: A });
@@ -69,6 +69,6 @@ test('ends one subscription without the others', async () => {
   expect([ended.seen, kept.seen]).toEqual([[undefined], [undefined, 'a']]);
 });
 
-test('refuses an invalid name at the call', () => {
+test('`whereis$` throws NameError for an invalid name, before any subscription', () => {
   expect(() => virtualWorld().node(A).cluster.actors.whereis$('')).toThrow(NameError);
 });

@@ -1,4 +1,7 @@
-/** Follows remedies of the manual and of hints, and counts what reaches the provider. */
+/**
+ * Carries out the remedies that the manual and the error hints suggest, and counts the calls that
+ * reach the provider (the external service).
+ */
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
@@ -46,7 +49,7 @@ async function start(first: () => Promise<void> = async () => {}, ofCharge = {},
   };
 }
 
-test('a post that a retry has made a dead letter runs after `resend`', async () => {
+test('a post that became a dead letter when its halted entity was retried runs after `chartmesh resend`', async () => {
   const { orders, order, cli, reaches, provider } = await start(refuse, {
     limit: limit('bank', { concurrency: 1 }),
   });
@@ -63,7 +66,7 @@ test('a post that a retry has made a dead letter runs after `resend`', async () 
   expect(provider()).toEqual({ calls: 2, keys: 1 });
 });
 
-test('the hint for a finished entity says that starting over repeats its work', async () => {
+test('the error hint for a finished entity says that `forget` leads to new idempotency keys, and recreating it does repeat the call', async () => {
   const { orders, order, reaches, provider } = await start();
   await order.ask(PAY);
   await reaches('paid');
@@ -75,14 +78,14 @@ test('the hint for a finished entity says that starting over repeats its work', 
   await expect.poll(provider).toEqual({ calls: 2, keys: 2 });
 });
 
-test('the hint for a deleted entity names the `create` that another ask needs', async () => {
+test('an ask to a deleted entity fails with `not_found`, and the hint for a deleted entity names `create`', async () => {
   const { orders, order } = await start();
   await orders.forget('a');
   await expect(order.ask(PAY)).rejects.toMatchObject({ reason: 'not_found' });
   expect(new EntityError('orders/a', 'forgotten', 'yes').hint).toContain('create(key, input)');
 });
 
-test('the hint for the taken key of a child says that its work repeats', async () => {
+test('deleting the entity that holds the key of a child lets the parent repeat the call under a new idempotency key, as the hint says', async () => {
   const { cluster, mails, cli, provider } = await start();
   await (await mails.create('m', {})).result();
   const machine = setup({ actors: { mail: runEntity('mails', { cancel: null }) } }).createMachine({
@@ -97,7 +100,7 @@ test('the hint for the taken key of a child says that its work repeats', async (
   expect(hint).toContain('new idempotency keys');
 });
 
-test('a halted job is given up by `resolve --error`, and not by a plain `cancel`', async () => {
+test('a halted job is ended by `resolve --error`, whereas `retry --event cancel` fails', async () => {
   const { mails, cli, provider } = await start(refuse);
   await mails.create('m', {}, { wait: false });
   await expect.poll(() => mails.count({ status: 'halted' })).toBe(1);
@@ -107,7 +110,7 @@ test('a halted job is given up by `resolve --error`, and not by a plain `cancel`
   await expect.poll(provider).toEqual({ calls: 2, keys: 2 });
 });
 
-test('`reopen` gives the call of a failed job a new key', async () => {
+test('`reopen` repeats the step of a failed job with a new idempotency key', async () => {
   const { mails, cli, provider } = await start(refuse, {}, { mayFail: 'always' });
   await (await mails.create('m', {})).result();
   expect(await cli('reopen mails/m --from failed --to send --accept send --yes')).toBe(0);
@@ -127,7 +130,7 @@ test('`retry --restart` halts an `atMostOnce` step, which `resolve` then ends', 
   expect(provider()).toEqual({ calls: 1, keys: 1 });
 });
 
-test('after `retry --restart`, a call that ignores its signal keeps its permit', async () => {
+test('after `retry --restart`, a call that ignores its abort signal keeps its concurrency permit until it ends', async () => {
   let end = () => {};
   const hang = () => new Promise<void>((_, reject) => (end = reject));
   const { orders, order, cli, reaches, provider } = await start(hang, {

@@ -67,7 +67,10 @@ function waitingFor(logic: AnyActorLogic, inputOf: (key: string) => object) {
   });
 }
 
-/** Resolves when `carriers/a` has halted. `shipments/a` waits for it, and `orders/a` for that. */
+/**
+ * Resolves when `carriers/a` has halted. `shipments/a` then waits for the carrier, and `orders/a`
+ * waits for the shipment.
+ */
 export async function blockedOrder(
   config: Partial<Pick<StoreClusterConfig, 'store' | 'guestsMayManage'>> = {},
 ) {

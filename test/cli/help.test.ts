@@ -18,7 +18,7 @@ test('`--help` after a command adds its topics to the summary, and runs nothing'
   expect((await callProgram(['drian', '--help'])).stdout).toBe(summary);
 });
 
-test('each topic belongs to commands that exist, and fits a terminal', () => {
+test('each help topic refers only to existing commands, and has no line over 100 columns', () => {
   const named = HELP_TOPICS.flatMap(({ commands = [] }) => commands);
   expect(named.filter((name) => !COMMANDS.has(name))).toEqual([]);
   const lines = HELP_TOPICS.flatMap(({ text }) => text.split('\n'));
@@ -37,7 +37,7 @@ async function listedOptions(command: string): Promise<readonly string[]> {
   return options.match(/(?<=--)[a-z-]+/g) ?? [];
 }
 
-test('in a terminal, the help of a command begins with its own part', async () => {
+test('in a terminal, the help of a command begins with the usage and the topic of that command', async () => {
   expect(await helpInTerminal('reopen')).toMatch(
     /^ {2}chartmesh reopen .*\n\nFor all options.*\n\nREOPENING\n/,
   );
@@ -50,7 +50,7 @@ test('in a terminal, the help of a command lists its own options, and no others'
   }
 });
 
-test('the summary has a heading above each group of commands and options', async () => {
+test('the `--help` summary has a heading above each group of commands and options', async () => {
   const summary = await helpInTerminal();
   expect(summary).toContain('\n\nSend events:\n  chartmesh ask ');
   expect(summary).not.toContain('\n\n  ');

@@ -1,4 +1,7 @@
-/** The command and the console end the child that they have shown, and no later one. */
+/**
+ * `resolve`, in the command line and in the console, ends only the child invocation that the
+ * operator was shown, and never one that started later.
+ */
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { createMachine, setup } from 'xstate';
@@ -42,16 +45,19 @@ async function shop() {
 test.each([
   ['replaces the one shown', true, 'that call may have ended'],
   ['is the first', false, 'has changed meanwhile'],
-])('the command spares a child that starts during the prompt, and %s', async (_, hasOne, text) => {
-  const { ship, value, resolve } = await shop();
-  if (hasOne) await ship();
-  expect(await resolve(ship)).toMatchObject({ code: 1, stderr: expect.stringContaining(text) });
-  expect(await value()).toBe('shipping');
-  expect(await resolve()).toMatchObject({ code: 0 });
-  expect(await value()).toBe('shipped');
-});
+])(
+  '`resolve` fails, and leaves a child running, if that child starts during the confirmation prompt and %s',
+  async (_, hasOne, text) => {
+    const { ship, value, resolve } = await shop();
+    if (hasOne) await ship();
+    expect(await resolve(ship)).toMatchObject({ code: 1, stderr: expect.stringContaining(text) });
+    expect(await value()).toBe('shipping');
+    expect(await resolve()).toMatchObject({ code: 0 });
+    expect(await value()).toBe('shipped');
+  },
+);
 
-test('the console spares a child that has started since the page was shown', async () => {
+test("the console's resolve has no effect on a child that has started since the page was shown", async () => {
   const { cluster, ship, value } = await shop();
   const entity = { machine: 'entity:orders', key: 'o' };
   const shownKey = async () =>

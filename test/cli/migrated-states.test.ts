@@ -53,20 +53,24 @@ const byFunction = ({ value, context }: { value: unknown; context: unknown }) =>
 test.each([
   ['an object', byObject],
   ['a function', byFunction],
-])('`--state` follows a migration by %s, oldest first', { tags: 'slow' }, async (_, migration) => {
-  const { listed, cli } = await deploy(['unpaid', 'paid'], migration);
-  for (const name of ['unpaid', 'unpaidId']) expect(await listed(name)).toBe('abd');
-  expect(await listed('order.paid')).toBe('c');
-  expect(await listed('open')).toBe('ab');
-  expect(
-    await cli('send', 'orders', 'next', '--state', 'unpaid', '--yes', '--strict'),
-  ).toMatchObject({
-    code: 0,
-    stdout: '3 of 3 entities done\n',
-  });
-});
+])(
+  '`--state` selects old records by their state after a migration that is given as %s, oldest first',
+  { tags: 'slow' },
+  async (_, migration) => {
+    const { listed, cli } = await deploy(['unpaid', 'paid'], migration);
+    for (const name of ['unpaid', 'unpaidId']) expect(await listed(name)).toBe('abd');
+    expect(await listed('order.paid')).toBe('c');
+    expect(await listed('open')).toBe('ab');
+    expect(
+      await cli('send', 'orders', 'next', '--state', 'unpaid', '--yes', '--strict'),
+    ).toMatchObject({
+      code: 0,
+      stdout: '3 of 3 entities done\n',
+    });
+  },
+);
 
-test('a name that means another state in the old version selects what `list` does', async () => {
+test('after a migration that swaps two state names, `--state` selects the same entities as `list`', async () => {
   const { listed, orders } = await deploy(['paid', 'open'], {
     states: { open: 'paid', paid: 'open' },
   });
@@ -76,7 +80,7 @@ test('a name that means another state in the old version selects what `list` doe
   }
 });
 
-test('once all records are migrated, a remaining function no longer prevents the use of the index', async () => {
+test("once all records are migrated, `--state` uses the store's index although the kind still has a migration function", async () => {
   const { listed, migrate } = await deploy(['unpaid', 'paid'], byFunction);
   await migrate();
   const find = vi.spyOn(MemorySession.prototype, 'find');
@@ -90,7 +94,7 @@ test.each([
   ['a swap', ['paid', 'open'], { open: 'paid', paid: 'open' }, [3, 1]],
   ['a new state with an old name', ['open', 'unpaid'], { open: 'unpaid', paid: 'unpaid' }, [1, 3]],
 ] as const)(
-  'the totals agree with the lists after %s',
+  'the counts of `ls` agree with `ls entities --state` after a migration with %s',
   { tags: 'slow' },
   async (_, names, states, counts) => {
     const { listed, orders, totals } = await deploy(names, { states });
@@ -104,7 +108,7 @@ test.each([
   },
 );
 
-test('the old name of a state selects only some of its entities, with a warning', async () => {
+test('`--state` with the old name of a renamed state selects only unmigrated records, and warns', async () => {
   const { cli, listed } = await deploy(['unpaid', 'paid'], byObject);
   const list = (state: string) => cli('ls', 'entities', 'orders', '--state', state);
   expect(await listed('open')).toBe('ab');
@@ -114,7 +118,7 @@ test('the old name of a state selects only some of its entities, with a warning'
   expect(stderr.match(/has no state "open"/g)).toHaveLength(1);
 });
 
-test('a list of all kinds names each kind that no longer has the state', async () => {
+test('`ls entities --state` across all kinds warns about each kind that has renamed that state', async () => {
   const { cli, cluster } = await deploy(['unpaid', 'paid'], byObject);
   const carts = defineKind({ name: 'carts', machine: machineWith('open', 'paid') });
   await entities(cluster, carts).create('a');
@@ -123,7 +127,7 @@ test('a list of all kinds names each kind that no longer has the state', async (
   expect(stderr.match(/\w+ has no state "open"/g)).toEqual(['orders has no state "open"']);
 });
 
-test('the id of a machine without child states is not a former state', async () => {
+test('`--state` with the id of a machine without child states lists its entities without a warning', async () => {
   const { cluster, id } = await LocalNode.start({ nodeName: 'shop', store: memoryStore() });
   const kind = defineKind({ name: 'counters', machine: createMachine({ id: 'counter' }) });
   await entities(cluster, kind).create('a');
@@ -135,7 +139,7 @@ test.each([
   ['a', 'b'],
   ['b', 'a'],
 ])(
-  'while %s has the old version and %s the new one, commands use the new',
+  'while node %s serves the old version of a kind and node %s the new one, commands use the new state names',
   { tags: 'slow' },
   async (oldName, newName) => {
     const store = memoryStore();

@@ -40,7 +40,7 @@ async function haltedOrder() {
   return { calls, answering, cli, resolve, halted, logged };
 }
 
-test('`resolve` compares the key, and names the step that keeps the entity halted', async () => {
+test('`resolve` refuses a wrong `--idempotency-key`, and names another step that still keeps the entity halted', async () => {
   const { calls, resolve, halted } = await haltedOrder();
   expect(await resolve('ann', '--idempotency-key', 'pay-bob')).toMatchObject({
     code: 1,
@@ -55,7 +55,7 @@ test('`resolve` compares the key, and names the step that keeps the entity halte
   expect([calls, await halted()]).toEqual([['ann', 'bob'], undefined]);
 });
 
-test('only an answer in a terminal repeats an atMostOnce step', async () => {
+test('`retry` repeats an `atMostOnce` step only after an interactive confirmation, and not for `--yes`', async () => {
   const { calls, answering, cli, resolve } = await haltedOrder();
   expect((await answering('n\n', 'retry', 'orders/o')).stderr).toContain(
     'Also ask about the step "bob", for which no result is stored either.',
@@ -88,7 +88,7 @@ test('the log, `show` and `resolve` warn that an atMostOnce call may have taken 
   expect(logged.join()).not.toContain('call retry(key)');
 });
 
-test('the warning ends when its step is resolved', async () => {
+test('`show` stops warning that an `atMostOnce` call may have taken effect once that step is resolved', async () => {
   const { cli, resolve } = await haltedOrder();
   await resolve('ann');
   expect((await cli('show', 'orders/o')).stdout).not.toContain('may have taken effect');

@@ -23,7 +23,7 @@ const machine = setup({ guards: { isFraud: () => false, lacksFunds: () => true }
   },
 });
 
-test('the commands print the path that an entity took', async () => {
+test('`history` and `show` print the guard that passed, and the transient states that a transition went through', async () => {
   const node = await LocalNode.start({ store: memoryStore() });
   const kind = defineKind({ name: 'orders', machine, history: { keepMs: 3_600_000 } });
   const order = await entities(node.cluster, kind).create('a');

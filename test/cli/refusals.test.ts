@@ -41,7 +41,7 @@ test.each([
   ['takeDead', ['resend', 'accounts', '--yes']],
   ['read', ['snapshot', 'transfers/t']],
 ] as const)(
-  'a command names the store whose %s keeps failing',
+  "a command fails with the store's error as its cause if the store operation `%s` keeps failing",
   { tags: 'slow' },
   async (statement, args) => {
     const cli = await refusedTransfer();

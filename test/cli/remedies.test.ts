@@ -26,7 +26,7 @@ async function withSweep() {
   return node;
 }
 
-test('`pause` and `resume` of a scheduled kind name the event for its scheduler', async () => {
+test('`pause` and `resume` with the name of a scheduled kind fail, and suggest the `send` command for its schedule', async () => {
   const { cli } = await withSweep();
   for (const verb of ['pause', 'resume']) {
     const line = `send sweep.schedule/main ${verb}`;
@@ -38,7 +38,9 @@ test('`pause` and `resume` of a scheduled kind name the event for its scheduler'
   }
 });
 
-test('the remedy of `doctor` removes a deleted cron job for good', { tags: 'slow' }, async () => {
+test('the commands that `doctor` suggests for a cron job that was removed from the code clear its report permanently', {
+  tags: 'slow',
+}, async () => {
   const { store, cluster } = await withSweep();
   await cluster.stop();
   const diagnosis = async () => {
@@ -56,7 +58,7 @@ test('the remedy of `doctor` removes a deleted cron job for good', { tags: 'slow
   expect(await diagnosis()).toMatch(/^no problem/);
 });
 
-test('in a terminal, a list by --key-prefix does not show an unknown deadline as none', async () => {
+test('in a terminal, `ls entities --key-prefix` prints "unknown" for deadlines that it has not read', async () => {
   const { cli, id } = await withSweep();
   const inTerminal = async (line: string) => {
     const texts: string[] = [];

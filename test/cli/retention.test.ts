@@ -10,7 +10,9 @@ import { describeSqlite, newFile } from '../support/sqlite.ts';
 const MODULE = fileURLToPath(new URL('receipts-kind.mjs', import.meta.url));
 
 describeSqlite('with a file of SQLite', () => {
-  test('`check` says how many entities a retention will delete', { tags: 'slow' }, async () => {
+  test('`check` says how many entities a new `forgetAfterMs` will delete', {
+    tags: 'slow',
+  }, async () => {
     const file = newFile();
     const machine = createMachine({ initial: 'paid', states: { paid: { type: 'final' } } });
     const { cluster } = await LocalNode.start({ nodeName: 'till' });
@@ -27,7 +29,9 @@ describeSqlite('with a file of SQLite', () => {
   });
 });
 
-test('`doctor` lists a pending shortening until it is rolled back', { tags: 'slow' }, async () => {
+test('`doctor` reports a shortened `forgetAfterMs` that has not taken effect yet, until it is rolled back', {
+  tags: 'slow',
+}, async () => {
   const machine = createMachine({ initial: 'paid', states: { paid: { type: 'final' } } });
   const { cluster, id } = await LocalNode.start({ nodeName: 'till' });
   // The receipt is a month old by the clock of the store.

@@ -70,8 +70,8 @@ function gate(shop: Shop, action: string) {
   return { fetch, hold, release: () => release() };
 }
 
-describe('an entity', () => {
-  test('follows the server, with `matches`, `can`, tags and a countdown', {
+describe('an entity in the browser client', () => {
+  test('follows the state on the server, with `matches`, `can`, tags and a countdown that corrects for clock skew', {
     tags: 'slow',
   }, async () => {
     const shop = await Shop.open({ nodes: 2 });
@@ -107,7 +107,9 @@ describe('an entity', () => {
     expect(cents).toEqual(['loading', 0, 420]);
   });
 
-  test('is created, forgotten and created again', { tags: 'slow' }, async () => {
+  test('shows `missing` and then the new state when it is created, deleted and created again', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open({ nodes: 2 });
     const order = shop.client('ann').entity('orders', 'o-2');
     const cents = changes(order, centsOf);
@@ -121,7 +123,7 @@ describe('an entity', () => {
     expect(cents).toEqual(['loading', 'missing', 7, 8, 'missing', 3]);
   });
 
-  test('shows its creation although its last subscriber has just left', async () => {
+  test('has the new state when `create` resolves, although its last subscriber has just unsubscribed', async () => {
     const shop = await Shop.open();
     const { fetch, hold, release } = gate(shop, 'watch');
     const client = shop.client('ann', { fetch });
@@ -139,7 +141,7 @@ describe('an entity', () => {
     expect(client.connection.getSnapshot().status).toBe('idle');
   });
 
-  test('shows its creation although its stream has ended before the request arrives', async () => {
+  test('has the new state when `create` resolves, although its stream ended before the request reached the server', async () => {
     const shop = await Shop.open();
     const client = shop.client('ann', {
       async fetch(url, init) {
@@ -172,7 +174,7 @@ describe('an entity', () => {
     expect(shop.requests).toEqual(['ask', 'ask']);
   });
 
-  test('keeps a client-side refusal through the other events of the same click', async () => {
+  test('keeps the `failure` of an event that the client refused, although another event of the same tick succeeds', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     order.send({ type: 'add', cents: Number('12,50') });
@@ -186,21 +188,24 @@ describe('an entity', () => {
   test.each([
     ['the handler', { type: 'pay' }],
     ['the client', { type: 'add', cents: Number.NaN }],
-  ] as const)('lets a page react to a refusal of %s with one event', async (_, refused) => {
-    const shop = await Shop.open();
-    const order = shop.client('ann').entity('orders', 'o-1');
-    let effects = 0;
-    // React and Vue run effects in a microtask, and again at once if an effect changes the state.
-    order.subscribe(() =>
-      queueMicrotask(() => {
-        while (order.getSnapshot().failure && effects++ < 50) order.send(ADD);
-      }),
-    );
-    await shop.sim.advance(1_000);
-    order.send(refused);
-    await shop.sim.advance(5_000);
-    expect(order.getSnapshot()).toMatchObject({ context: { cents: 1 }, failure: undefined });
-  });
+  ] as const)(
+    'clears `failure` on the next `send`, so that an effect reacts only once to a refusal by %s',
+    async (_, refused) => {
+      const shop = await Shop.open();
+      const order = shop.client('ann').entity('orders', 'o-1');
+      let effects = 0;
+      // React and Vue run effects in a microtask, and again at once if an effect changes the state.
+      order.subscribe(() =>
+        queueMicrotask(() => {
+          while (order.getSnapshot().failure && effects++ < 50) order.send(ADD);
+        }),
+      );
+      await shop.sim.advance(1_000);
+      order.send(refused);
+      await shop.sim.advance(5_000);
+      expect(order.getSnapshot()).toMatchObject({ context: { cents: 1 }, failure: undefined });
+    },
+  );
 
   test('does not hang the page while an effect repeats an event that the client refuses', async () => {
     const shop = await Shop.open();
@@ -222,7 +227,7 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 1_250 }, failure: undefined });
   });
 
-  test('empties `pending` even if a binding replaces its events with copies', async () => {
+  test('empties `pending` even if a UI framework replaces its events with copies', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     // A Solid store does this with the frozen items of each array that is not frozen itself.
@@ -235,11 +240,12 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 2 }, pending: [] });
   });
 
-  test('sends a queued event unchanged, whatever a binding writes into `pending`', async () => {
+  test('sends a queued event unchanged, even if a UI framework mutates the events in `pending`', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     for (const cents of [1, 10, 100]) order.send({ type: 'add', cents });
-    // With `merge`, Solid's `reconcile` writes a snapshot into the unfrozen objects of the last.
+    // With `merge`, Solid's `reconcile` writes each new snapshot into the unfrozen objects of the
+    // previous one.
     for (const event of order.getSnapshot().pending) Reflect.set(event, 'cents', 100);
     await shop.sim.advance(5_000);
     expect(await shop.stored()).toMatchObject({ cents: 111 });
@@ -263,7 +269,7 @@ describe('an entity', () => {
   });
 });
 
-describe('a state never goes backwards', () => {
+describe('the browser client never shows an older state after a newer one', () => {
   test('when the stream lags behind the replies', async () => {
     const shop = await Shop.open();
     const stream = gate(shop, 'watch');
@@ -310,7 +316,7 @@ describe('a state never goes backwards', () => {
       },
       ['missing', 50],
     ],
-  ])('when an answer comes after %s', async (_, change, last) => {
+  ])('when a delayed reply arrives after the stream has reported %s', async (_, change, last) => {
     const shop = await Shop.open();
     const answers = gate(shop, 'ask');
     const order = shop.client('ann', answers).entity('orders', 'o-1');
@@ -327,7 +333,7 @@ describe('a state never goes backwards', () => {
   });
 
   test.each([1, 2, 3])(
-    'and each click runs once, while nodes crash (seed %i)',
+    'and each ask runs exactly once, while nodes crash (seed %i)',
     { tags: 'slow' },
     async (seed) => {
       const shop = await Shop.open({ nodes: 3, seed });
@@ -352,8 +358,8 @@ describe('a state never goes backwards', () => {
   );
 });
 
-describe('an event', () => {
-  test('that is sent while offline runs once, in its order', async () => {
+describe('an event from the browser client', () => {
+  test('that is sent while offline is queued, and runs once and in order after reconnecting', async () => {
     const shop = await Shop.open();
     const { navigator } = browser();
     const order = shop.client('ann').entity('orders', 'o-1');
@@ -442,7 +448,7 @@ describe('an event', () => {
     expect(await shop.settle(Promise.all(answers))).toEqual(answers.map((_, at) => at + 1));
   });
 
-  test('that meets a dead process seven times in a row waits for less than 6 s', async () => {
+  test('that gets status 502 seven times in a row succeeds in less than 6 s', async () => {
     const shop = await Shop.open();
     let losses = 7;
     const fetch = async (url: string, init: RequestInit) =>
@@ -454,7 +460,7 @@ describe('an event', () => {
     expect(shop.sim.clock.now() - began).toBeLessThan(6_000);
   });
 
-  test('whose options are null, as JavaScript allows, runs', async () => {
+  test('still runs if `send` gets null as its options', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     order.send(ADD, null as never);
@@ -471,8 +477,8 @@ describe('an event', () => {
   });
 });
 
-describe('the connection', () => {
-  test('is not locked out by a proxy that keeps its closed streams open', async () => {
+describe('the connection of the browser client', () => {
+  test('does not run into `streamsPerCaller` behind a proxy that keeps closed streams open', async () => {
     const shop = await Shop.open({ limits: { streamsPerCaller: 2 } });
     const fetch = (url: string, init: RequestInit) =>
       shop.api()(new Request(url, { ...init, signal: null }));
@@ -501,7 +507,7 @@ describe('the connection', () => {
     expect(client.entity('orders', 'o-1').getSnapshot().stale).toBe(true);
   });
 
-  test('renews its stream without a flicker, and keeps a stale state while it is refused', async () => {
+  test('reopens an expired stream without emitting a snapshot, and marks the state as `stale` while the server refuses it', async () => {
     const shop = await Shop.open();
     const client = shop.client('ann');
     const snapshots = changes(client.entity('orders', 'o-1'), (snapshot) => snapshot);
@@ -513,7 +519,7 @@ describe('the connection', () => {
     expect(snapshots.at(-1)).toMatchObject({ stale: true, context: { cents: 0 } });
   });
 
-  test('notices a stream that has gone silent', async () => {
+  test('goes offline and reconnects when its stream falls silent', async () => {
     const shop = await Shop.open({ nodes: 2 });
     const client = shop.client('ann');
     const statuses = changes(client.connection, ({ status }) => status);
@@ -525,7 +531,7 @@ describe('the connection', () => {
     shop.sim.thaw('n1');
   });
 
-  test('polls behind a proxy that buffers', async () => {
+  test('falls back to polling behind a proxy that buffers the whole response', async () => {
     const shop = await Shop.open();
     const fetch = async (url: string, init: RequestInit) =>
       new Response(await (await shop.fetch(url, init)).text());
@@ -537,7 +543,9 @@ describe('the connection', () => {
     expect([client.connection.getSnapshot().status, cents]).toEqual(['polling', ['loading', 0, 1]]);
   });
 
-  test('polls behind a proxy that passes only full buffers', { tags: 'slow' }, async () => {
+  test('falls back to polling behind a proxy that forwards only full 4 KiB buffers', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open();
     const fetch = async (url: string, init: RequestInit) => {
       let held = Buffer.alloc(0);
@@ -563,7 +571,7 @@ describe('the connection', () => {
     expect(client.connection.getSnapshot().status).toBe('polling');
   });
 
-  test('keeps a stream whose frame takes longer than two pings on a slow network', async () => {
+  test('keeps its stream while one large frame takes longer than two ping intervals to arrive', async () => {
     const shop = await Shop.open();
     await shop.tell({ type: 'note', text: 'x'.repeat(40_000) });
     const fetch = async (url: string, init: RequestInit) => {
@@ -582,7 +590,7 @@ describe('the connection', () => {
     expect([cents, shop.requests]).toEqual([['loading', 0], ['watch']]);
   });
 
-  test('gets all states on a network so slow that one stream does not last long enough', {
+  test('loads all entities even on a network so slow that each stream expires before it has sent them all', {
     tags: 'slow',
   }, async () => {
     const shop = await Shop.open({ limits: { streamMs: 10_000 } });
@@ -613,7 +621,7 @@ describe('the connection', () => {
     expect(client.connection.getSnapshot()).toEqual({ status: 'offline', cause });
   });
 
-  test('does not poll in the moment in which a closing tab is hidden', async () => {
+  test('sends no poll immediately after the tab is hidden, because the tab may be closing', async () => {
     const shop = await Shop.open();
     const { document } = browser();
     shop
@@ -627,7 +635,9 @@ describe('the connection', () => {
     expect(shop.requests).toEqual(['watch']);
   });
 
-  test('polls in a fifth tab, and while the page is hidden', { tags: 'slow' }, async () => {
+  test('polls instead of streaming in the fifth tab of a browser, and in hidden tabs', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open();
     const { document } = browser();
     const tabs = Array.from({ length: 5 }, () => shop.client('ann'));
@@ -646,12 +656,12 @@ describe('the connection', () => {
   });
 });
 
-describe('another login in the same page', () => {
+describe('after the user of a page changes, the browser client', () => {
   test.each([
     ['bob', 'missing'],
     ['', 'loading'],
   ])(
-    'as "%s" sees nothing of the previous login, not even in unwatched entities',
+    'shows the user "%s" no state of the previous user, not even of entities without subscribers',
     async (next, shown) => {
       const shop = await Shop.open();
       browser();
@@ -667,7 +677,7 @@ describe('another login in the same page', () => {
     },
   );
 
-  test('is seen at once after `reconnect`', async () => {
+  test("shows the new user's view immediately after `reconnect`", async () => {
     const shop = await Shop.open();
     let user = 'ann';
     const client = shop.client(() => user);
@@ -680,7 +690,7 @@ describe('another login in the same page', () => {
   });
 
   test.each([true, false])(
-    'does not send a click of the previous login (watched: %s)',
+    'does not run a queued event of the previous user (entity has a subscriber: %s)',
     async (isWatched) => {
       const shop = await Shop.open();
       const { navigator } = browser();
@@ -700,7 +710,7 @@ describe('another login in the same page', () => {
     },
   );
 
-  test('does not send a click of the previous login that was waiting for its token', async () => {
+  test('does not send an event of the previous user that was waiting for its auth headers', async () => {
     const shop = await Shop.open();
     let logIn = (_: { user: string }) => {};
     const token = new Promise<{ user: string }>((resolve) => {
@@ -717,7 +727,7 @@ describe('another login in the same page', () => {
   });
 });
 
-describe('a page that adds entities faster than a request is answered', () => {
+describe('a page that subscribes to new entities faster than the server answers', () => {
   async function busyPage() {
     const shop = await Shop.open();
     const client = shop.client('ann', {
@@ -745,7 +755,9 @@ describe('a page that adds entities faster than a request is answered', () => {
     expect(row(39).getSnapshot().status).toBe('missing');
   });
 
-  test('resolves its creations meanwhile, each when it is shown', { tags: 'slow' }, async () => {
+  test('has each `create` resolve promptly, and only once the new entity is shown', {
+    tags: 'slow',
+  }, async () => {
     const { shop, client } = await busyPage();
     const rows = Array.from({ length: 40 }, (_, index) =>
       client.entity('orders', `o-row-${index}`),
@@ -762,7 +774,7 @@ describe('a page that adds entities faster than a request is answered', () => {
   });
 });
 
-test('the events of a burst that time out in the queue are not sent', async () => {
+test('the browser client does not send events that have timed out while they were queued behind an unanswered one', async () => {
   const shop = await Shop.open();
   let requests = 0;
   const fetch = (_: string, { signal }: RequestInit) => {
@@ -779,7 +791,7 @@ test('the events of a burst that time out in the queue are not sent', async () =
   expect([delivered, requests]).toEqual([['maybe', 'no', 'no'], 1]);
 });
 
-test('a computer that wakes up sends no event that timed out while it slept', async () => {
+test('after the computer wakes from sleep, the browser client sends no event whose timeout passed during the sleep', async () => {
   const shop = await Shop.open();
   const { clock } = shop.sim;
   /** The timers of a browser pause during the sleep, while its date advances. */
@@ -813,13 +825,13 @@ test('a computer that wakes up sends no event that timed out while it slept', as
   ]);
 });
 
-describe('an initial state', () => {
+describe('a server-rendered state that is passed as `initial`', () => {
   const firstOf = (shop: Shop, user: string) => {
     const request = new Request('http://shop.test/', { headers: { user } });
     return shop.settle(shop.api().read(request, 'orders', 'o-1'));
   };
 
-  test('is shown until the stream has one, and only for its key', async () => {
+  test('is shown until the stream delivers a state, and is ignored for another key', async () => {
     const shop = await Shop.open();
     const initial = await firstOf(shop, 'ann');
     await shop.ask('ann', ADD);
@@ -831,7 +843,9 @@ describe('an initial state', () => {
     expect(client.entity('orders', 'o-2', { initial }).getSnapshot().status).toBe('loading');
   });
 
-  test('does not come back with a component that mounts again', { tags: 'slow' }, async () => {
+  test('does not replace a newer state when a component mounts again after garbage collection', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open();
     const initial = await firstOf(shop, 'ann');
     browser();
@@ -849,7 +863,7 @@ describe('an initial state', () => {
     expect(centsOf(mount().getSnapshot())).toBe(1);
   });
 
-  test('is not shown to a later login', async () => {
+  test('is ignored after `reconnect`, because it may belong to the previous user', async () => {
     const shop = await Shop.open();
     const initial = await firstOf(shop, 'ann');
     browser();
@@ -858,7 +872,7 @@ describe('an initial state', () => {
     expect(client.entity('orders', 'o-1', { initial }).getSnapshot().status).toBe('loading');
   });
 
-  test('is not kept on a server, whose client renders for all users', async () => {
+  test('is not cached by a client on the server, which renders pages for all users', async () => {
     const shop = await Shop.open();
     const client = shop.client('');
     const shown = [await firstOf(shop, 'ann'), await firstOf(shop, 'bob'), undefined].map(

@@ -34,7 +34,7 @@ async function behind(redirect: (path: string) => readonly [number, string] | un
 const slash = (status: number) => (path: string) =>
   path.endsWith('/') ? undefined : ([status, `${path}/`] as const);
 
-test('a redirect to a login page is `unauthenticated`, for an event and a stream', async () => {
+test('the browser client reports a redirect to a login page as `unauthenticated`, for both an ask and a stream', async () => {
   const { origin, client, order } = await behind((path) => [302, `/login?next=${path}`]);
   const message = `The request was redirected to ${origin}/login, probably for a login`;
   const failure = { reason: 'unauthenticated', cause: { message } };
@@ -43,7 +43,7 @@ test('a redirect to a login page is `unauthenticated`, for an event and a stream
   await expect.poll(() => client.connection.getSnapshot()).toMatchObject(failure);
 });
 
-test('a redirect that adds a trailing slash works', async () => {
+test('an ask succeeds through a 308 redirect that adds a trailing slash', async () => {
   const { order } = await behind(slash(308));
   expect(await order.ask(ADD)).toBe(1);
 });

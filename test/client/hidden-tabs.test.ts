@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { draw, openStudio } from './studio.ts';
 
-describe('a hidden tab stays present', () => {
+describe('the user of a hidden tab is not reported as having left a room', () => {
   test.each([
     ['its first poll', 0],
     ['a later poll', 40_000],
@@ -23,7 +23,7 @@ describe('a hidden tab stays present', () => {
     expect(statuses).not.toContain('offline');
   });
 
-  test('in a room while a database outage delays another of its entities', async () => {
+  test('while a database outage delays another entity that the tab watches', async () => {
     const { sim, openTab, stored } = await openStudio();
     const tab = openTab('ann', { roundTripMs: 600 });
     const archive = tab.client.entity('archives', 'a');
@@ -39,7 +39,7 @@ describe('a hidden tab stays present', () => {
   });
 });
 
-test('a hidden tab on a slow network repeats only its first poll', async () => {
+test('a hidden tab on a slow network retries only its first poll early, and then polls every 15 s', async () => {
   const { sim, openTab, tell } = await openStudio();
   const tab = openTab('ann', { roundTripMs: 8_000 });
   tab.setHidden(true);
@@ -77,16 +77,19 @@ describe("with `whenHidden: 'stream'`", () => {
   test.each([
     ['two hidden tabs stream', true, ['live', 'live', 'polling', 'polling']],
     ['no hidden tab streams without Web Locks', false, Array(4).fill('polling')],
-  ])('%s, the others poll every 2 s, and visible tabs stream', async (_, hasLocks, statuses) => {
-    const { sim, tabs, openTab, tell } = await openHiddenTabs(4, hasLocks);
-    const visible = [openTab('ann'), openTab('ann')];
-    for (const tab of visible) tab.watch();
-    await tell(draw(1));
-    await sim.advance(2_100);
-    expect(tabs.map((tab) => tab.connection().status)).toEqual(statuses);
-    expect(tabs.map(({ board }) => board.getSnapshot().context?.points[0])).toEqual([1, 1, 1, 1]);
-    expect(visible.map((tab) => tab.connection().status)).toEqual(['live', 'live']);
-  });
+  ])(
+    '%s, the other hidden tabs poll every 2 s, and visible tabs stream',
+    async (_, hasLocks, statuses) => {
+      const { sim, tabs, openTab, tell } = await openHiddenTabs(4, hasLocks);
+      const visible = [openTab('ann'), openTab('ann')];
+      for (const tab of visible) tab.watch();
+      await tell(draw(1));
+      await sim.advance(2_100);
+      expect(tabs.map((tab) => tab.connection().status)).toEqual(statuses);
+      expect(tabs.map(({ board }) => board.getSnapshot().context?.points[0])).toEqual([1, 1, 1, 1]);
+      expect(visible.map((tab) => tab.connection().status)).toEqual(['live', 'live']);
+    },
+  );
 });
 
 test.each(['live', true, null])('`connect` refuses `whenHidden: %o`', (whenHidden) => {

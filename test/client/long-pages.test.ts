@@ -18,18 +18,21 @@ async function openLongPage({ isHidden = false } = {}) {
 test.each([
   ['live', false],
   ['polling', true],
-])('a %s page keeps its first entities, and the others are not read', async (status, isHidden) => {
-  const { sim, tab, boards, statuses, read, tell } = await openLongPage({ isHidden });
-  await sim.advance(130_000);
-  await tell(draw(1));
-  await sim.advance(16_000);
-  expect(statuses()).toEqual(['active', 'active', 'unavailable', 'unavailable']);
-  expect(boards[0]?.getSnapshot()).toMatchObject({ context: { points: [1] }, stale: false });
-  expect(tab.connection()).toEqual({ status, reason: 'too_large' });
-  expect([...read].sort()).toEqual(['a', 'b']);
-});
+])(
+  'a %s page that exceeds `entitiesPerStream` keeps its first entities, and the others are `unavailable`',
+  async (status, isHidden) => {
+    const { sim, tab, boards, statuses, read, tell } = await openLongPage({ isHidden });
+    await sim.advance(130_000);
+    await tell(draw(1));
+    await sim.advance(16_000);
+    expect(statuses()).toEqual(['active', 'active', 'unavailable', 'unavailable']);
+    expect(boards[0]?.getSnapshot()).toMatchObject({ context: { points: [1] }, stale: false });
+    expect(tab.connection()).toEqual({ status, reason: 'too_large' });
+    expect([...read].sort()).toEqual(['a', 'b']);
+  },
+);
 
-test('the handler logs the limit once a minute, and keeps the stream open', async () => {
+test('when pages exceed `entitiesPerStream`, the handler reports it only once, and keeps the stream open', async () => {
   const { sim, tab, openTab, errors } = await openLongPage();
   const other = openTab('bob');
   for (const key of ['a', 'b', 'c']) other.watch(key);
@@ -40,7 +43,7 @@ test('the handler logs the limit once a minute, and keeps the stream open', asyn
   expect(tab.requests).toHaveLength(1);
 });
 
-test('the next entities are served when the page drops earlier ones', async () => {
+test('entities beyond `entitiesPerStream` are served once the page unsubscribes from earlier ones', async () => {
   const { sim, tab, boards, statuses } = await openLongPage();
   for (const board of boards.slice(0, 2)) board.close();
   await sim.advance(2_000);

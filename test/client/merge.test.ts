@@ -32,7 +32,7 @@ test('a mock of `send` can narrow its event by its type', async () => {
   expect(sent).toEqual([[1]]);
 });
 
-test('waiting events become one, in `pending` and on the server', async () => {
+test('queued events that are sent with `merge` become one event, both in `pending` and on the server', async () => {
   const { board, strokesAfter } = await openBusyPage();
   for (const point of [1, 2, 3]) {
     board.send(
@@ -50,7 +50,7 @@ test('waiting events become one, in `pending` and on the server', async () => {
   expect(board.getSnapshot()).toMatchObject({ pending: [], failure: undefined });
 });
 
-test('an event that is being retried does not change', async () => {
+test('a new event is not merged into one that is already being retried', async () => {
   const { tab, board, sim, strokesAfter } = await openBusyPage();
   tab.lost.responses = 1;
   await sim.advance(1_000);
@@ -82,7 +82,7 @@ test('if `merge` returns undefined, both events are sent, and the next joins the
   expect(await strokesAfter(1_000)).toEqual([[0], [1, 2], [3, 4]]);
 });
 
-test('events of two logins are not merged', async () => {
+test('events from before and after `reconnect` are not merged', async () => {
   const { tab, board } = await openBusyPage();
   board.send(draw(1), { merge });
   tab.client.reconnect();
@@ -93,16 +93,19 @@ test('events of two logins are not merged', async () => {
 test.each([
   ['first', [5_000, 25_000]],
   ['second', [25_000, 5_000]],
-] as const)('a merged event outlasts the shorter timeout of its %s part', async (_, timeouts) => {
-  const { tab, board, sim, strokesAfter } = await openBusyPage();
-  await sim.advance(1_000);
-  tab.lost.requests = 1;
-  board.send(draw(1));
-  for (const timeoutMs of timeouts) board.send(draw(2), { merge, timeoutMs });
-  expect(await strokesAfter(20_000)).toEqual([[0], [1], [2, 2]]);
-});
+] as const)(
+  'a merged event uses the longer timeout when its %s part has the shorter one',
+  async (_, timeouts) => {
+    const { tab, board, sim, strokesAfter } = await openBusyPage();
+    await sim.advance(1_000);
+    tab.lost.requests = 1;
+    board.send(draw(1));
+    for (const timeoutMs of timeouts) board.send(draw(2), { merge, timeoutMs });
+    expect(await strokesAfter(20_000)).toEqual([[0], [1], [2, 2]]);
+  },
+);
 
-test('an event does not join one that has waited too long to be sent', async () => {
+test('a new event is not merged into a queued one that is about to time out', async () => {
   const { tab, board, sim, strokesAfter } = await openBusyPage();
   await sim.advance(1_000);
   tab.lost.requests = 1;

@@ -13,7 +13,7 @@ function lookingEvery(stepMs: number): () => number {
   };
 }
 
-test('sets and maps that take no time to build are built in order', () => {
+test('the decoder builds sets and maps in order, and refuses a map with a key but no value', () => {
   const collections = new Collections(() => 0);
   expect([...collections.set(numbers)]).toEqual(numbers);
   const map = collections.map(numbers);
@@ -25,7 +25,7 @@ test('sets and maps that take no time to build are built in order', () => {
   expect(() => collections.map([1])).toThrow('a map has a key without a value');
 });
 
-test('a set or map of numbers that takes 12 ms more than its budget to build is refused', () => {
+test('the decoder refuses a set or map of numbers as a hash-flooding attempt if building it exceeds its time budget by 12 ms', () => {
   const pairs = [...numbers, ...numbers];
   expect(() => new Collections(lookingEvery(2.3)).set(numbers)).toThrow(REFUSAL);
   expect(() => new Collections(lookingEvery(2.3)).map(pairs)).toThrow(REFUSAL);
@@ -34,14 +34,14 @@ test('a set or map of numbers that takes 12 ms more than its budget to build is 
   expect(new Collections(lookingEvery(1.6)).set(numbers).size).toBe(2_000);
 });
 
-test('strings may take any time: a peer cannot choose colliding ones', () => {
+test('the decoder has no time budget for sets and maps of non-numeric strings, since a peer cannot make those collide', () => {
   const texts = numbers.map((n) => `user-${n}`);
   const collections = new Collections(lookingEvery(1_000));
   expect(collections.set(texts).size).toBe(2_000);
   expect(collections.map(texts).size).toBe(1_000);
 });
 
-test('the collections of a record share one time budget, and each record has its own', () => {
+test('all sets and maps of one record share the time budget against hash flooding, which restarts with each record', () => {
   const collections = new Collections(lookingEvery(1.25));
   collections.set(numbers);
   expect(() => collections.set(numbers)).toThrow(REFUSAL);
@@ -49,7 +49,7 @@ test('the collections of a record share one time budget, and each record has its
   expect(collections.set(numbers).size).toBe(2_000);
 });
 
-test('nothing is refused on a slow machine, or on one that pauses repeatedly', () => {
+test('the hash-flooding check accepts a large set on a slow host, and on one that pauses repeatedly', () => {
   const many = Array.from({ length: 60_000 }, (_, n) => n);
   expect(new Collections(lookingEvery(0.25)).set(many).size).toBe(60_000);
   let looks = 0;

@@ -9,9 +9,12 @@ test.each([
   ['', false],
   ['id', false],
   ['$set', false],
-])('%j is a numeric key that costs memory: %s', (key, expected) => {
-  expect(isNumbered(key)).toBe(expected);
-});
+])(
+  '`isNumbered` says whether the key %j could make V8 allocate a large array for an object: %s',
+  (key, expected) => {
+    expect(isNumbered(key)).toBe(expected);
+  },
+);
 
 test('`forceDictionaryMode` leaves no extra key in an object, and keeps its key order', () => {
   const record: Record<string, unknown> = { b: 1, a: 2 };

@@ -14,19 +14,22 @@ test.each([
   ['an array in place of an object', { 0: 'a' }, ['ab'], [['ab']]],
   ['a date', { at: new Date(1) }, { at: new Date(2) }, { at: [new Date(2)] }],
   ['a field named as a method', {}, { toString: 'a' }, { toString: ['a'] }],
-])('the patch for %s', (_, before, after, patch) => {
-  const copy = structuredClone(before);
-  expect(patchOf(before, after)).toEqual(patch);
-  expect(patched(before, patch)).toEqual(after);
-  expect(JSON.stringify(patched(before, patch))).toBe(JSON.stringify(after));
-  expect(before).toEqual(copy);
-});
+])(
+  'the patch for %s has the expected form, and applying it gives the new value without mutating the old',
+  (_, before, after, patch) => {
+    const copy = structuredClone(before);
+    expect(patchOf(before, after)).toEqual(patch);
+    expect(patched(before, patch)).toEqual(after);
+    expect(JSON.stringify(patched(before, patch))).toBe(JSON.stringify(after));
+    expect(before).toEqual(copy);
+  },
+);
 
 test('equal values have no patch', () => {
   expect(patchOf({ a: [Number.NaN, 'b'] }, { a: [Number.NaN, 'b'] })).toBeUndefined();
 });
 
-test('a field `__proto__` stays a field', () => {
+test('applying a patch treats `__proto__` as an ordinary field, and does not change the prototype', () => {
   const [before, after] = ['a', 'ab'].map((text) => JSON.parse(`{"__proto__":{"text":"${text}"}}`));
   const result = patched(before, JSON.parse(JSON.stringify(patchOf(before, after))));
   expect(JSON.stringify(result)).toBe('{"__proto__":{"text":"ab"}}');

@@ -63,7 +63,7 @@ function faultOf(value: unknown): string {
   return `${path} ${reason}`;
 }
 
-describe('arrives unchanged', () => {
+describe('the message codec round-trips', () => {
   test.each([
     ['nothing', undefined],
     ['null', null],
@@ -84,7 +84,7 @@ describe('arrives unchanged', () => {
     ['sets', new Set([1, 'a', [2]])],
     ['what the caller knows', { badge: new Badge(7), list: [new Badge(8)] }],
     ['an object that looks wrapped', { '\u0000': ['m', 1, 2], other: new Set([1]) }],
-  ])('%s', (_, value) => {
+  ])('the values of the case "%s" unchanged', (_, value) => {
     expect(carried(value)).toEqual(value);
   });
 
@@ -93,7 +93,7 @@ describe('arrives unchanged', () => {
     ['new Date(5)', new Date(5)],
     ['new Map([[{ a: 1 }, new Set([2])]])', new Map([[{ a: 1 }, new Set([2])]])],
     ['new Uint8Array([0, 255])', new Uint8Array([0, 255])],
-  ])('%s of another realm', (code, value) => {
+  ])('%s from another JavaScript realm', (code, value) => {
     expect(carried(ofOtherRealm(code))).toStrictEqual(value);
   });
 
@@ -159,13 +159,13 @@ describe('arrives unchanged', () => {
     expect(texts).toHaveLength(9);
   });
 
-  test('an error that is its own cause, to its eighth cause', () => {
+  test('an error that is its own cause, with the cycle unrolled', () => {
     const error = new Error('again');
     error.cause = error;
     expect(carried(error)).toMatchObject({ cause: { cause: { message: 'again' } } });
   });
 
-  test('32,500 numbers that need more than 64 bits', { tags: 'slow' }, () => {
+  test('32,500 BigInts of more than 64 bits, and refuses one more', { tags: 'slow' }, () => {
     const list = new Array(32_500).fill(2n ** 64n);
     expect(carried(list)).toEqual(list);
     expect(faultOf([...list, 2n ** 64n])).toBe(' holds more than 65000 values');
@@ -211,31 +211,31 @@ describe('arrives unchanged', () => {
   });
 });
 
-test('-0 arrives as 0', () => {
+test('the message codec turns -0 into 0', () => {
   expect(carried([-0])).toEqual([0]);
 });
 
-test('a value that is referenced twice arrives twice', () => {
+test('an object that a message references twice is decoded as two separate copies', () => {
   const shared = { a: 1 };
   const [first, second] = carried([shared, shared]) as readonly unknown[];
   expect([first, second]).toEqual([{ a: 1 }, { a: 1 }]);
   expect(first).not.toBe(second);
 });
 
-test('the original message is not mutated', () => {
+test('encoding does not mutate the message', () => {
   const special = { keep: { a: 1 }, set: new Set([1]), '\u0000': [1] };
   written(special);
   expect(special).toEqual({ keep: { a: 1 }, set: new Set([1]), '\u0000': [1] });
 });
 
-test('a string is not confused with one whose characters equal its UTF-8 bytes', () => {
+test("the decoder's string cache does not confuse a string with another whose characters equal its UTF-8 bytes", () => {
   // These strings share one slot in the string cache.
   for (const text of ['aaaa bcÃ©', 'aaaa bcé', 'aaaa bcÃ©']) expect(carried(text)).toBe(text);
   const keys = ['aaaa bcÃ©', 'aaaa bcé', 'aaaa bcÃ©'].map((key) => ({ [key]: 1 }));
   for (const record of keys) expect(carried(record)).toEqual(record);
 });
 
-describe('is refused, with the path to the value', () => {
+describe('the message encoder refuses, and explains with a path where there is one,', () => {
   const circle: Record<string, unknown> = { a: { b: [] } };
   circle.again = circle;
   let deep: unknown = 1;
@@ -279,7 +279,7 @@ describe('is refused, with the path to the value', () => {
       [...new Array(64_999).fill(0), Symbol('x')],
       '[64999] is a symbol',
     ],
-  ])('%s', (_, value, fault) => {
+  ])('the value of the case "%s"', (_, value, fault) => {
     expect(faultOf(value)).toBe(fault);
   });
 
@@ -304,22 +304,26 @@ function quickestMs(work: () => void): number {
   return Math.min(...times);
 }
 
-// Each of these items would have a path of its own.
+// The search for the faulty value must stop at the limit, instead of building a path for each of
+// these items.
 test.each([
   ['a list', new Array(3_000_000).fill(0)],
   ['a list in an object', { list: new Array(3_000_000).fill(0) }],
   ['a set', new Set(new Array(1_000_000).keys())],
   ['a map', new Map([...new Array(1_000_000).keys()].map((key) => [key, key]))],
-])('%s of millions is refused for its size', (_, value) => {
-  const few = new Array(130_000).fill(0);
-  const fault = ' holds more than 65000 values';
-  expect([faultOf(value), faultOf(few)]).toEqual([fault, fault]);
-  // One millisecond allows for the resolution of the clock.
-  const times = (quickestMs(() => faultOf(value)) - 1) / quickestMs(() => faultOf(few));
-  measure('payload: refusing millions of values, against 130,000', times);
-});
+])(
+  'the message encoder refuses %s with a million or more items because of its size',
+  (_, value) => {
+    const few = new Array(130_000).fill(0);
+    const fault = ' holds more than 65000 values';
+    expect([faultOf(value), faultOf(few)]).toEqual([fault, fault]);
+    // One millisecond allows for the resolution of the clock.
+    const times = (quickestMs(() => faultOf(value)) - 1) / quickestMs(() => faultOf(few));
+    measure('payload: refusing millions of values, against 130,000', times);
+  },
+);
 
-describe('as MessagePack', () => {
+describe('the MessagePack encoding of messages:', () => {
   test('msgpackr reads the plain values that chartmesh writes, and the other way round', () => {
     const json = fc.jsonValue().filter((value) => !JSON.stringify(value).includes('"__proto__"'));
     const number = fc.oneof(fc.double({ noNaN: true }), fc.integer());
@@ -360,7 +364,7 @@ describe('as MessagePack', () => {
     ['a map', new Map([['a', 1]]), 'c90000000301a16101'],
     ['a set', new Set([1, 2]), 'c900000002020102'],
     ['a BigInt', 5n, 'd30000000000000005'],
-  ])('%s have these bytes', (_, value, hex) => {
+  ])('the case "%s" is encoded as the expected bytes', (_, value, hex) => {
     expect(Buffer.from(written(value)).toString('hex')).toBe(hex);
   });
 });
@@ -376,7 +380,9 @@ function* keyedHex(keys: number) {
     yield `a1${(97 + i).toString(16)}${i.toString(16).padStart(2, '0')}`;
 }
 
-test('strings, lists and byte strings of every size arrive', { tags: 'slow' }, () => {
+test('strings, lists, byte strings and objects round-trip at the sizes where their encoding changes', {
+  tags: 'slow',
+}, () => {
   for (const size of [23, 24, 25, 31, 32, 47, 48, 49, 255, 256, 65_535, 65_536]) {
     expect(carried('x'.repeat(size))).toBe('x'.repeat(size));
     expect(carried('ž'.repeat(size))).toBe('ž'.repeat(size));
@@ -387,7 +393,7 @@ test('strings, lists and byte strings of every size arrive', { tags: 'slow' }, (
   for (const size of [15, 16, 17, 26]) expect(carried(keyed(size))).toEqual(keyed(size));
 });
 
-test('a string has the same bytes, with and without room for three bytes per character', () => {
+test('a string is encoded identically whether or not the buffer has room for three bytes per character', () => {
   const lengths = [1, 10, 11, 15, 16, 31, 32, 49, 85, 86, 127, 128, 256, 21_846, 32_767, 32_768];
   const texts = lengths.flatMap((length) => ['x', 'ž', '€'].map((it) => it.repeat(length)));
   for (const text of [...texts, '😀'.repeat(64)]) {
@@ -404,19 +410,19 @@ test('a string has the same bytes, with and without room for three bytes per cha
   }
 });
 
-test('a string arrives whole when only its characters, not its bytes, fit into the buffer', () => {
+test('a string round-trips when the write buffer has room for its number of characters but not for its bytes', () => {
   const text = '€'.repeat(2_000);
   expect(carried(text)).toBe(text);
 });
 
-test('a non-ASCII character arrives from every position of a short string', () => {
+test('a short string round-trips with a non-ASCII character at any position', () => {
   const texts = ['\u0080', 'Ā', '\u8000'].flatMap((character) =>
     Array.from({ length: 9 }, (_, at) => `${'a'.repeat(at)}${character}`.padEnd(9, 'b')),
   );
   expect(carried([...texts, 'abcdefghi'])).toEqual([...texts, 'abcdefghi']);
 });
 
-describe('a record that comes in pieces', () => {
+describe('a record that arrives in several chunks', () => {
   const values = [
     [1, 'a text that is longer than a head', new Uint8Array(300).fill(7), 'ž', -5, 1e300],
     { key: { inner: new Uint8Array(70).fill(1) }, 'a longer key': new Map([[1, new Set(['x'])]]) },
@@ -425,7 +431,7 @@ describe('a record that comes in pieces', () => {
     [new Map([['id', 1]]), new Error('m', { cause: 5 }), 'some text behind it'],
   ];
 
-  test('reads the same, wherever it is cut', { tags: 'slow' }, () => {
+  test('decodes to the same value wherever it is split', { tags: 'slow' }, () => {
     for (const value of values) {
       const bytes = written(value);
       for (let at = 0; at <= bytes.length; at += 1) {
@@ -459,7 +465,7 @@ describe('a record that comes in pieces', () => {
   });
 });
 
-describe('untrusted bytes are refused', () => {
+describe('given untrusted bytes, the message decoder', () => {
   test.each([
     ['nothing', '', 'a value is cut off'],
     ['a text that is cut off', 'a261', 'a length exceeds the bytes'],
@@ -486,21 +492,21 @@ describe('untrusted bytes are refused', () => {
       'an error has no name or message',
     ],
     ['BigInts in each other', nested(0x04, 5_000), 'too deep'],
-  ])('%s', (_, hex, reason) => {
+  ])('throws MalformedError for %s', (_, hex, reason) => {
     reader.begin(Buffer.from(hex, 'hex'));
     const fault = faultOfReading();
     expect(fault).toBeInstanceOf(MalformedError);
     expect(String(fault)).toContain(reason);
   });
 
-  test('65,536 values, and no more', () => {
+  test('accepts 65,536 values, and refuses more', () => {
     reader.begin(Buffer.from(`dd0000ffff${'00'.repeat(65_535)}`, 'hex'));
     expect(reader.value()).toHaveLength(65_535);
     reader.begin(Buffer.from(`dd00010000${'00'.repeat(65_536)}`, 'hex'));
     expect(String(faultOfReading())).toContain('too many values');
   });
 
-  test('lists whose declared lengths together exceed the record limit, before allocating them', () => {
+  test('refuses nested lists whose declared lengths together exceed the limit, before it allocates them', () => {
     const bytes = Buffer.alloc(1_048_576, 0xc0);
     let at = 0;
     for (let depth = 0; depth < 63; depth += 1) {
@@ -514,7 +520,7 @@ describe('untrusted bytes are refused', () => {
     expect(process.memoryUsage().rss - before).toBeLessThan(10_000_000);
   });
 
-  test('of any kind: a value, or MalformedError', () => {
+  test('returns a value or throws MalformedError for any random input', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         reader.begin(bytes);
@@ -525,7 +531,7 @@ describe('untrusted bytes are refused', () => {
     );
   });
 
-  test('with one bit changed: a value, or MalformedError', () => {
+  test('returns a value or throws MalformedError when any single bit of a valid message is flipped', () => {
     const bytes = written([
       { a: [1, 'x', new Map([[1, new Set([2n])]])] },
       new Error('x'),

@@ -10,7 +10,7 @@ function valueIn(bytes: Bytes, reader = new Reader(null, () => 0)): unknown {
   return reader.value();
 }
 
-test('a record may be split at any two positions, also with empty pieces', () => {
+test('a record decodes correctly when it is split at any two positions, even into empty chunks', () => {
   const bytes = hex('9481a161d1fffecb3ff8000000000000c4020102d40000');
   for (let first = 0; first <= bytes.length; first += 1) {
     for (let second = first; second <= bytes.length; second += 1) {
@@ -23,13 +23,13 @@ test('a record may be split at any two positions, also with empty pieces', () =>
 test.each([
   ['a Buffer', Buffer.alloc(2, 7)],
   ['a part of its memory', hex('070707').subarray(1)],
-])('a byte string is copied from a piece that is %s', (_, piece) => {
+])('a decoded byte string is a copy, also if its input chunk is %s', (_, piece) => {
   const value = valueIn([hex('c402'), piece]);
   piece.fill(0);
   expect(value).toStrictEqual(Uint8Array.of(7, 7));
 });
 
-test('no piece of an earlier record leaks into a value', () => {
+test('a truncated record is not completed with leftover chunks of the previous record', () => {
   const reader = new Reader(null, () => 0);
   valueIn([hex('01'), hex('0707')], reader);
   expect(() => valueIn(hex('c402'), reader)).toThrow('a length exceeds the bytes');

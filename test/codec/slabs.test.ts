@@ -11,20 +11,23 @@ function releaseAll(slabs: readonly Slab[]): void {
 test.each([
   [200, 1_000, 128],
   [20, 1_048_576, 8],
-])('of %i released slabs of %i bytes, %i are reused', (count, bytes, kept) => {
-  const slabs = take(count, bytes);
-  releaseAll(slabs);
-  expect(take(count, bytes).filter((slab) => slabs.includes(slab))).toHaveLength(kept);
-});
+])(
+  'the buffer pool keeps a bounded number of released slabs: of %i with %i bytes each, it reuses %i',
+  (count, bytes, kept) => {
+    const slabs = take(count, bytes);
+    releaseAll(slabs);
+    expect(take(count, bytes).filter((slab) => slabs.includes(slab))).toHaveLength(kept);
+  },
+);
 
-test('slabs of a size that is not needed any more are evicted', () => {
+test('a full buffer pool evicts slabs of another size to keep a newly released one', () => {
   releaseAll(take(128, 600));
   const slab = Slab.take(70_000);
   slab.release();
   expect(Slab.take(70_000)).toBe(slab);
 });
 
-test('a slab that is too large to be kept evicts no other', () => {
+test('a slab that is too large for the buffer pool evicts no other slab', () => {
   const slab = Slab.take(70_000);
   releaseAll([slab, Slab.take(9_000_000)]);
   expect(Slab.take(70_000)).toBe(slab);

@@ -12,20 +12,20 @@ function doubled(value: unknown, options: Partial<WalkOptions> = {}): unknown {
   return visit(value);
 }
 
-test('each container is copied with its type, also from another realm', () => {
+test('`Walk` copies each array, object, set and map with its type, also from another realm', () => {
   const foreign = runInNewContext('({ list: [1], set: new Set([2]), map: new Map([[3, 4]]) })');
   expect(doubled(foreign)).toEqual({ list: [2], set: new Set([4]), map: new Map([[3, 8]]) });
   expect(doubled(new Map([[3, 4]]), { visitsMapKeys: true })).toEqual(new Map([[6, 8]]));
 });
 
-test('a cycle is cut, and a part that is only shared is not', () => {
+test('`Walk` cuts a cycle, but copies a value that is merely referenced twice', () => {
   const shared = [1];
   const value: Record<string, unknown> = { first: shared, second: shared };
   value.self = value;
   expect(doubled(value)).toEqual({ first: [2], second: [2], self: 'cycle' });
 });
 
-test('no container is entered beyond the depth or the number of values', () => {
+test('`Walk` enters no container beyond `maxDepth` or `maxValues`', () => {
   expect(doubled([1, [2, [3]]], { maxDepth: 2 })).toEqual([2, [4, 'depth']]);
   expect(doubled([[1], [2], 3], { maxValues: 3 })).toEqual([[2], 'size', 6]);
 });
@@ -37,7 +37,7 @@ test('`keepsUnchanged` copies only the containers on the path to a change', () =
   expect(copy.changed).toEqual([2]);
 });
 
-test('a copy gains no inherited fields', () => {
+test('a copy by `Walk` gains no inherited fields, from a null prototype or from a `__proto__` key', () => {
   const dictionary = Object.assign(Object.create(null), { a: 1 });
   expect(Object(doubled(dictionary)).constructor).toBeUndefined();
   expect(Object(doubled(JSON.parse('{"__proto__":{"isAdmin":true}}'))).isAdmin).toBeUndefined();

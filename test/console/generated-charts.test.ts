@@ -95,7 +95,7 @@ function walked(seed: number) {
 }
 
 test.each(BATCHES)(
-  'through unloads and crashes, the charts from seed %i have the states and paths of XState',
+  'across passivation and crashes, entities of random charts (from seed %i) take the same states and transitions as plain XState actors',
   async (first) => {
     const walks = seedsFrom(first).map((seed) => ({
       ...plainActor(seed),
@@ -153,7 +153,7 @@ test.each(BATCHES)(
   300_000,
 );
 
-test('an entry without recorded edges never shows an edge that was not taken', () => {
+test('the path that is inferred for a history entry without recorded edges never includes a transition that was not taken', () => {
   let shown = 0;
   for (const { seed, machine, steps } of BATCHES.flatMap(seedsFrom).map(walked)) {
     for (const step of steps) {
@@ -165,7 +165,7 @@ test('an entry without recorded edges never shows an edge that was not taken', (
   expect(shown).toBeGreaterThan(0);
 });
 
-test('the walks take every sort of transition that the generator is for', () => {
+test('the random walks cover every type of transition that the chart generator is meant to produce', () => {
   const sorts = new Set<string>();
   for (const { transitions, steps } of [0, CHARTS_PER_NODE].flatMap(seedsFrom).map(walked)) {
     for (const { event, edges } of steps) {

@@ -25,7 +25,7 @@ async function ownShop(config: Partial<StoreClusterConfig> = {}): Promise<TeaSho
   return shop;
 }
 
-describe('reading', () => {
+describe('the read-only views of the console:', () => {
   let shop: TeaShop;
   let charge = '';
   beforeAll(async () => {
@@ -46,7 +46,7 @@ describe('reading', () => {
     ]);
   });
 
-  test('the overview and a kind mark the states that have halted or blocked entities', async () => {
+  test('the overview and the page of a kind mark the states that have halted or blocked entities', async () => {
     const { view } = consoleOf(shop.cluster);
     const marksOf = ({ states }: Overview['machines'][number]) =>
       states.flatMap(({ path, obstacle }) => (obstacle ? `${path} ${obstacle}` : []));
@@ -81,7 +81,7 @@ describe('reading', () => {
     });
   });
 
-  test('for a user who may not see charges, the order waits for an entity without a name', async () => {
+  test('a user who may not see the kind of a blocking entity is shown neither its name nor its state', async () => {
     const user = { ...ADMIN, kinds: ['orders'] };
     expect(
       await consoleOf(shop.cluster).view('instance', { ...orders, key: 'a' }, user),
@@ -102,7 +102,7 @@ describe('reading', () => {
     [{ field: 'customer', value: '42' }, 'a'],
     [{ field: 'customer', value: 'grace', state: 'order.cancelled' }, 'c'],
     [{ older: '3600000' }, ''],
-  ])('the filter %j lists %j', async (filter, keys) => {
+  ])('the table of entities with the filter %j lists the keys %j', async (filter, keys) => {
     const { page } = await consoleOf(shop.cluster).view<MachineView>('machine', {
       ...orders,
       ...filter,
@@ -110,7 +110,7 @@ describe('reading', () => {
     expect((page as RowPage).rows.map(({ key }) => key).join(' ')).toBe(keys);
   });
 
-  test('a filter that the kind refuses leaves the chart, and says why', async () => {
+  test("a filter on an unknown field fails with an explanation, while the rest of the kind's page is still returned", async () => {
     const place = { ...orders, field: 'colour', value: 'red' };
     expect(await consoleOf(shop.cluster).view('machine', place)).toMatchObject({
       ...{ total: 3, fields: ['customer'], sorts: [{ name: 'total', within: null }] },
@@ -137,12 +137,12 @@ describe('reading', () => {
   test.each([
     { ...orders, key: 'none' },
     { machine: 'entity:none', key: 'a' },
-  ])('%j is missing', async (place) => {
+  ])('the page of the nonexistent entity %j reports `isMissing`', async (place) => {
     const view = await consoleOf(shop.cluster).view('instance', place);
     expect(view).toEqual({ isMissing: true });
   });
 
-  test('a poll of an unchanged view has no body', async () => {
+  test('a poll of an unchanged view gets status 304 without a body', async () => {
     const { send } = consoleOf(shop.cluster);
     const place = { ...orders, key: 'c' };
     const etag = (await send('/api/instance', { place })).headers.get('etag') ?? '';
@@ -168,7 +168,7 @@ describe('reading', () => {
     ]);
   });
 
-  test('the script has the licence of Preact, and the style that of the font', async () => {
+  test('the script includes the licence of Preact, and the stylesheet includes the licence of the font', async () => {
     const load = async (path: string) => (await consoleOf(shop.cluster).send(path)).text();
     expect(await load('/assets/script')).toMatch(/^\/\*! Includes Preact\.\nThe MIT License/);
     expect(await load('/assets/style')).toContain('SIL OPEN FONT LICENSE');
@@ -178,23 +178,26 @@ describe('reading', () => {
     { after: '[0,"a' },
     { after: '5' },
     { after: '[0,"a"]', state: 'order.payment' },
-  ])('the cursor in %j is refused by name', async (filter) => {
-    const place = { ...orders, ...filter };
-    const response = await consoleOf(shop.cluster).send('/api/keys', { place });
-    expect([response.status, await response.text()]).toEqual([
-      400,
-      expect.stringContaining('after must be a cursor of this list'),
-    ]);
-  });
+  ])(
+    'the invalid cursor in %j gets status 400 with a message that names `after`',
+    async (filter) => {
+      const place = { ...orders, ...filter };
+      const response = await consoleOf(shop.cluster).send('/api/keys', { place });
+      expect([response.status, await response.text()]).toEqual([
+        400,
+        expect.stringContaining('after must be a cursor of this list'),
+      ]);
+    },
+  );
 
   test.each(['/none', '/api/none', '/api/constructor', '/entities/%E0%A4%A', '/assets/x'])(
-    'there is no page %s',
+    'the unknown path %s gets status 404',
     async (path) => {
       expect((await consoleOf(shop.cluster).send(path)).status).toBe(404);
     },
   );
 
-  test('a path outside basePath says so, as when a proxy strips it', async () => {
+  test('a path outside `basePath`, as after a proxy has stripped it, gets a 404 that explains this', async () => {
     const response = await consoleOf(shop.cluster).handler(new Request('http://x/opsx'), ADMIN);
     expect([response.status, await response.text()]).toEqual([
       404,
@@ -203,7 +206,7 @@ describe('reading', () => {
   });
 });
 
-test('a long history is read in pages, with the edges of each transition', async () => {
+test('the console reads a long history in pages, with the chart edges of each transition', async () => {
   const { cluster, shipments } = await ownShop();
   const shipment = await shipments.create('s');
   await shipment.ask({ type: 'dispatch' });
@@ -225,7 +228,7 @@ test('a long history is read in pages, with the edges of each transition', async
   ]);
 });
 
-test('the table finds a rare cause behind many other halted entities', async () => {
+test("the console's table finds the one entity with a given halt cause among many other halted entities", async () => {
   const shop = await ownShop();
   await shop.haltCharges(Array.from({ length: 30 }, (_, n) => `c-${n}`));
   await shop.haltCharges(['rare'], 'leaks');
@@ -235,7 +238,7 @@ test('the table finds a rare cause behind many other halted entities', async () 
   });
 });
 
-test('a sort with a secret name is refused, since its cursors contain its values', async () => {
+test('the console refuses to sort by a secret field, since the page cursors would reveal its values', async () => {
   const { view, api } = consoleOf((await ownShop({ secretNames: ['total'] })).cluster);
   const [place, message] = [
     { ...orders, sort: 'total' },
@@ -245,7 +248,7 @@ test('a sort with a secret name is refused, since its cursors contain its values
   expect(await api('keys', place)).toEqual({ error: { message } });
 });
 
-test('the sender of an event or a dead letter is redacted, as in the command show', async () => {
+test('the console hides secrets in the `by` field of events and dead letters, as `chartmesh show` does', async () => {
   const shop = await ownShop();
   const order = await shop.place('a');
   await shop.misdeliver('a', 'hook gateCode=4711');
@@ -258,7 +261,7 @@ test('the sender of an event or a dead letter is redacted, as in the command sho
   ]);
 });
 
-test('reading wakes no entity', async () => {
+test('viewing a passivated entity in the console does not load it into memory', async () => {
   const store = memoryStore();
   const first = await openTeaShop({ store });
   await first.place('asleep');
@@ -271,7 +274,7 @@ test('reading wakes no entity', async () => {
   expect(await consoleOf(cluster).view('cluster')).toMatchObject({ nodes: [{ instances: 0 }] });
 });
 
-describe('acting', () => {
+describe('the actions of the console:', () => {
   test('an event that is submitted twice runs once, and the history names the user', async () => {
     const shop = await ownShop();
     const shipment = await shop.shipments.create('s');
@@ -318,7 +321,7 @@ describe('acting', () => {
     expect(await shop.charges.get('c').result()).toEqual({ isPaid: true });
   });
 
-  test('a batch acts only on entities that were counted and still match', async () => {
+  test('a bulk action affects only the entities that were listed for confirmation and still match the filter', async () => {
     const shop = await ownShop();
     await shop.haltCharges(['counted', 'recovered']);
     await shop.haltCharges(['other cause'], 'leaks');
@@ -335,7 +338,7 @@ describe('acting', () => {
     expect(logged).toMatchObject([{ user: 'ada', kind: 'charges', keys, done: 1 }]);
   });
 
-  test('a body of the wrong shape is refused by the name of its field', async () => {
+  test('a malformed request body is refused with the name of the invalid field', async () => {
     const { api } = consoleOf((await ownShop()).cluster);
     expect(
       await api('send', { ...orders, key: 'a' }, { body: { event: 'pay', once: 'k' } }),
@@ -344,7 +347,7 @@ describe('acting', () => {
     });
   });
 
-  test('a guest reads and redacts, and is told what it needs in order to act', async () => {
+  test('a console on a guest can read with secrets hidden, and an action fails with a hint about `guestsMayManage`', async () => {
     const shop = await ownShop();
     await shop.haltCharges(['c'], 'leaks');
     const guest = await createGuest({ seeds: [shop.cluster.getLocalNodeId()] });
@@ -359,7 +362,7 @@ describe('acting', () => {
   });
 });
 
-describe('the options', () => {
+describe('the options of `consoleHandler`:', () => {
   const valid = { basePath: '/ops', user: () => null };
 
   test.each([
@@ -369,7 +372,7 @@ describe('the options', () => {
     [{ basePath: '//other.test' }, "`basePath` must be a path such as '/ops'"],
     [{ logger: {} }, '`logger` must be an object with the methods info and error'],
     [{ users: () => null }, 'users'],
-  ])('%j is refused', (changes, text) => {
+  ])('the invalid value %j is refused', (changes, text) => {
     const options = { ...valid, ...changes } as ConsoleOptions;
     expect(() => consoleHandler(createCluster(), options)).toThrow(text);
   });
@@ -381,18 +384,21 @@ describe('the options', () => {
     [() => ({ id: 'ada', may: [], kinds: 'orders' }), '`kinds` as an array'],
     [() => ({ id: 'ada', may: [], kinds: null }), '`kinds` as an array'],
     [() => Promise.reject(new Error('no session store')), 'no session store'],
-  ])('the user %s gets status 500, and only the log says why', async (user, text) => {
-    const error = vi.fn();
-    const options = { ...valid, user, logger: { info() {}, error } } as ConsoleOptions;
-    const response = await consoleHandler(createCluster(), options)(new Request('http://x/ops'));
-    expect([response.status, await response.text()]).toEqual([
-      500,
-      'the console cannot identify you: the log of the server says why\n',
-    ]);
-    expect(error.mock.calls[0]?.[0].error).toContain(text);
-  });
+  ])(
+    'the faulty `user` function %s causes status 500, and only the log says why',
+    async (user, text) => {
+      const error = vi.fn();
+      const options = { ...valid, user, logger: { info() {}, error } } as ConsoleOptions;
+      const response = await consoleHandler(createCluster(), options)(new Request('http://x/ops'));
+      expect([response.status, await response.text()]).toEqual([
+        500,
+        'the console cannot identify you: the log of the server says why\n',
+      ]);
+      expect(error.mock.calls[0]?.[0].error).toContain(text);
+    },
+  );
 
-  test('a handler works before its cluster has started, and says what is missing', async () => {
+  test('a handler whose cluster has not started answers 503, and says to start it', async () => {
     const response = await consoleOf(createCluster()).send('/api/overview');
     expect([response.status, await response.json()]).toEqual([
       503,
@@ -400,7 +406,7 @@ describe('the options', () => {
     ]);
   });
 
-  test('a record goes to standard error if an asynchronous logger rejects', async () => {
+  test('an audit record goes to standard error if an asynchronous `logger` rejects', async () => {
     const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     onTestFinished(() => write.mockRestore());
     const fail = () => Promise.reject(new Error('the audit table is locked'));
@@ -409,7 +415,7 @@ describe('the options', () => {
     await expect.poll(() => write.mock.calls[0]?.[0]).toContain('"action":"reveal"');
   });
 
-  test('without a logger, an action is one line on standard error, whatever its key', async () => {
+  test('without a `logger`, an action is logged as one line on standard error, with control characters escaped', async () => {
     const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     onTestFinished(() => write.mockRestore());
     const handler = consoleHandler(createCluster(), {
@@ -426,7 +432,7 @@ describe('the options', () => {
   });
 });
 
-test('a dead letter says in words why it was refused', async () => {
+test('the console explains in words why a dead letter was refused', async () => {
   const shop = await ownShop();
   await shop.misdeliver('nobody');
   const { letters } = await consoleOf(shop.cluster).view<LettersView>('dead-letters', orders);

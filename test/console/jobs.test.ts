@@ -34,7 +34,7 @@ async function started(store = memoryStore(), nodeName = 'a') {
   return { cluster, cli, problems, store };
 }
 
-test('a user who may send to a kind pauses and runs its schedule', async () => {
+test('a console user with the right `send` for a kind can pause its schedule and trigger a run, and other users cannot', async () => {
   const { cluster, cli, problems } = await started();
   const reports = entities(cluster, reportsAt('0 3 29 2 *'));
   await reports.started;
@@ -75,7 +75,7 @@ test('a user who may send to a kind pauses and runs its schedule', async () => {
   expect(await reports.count()).toBe(1);
 });
 
-test('a scheduled kind lists its latest runs first, on each page', async () => {
+test('the console lists the runs of a scheduled kind newest first, across pages', async () => {
   const { cluster } = await started();
   const reports = entities(cluster, reportsAt('0 3 29 2 *'));
   for (let year = 1990; year <= 2016; year += 1) {
@@ -95,7 +95,7 @@ test('a scheduled kind lists its latest runs first, on each page', async () => {
   expect((await table({ status: 'halted' })).sort).toBe('@age');
 });
 
-test('the overview has halted kinds first, then blocked ones, then the rest by name', async () => {
+test('the overview lists kinds with halted entities first, then those with blocked ones, then the rest by name', async () => {
   const { cluster } = await started();
   for (const name of ['b', 'a', 'hooks']) await entities(cluster, failing(name, 'gone')).started;
   const machine = setup({ actors: { hook: runEntity('hooks', { cancel: null }) } }).createMachine({
@@ -108,7 +108,7 @@ test('the overview has halted kinds first, then blocked ones, then the rest by n
   await expect.poll(order).toEqual(['entity:hooks', 'entity:c', 'entity:a', 'entity:b']);
 });
 
-test('nodes with different patterns are reported', async () => {
+test('the console and `doctor` report nodes that have different cron patterns for the same kind', async () => {
   const a = await started();
   const b = await started(a.store, 'b');
   await entities(a.cluster, reportsAt('0 3 29 2 *')).started;
@@ -122,7 +122,7 @@ test('nodes with different patterns are reported', async () => {
   });
 });
 
-test('one outage in 24 of 25 kinds is one entry, without its failed attempts', async () => {
+test('entities of 24 kinds that halt with the same error are reported as one problem, without separate entries for failed attempts', async () => {
   const { cluster, cli, problems } = await started();
   const kinds = Array.from({ length: 25 }, (_, at) =>
     failing(`k${at}`, `status ${at === 0 ? 401 : 503} for request r${at}`),
@@ -159,7 +159,7 @@ test.for([
   [{}, []],
   [{ 'xstate.done.actor.*': {} }, ['hooks/h']],
 ] as const)(
-  'a halted child of a parent with the transitions %j blocks it: %j',
+  'a halted spawned child counts as a blocker only if its parent handles its completion: transitions %j give blockers %j',
   async ([on, blockers]) => {
     const { cluster, cli } = await started();
     const hooks = entities(cluster, failing('hooks', 'gone'));

@@ -9,7 +9,7 @@ import { step } from '../../src/machine.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { consoleOf } from './client.ts';
 
-test('resolve names the step that remains, and only a confirmed retry repeats it', async () => {
+test("the console's resolve names the `atMostOnce` step that remains unresolved, and only a confirmed retry calls that step again", async () => {
   const calls: string[] = [];
   const pay = step<void, string>(
     async ({ input, attempt }) => {

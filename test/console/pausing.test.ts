@@ -25,7 +25,7 @@ const listed = async (user = ADMIN) =>
 const problems = async (user = ADMIN) =>
   (await consoleOf(shop.cluster).view<Overview>('overview', {}, user)).problems;
 
-test('a pause holds steps back and is a problem, until the limit is resumed', async () => {
+test('a limit that is paused in the console holds back its steps, and is listed as a problem until it is resumed', async () => {
   const { api, logged } = consoleOf(shop.cluster);
   expect(await api('pause', {}, { body: { limit: 'mail' } })).toEqual({});
   const newsletter = await room.newsletters.create('n');
@@ -62,16 +62,19 @@ test.each([
   ['mail', 'a kind that you may not see also uses this limit'],
   ['sms', 'you may not see this limit'],
   ['none', 'you may not see this limit'],
-])('a user who sees only newsletters can neither pause nor resume %s', async (limit, message) => {
-  await limits(shop.cluster).pause('mail', { by: 'bob' });
-  const sent = { body: { limit }, user: seeing('newsletters') };
-  for (const route of ['pause', 'resume']) {
-    expect(await consoleOf(shop.cluster).api(route, {}, sent)).toEqual({ error: { message } });
-  }
-  expect((await listed()).map(({ paused }) => paused?.by)).toEqual(['bob', undefined]);
-});
+])(
+  'a user who may see only the kind newsletters can neither pause nor resume the limit "%s"',
+  async (limit, message) => {
+    await limits(shop.cluster).pause('mail', { by: 'bob' });
+    const sent = { body: { limit }, user: seeing('newsletters') };
+    for (const route of ['pause', 'resume']) {
+      expect(await consoleOf(shop.cluster).api(route, {}, sent)).toEqual({ error: { message } });
+    }
+    expect((await listed()).map(({ paused }) => paused?.by)).toEqual(['bob', undefined]);
+  },
+);
 
-test('a user who sees all kinds of a limit pauses it for a time', async () => {
+test('a user who may see all kinds that use a limit can pause it for a given time', async () => {
   const { api, logged } = consoleOf(shop.cluster);
   const sent = (ms: number) => ({ body: { limit: 'sms', ms }, user: seeing('resets') });
   expect(await api('pause', {}, sent(-1))).toMatchObject({
@@ -82,7 +85,7 @@ test('a user who sees all kinds of a limit pauses it for a time', async () => {
   expect(logged[1]).toMatchObject({ limit: 'sms', ms: 600_000, outcome: 'done' });
 });
 
-test('a limit is shared if a hidden kind uses its name in another database', async () => {
+test('a limit is marked as shared if a kind that the user may not see has a limit of the same name in another database', async () => {
   const all = (await limits(shop.cluster).list()).map((each) => ({ ...each, name: 'mail' }));
   expect(visibleLimits(all, seeing('resets')).map(({ isShared }) => isShared)).toEqual([
     true,
@@ -90,7 +93,7 @@ test('a limit is shared if a hidden kind uses its name in another database', asy
   ]);
 });
 
-test('an error about a hidden kind is replaced', async () => {
+test('an error that names a kind is replaced by a generic one for a user who may not see that kind', async () => {
   const error = await room.resets
     .get('none')
     .ask({ type: 'none' })

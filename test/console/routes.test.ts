@@ -167,107 +167,113 @@ beforeAll(async () => {
 });
 afterAll(() => shop.cluster.stop());
 
-test('the table has every route', () => {
+test('the table of security tests covers every route of the console', () => {
   expect(Object.keys(TABLE).sort()).toEqual(Object.keys(ROUTES).sort());
 });
 
-describe.each(Object.entries(TABLE))('%s', (route, { right, requests: prepare }) => {
-  let requests: readonly Sent[] = [];
-  beforeAll(async () => {
-    requests = await prepare();
-  });
+describe.each(Object.entries(TABLE))(
+  'the console route `%s`',
+  (route, { right, requests: prepare }) => {
+    let requests: readonly Sent[] = [];
+    beforeAll(async () => {
+      requests = await prepare();
+    });
 
-  /** Sends the route's requests with changes, and checks that they change nothing. */
-  async function refusals(changed: (sent: Sent) => Sent) {
-    const { send } = consoleOf(shop.cluster);
-    const stored = async ({ place: { machine, key } = {} }: Sent) => {
-      if (key?.startsWith('h-')) return entities(shop.cluster, hookKind).get(key).snapshot();
-      const kind = machine === charges.machine ? shop.charges : shop.orders;
-      if (!key) return (await limits(shop.cluster).list()).map(({ paused }) => paused);
-      return [(await kind.get(key).snapshot())?.revision, await kind.deadLetters({ key })];
-    };
-    const replies = new Set<string>();
-    for (const sent of requests) {
-      const before = await stored(sent);
-      const response = await send(`/api/${route}`, changed(sent));
-      replies.add(`${response.status} ${await response.text()}`);
-      expect(await stored(sent)).toEqual(before);
+    /** Sends the route's requests with changes, and checks that they change nothing. */
+    async function refusals(changed: (sent: Sent) => Sent) {
+      const { send } = consoleOf(shop.cluster);
+      const stored = async ({ place: { machine, key } = {} }: Sent) => {
+        if (key?.startsWith('h-')) return entities(shop.cluster, hookKind).get(key).snapshot();
+        const kind = machine === charges.machine ? shop.charges : shop.orders;
+        if (!key) return (await limits(shop.cluster).list()).map(({ paused }) => paused);
+        return [(await kind.get(key).snapshot())?.revision, await kind.deadLetters({ key })];
+      };
+      const replies = new Set<string>();
+      for (const sent of requests) {
+        const before = await stored(sent);
+        const response = await send(`/api/${route}`, changed(sent));
+        replies.add(`${response.status} ${await response.text()}`);
+        expect(await stored(sent)).toEqual(before);
+      }
+      return [...replies];
     }
-    return [...replies];
-  }
-  const only = (status: number, message: string) => [
-    `${status} ${JSON.stringify({ error: { message } })}`,
-  ];
+    const only = (status: number, message: string) => [
+      `${status} ${JSON.stringify({ error: { message } })}`,
+    ];
 
-  test('has no data without a user', async () => {
-    expect(await refusals((sent) => ({ ...sent, user: null }))).toEqual(
-      only(401, 'sign in to use the console'),
-    );
-  });
-
-  test.each(['cross-site', 'same-site'])('refuses a %s request', async (site) => {
-    const headers = { 'sec-fetch-site': site };
-    expect(await refusals((sent) => ({ ...sent, headers }))).toEqual(
-      only(403, 'requests from another site are refused'),
-    );
-  });
-
-  test('refuses what a foreign form or link can send without Sec-Fetch-Site', async () => {
-    const isAction = requests[0]?.body !== undefined;
-    const otherMethod = await refusals((sent) => ({ ...sent, body: isAction ? undefined : {} }));
-    expect(otherMethod).toEqual(only(405, 'the request is malformed'));
-    const headers = { 'content-type': 'text/plain' };
-    expect(await refusals((sent) => ({ ...sent, body: sent.body ?? {}, headers }))).toEqual(
-      only(isAction ? 415 : 405, 'the request is malformed'),
-    );
-  });
-
-  if (right !== null) {
-    test(`needs the right ${right}, and no other right replaces it`, async () => {
-      const user = { id: 'bob', may: RIGHTS.filter((each) => each !== right) };
-      expect(await refusals((sent) => ({ ...sent, user }))).toEqual(
-        only(403, `you do not have the right "${right}"`),
+    test('answers 401, and changes nothing, without a signed-in user', async () => {
+      expect(await refusals((sent) => ({ ...sent, user: null }))).toEqual(
+        only(401, 'sign in to use the console'),
       );
     });
-  }
 
-  test('refuses a hidden kind like one that does not exist', async () => {
-    const user = { ...ADMIN, kinds: ['shipments'] };
-    const message = `you may not see ${route === 'cluster' ? 'the cluster' : 'this kind'}`;
-    for (const machine of ['entity:orders', 'entity:orders/inner', 'entity:none', 'node:peer']) {
-      const aimed = (sent: Sent) => ({ ...sent, user, place: { ...sent.place, machine } });
-      expect(await refusals(aimed), machine).toEqual(only(403, message));
-    }
-  });
-
-  // An action takes effect here, so these tests come last, and each prepares its own entity.
-  test('mentions no hidden kind', async () => {
-    const { send } = consoleOf(shop.cluster);
-    for (const sent of await prepare()) {
-      const kind = sent.place?.machine === charges.machine ? 'charges' : 'orders';
-      const response = await send(`/api/${route}`, { ...sent, user: { ...ADMIN, kinds: [kind] } });
-      const others = ['orders', 'charges', 'shipments', 'newsletters', 'resets'].filter(
-        (each) => each !== kind,
+    test.each(['cross-site', 'same-site'])('refuses a %s request', async (site) => {
+      const headers = { 'sec-fetch-site': site };
+      expect(await refusals((sent) => ({ ...sent, headers }))).toEqual(
+        only(403, 'requests from another site are refused'),
       );
-      expect(await response.text()).not.toMatch(new RegExp(others.join('|')));
-    }
-  });
+    });
 
-  test(`works with ${right ?? 'no'} right, and shows secrets only with reveal`, async () => {
-    const { send, logged } = consoleOf(shop.cluster);
-    const user: ConsoleUser = { id: 'cy', may: right === null ? [] : [right] };
-    for (const sent of await prepare()) {
-      const response = await send(`/api/${route}`, { ...sent, user });
-      const text = await response.text();
-      expect([response.status, /"(failure|noEffect)":"/.test(text)], text).toEqual([200, false]);
-      const leaked = SECRETS.filter((secret) => (text + JSON.stringify(logged)).includes(secret));
-      expect(leaked).toEqual(route === 'reveal' ? ['hunter2-secret', 'gate-4711'] : []);
-      expect(response.headers.get('cache-control')).toBe('no-store');
+    test("refuses the methods and content types that another site's form or link could send without Sec-Fetch-Site", async () => {
+      const isAction = requests[0]?.body !== undefined;
+      const otherMethod = await refusals((sent) => ({ ...sent, body: isAction ? undefined : {} }));
+      expect(otherMethod).toEqual(only(405, 'the request is malformed'));
+      const headers = { 'content-type': 'text/plain' };
+      expect(await refusals((sent) => ({ ...sent, body: sent.body ?? {}, headers }))).toEqual(
+        only(isAction ? 415 : 405, 'the request is malformed'),
+      );
+    });
+
+    if (right !== null) {
+      test(`needs the right ${right}, and no other right replaces it`, async () => {
+        const user = { id: 'bob', may: RIGHTS.filter((each) => each !== right) };
+        expect(await refusals((sent) => ({ ...sent, user }))).toEqual(
+          only(403, `you do not have the right "${right}"`),
+        );
+      });
     }
-    const record = { type: 'console.action', user: 'cy', action: route, outcome: 'done' };
-    expect(logged).toMatchObject(right === null ? [] : [record]);
-  });
-});
+
+    test('gives the same refusal for a kind that the user may not see as for one that does not exist', async () => {
+      const user = { ...ADMIN, kinds: ['shipments'] };
+      const message = `you may not see ${route === 'cluster' ? 'the cluster' : 'this kind'}`;
+      for (const machine of ['entity:orders', 'entity:orders/inner', 'entity:none', 'node:peer']) {
+        const aimed = (sent: Sent) => ({ ...sent, user, place: { ...sent.place, machine } });
+        expect(await refusals(aimed), machine).toEqual(only(403, message));
+      }
+    });
+
+    // An action takes effect here, so these tests come last, and each prepares its own entity.
+    test('mentions no kind that the user may not see', async () => {
+      const { send } = consoleOf(shop.cluster);
+      for (const sent of await prepare()) {
+        const kind = sent.place?.machine === charges.machine ? 'charges' : 'orders';
+        const response = await send(`/api/${route}`, {
+          ...sent,
+          user: { ...ADMIN, kinds: [kind] },
+        });
+        const others = ['orders', 'charges', 'shipments', 'newsletters', 'resets'].filter(
+          (each) => each !== kind,
+        );
+        expect(await response.text()).not.toMatch(new RegExp(others.join('|')));
+      }
+    });
+
+    test(`works with ${right ?? 'no'} right, and shows secrets only with reveal`, async () => {
+      const { send, logged } = consoleOf(shop.cluster);
+      const user: ConsoleUser = { id: 'cy', may: right === null ? [] : [right] };
+      for (const sent of await prepare()) {
+        const response = await send(`/api/${route}`, { ...sent, user });
+        const text = await response.text();
+        expect([response.status, /"(failure|noEffect)":"/.test(text)], text).toEqual([200, false]);
+        const leaked = SECRETS.filter((secret) => (text + JSON.stringify(logged)).includes(secret));
+        expect(leaked).toEqual(route === 'reveal' ? ['hunter2-secret', 'gate-4711'] : []);
+        expect(response.headers.get('cache-control')).toBe('no-store');
+      }
+      const record = { type: 'console.action', user: 'cy', action: route, outcome: 'done' };
+      expect(logged).toMatchObject(right === null ? [] : [record]);
+    });
+  },
+);
 
 test.each([
   '/',
@@ -276,7 +282,7 @@ test.each([
   '/assets/script',
   '/assets/style',
   '/none',
-])('%s needs a user too', async (path) => {
+])('the console path %s answers 401 without a signed-in user', async (path) => {
   const response = await consoleOf(shop.cluster).send(path, { user: null });
   expect([response.status, await response.text()]).toEqual([401, 'sign in to use the console\n']);
 });

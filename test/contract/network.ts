@@ -85,7 +85,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
   const text = (chunks: Uint8Array[]) => Buffer.concat(chunks).toString();
   const bytes = (value: string) => new TextEncoder().encode(value);
 
-  describe(`${name}, as a network`, () => {
+  describe(`the network implementation "${name}"`, () => {
     it('gives both ends of a link matching addresses', async () => {
       const { near, far, port } = await connected(makeWorld());
       expect(near.remote.port).toBe(port);
@@ -93,7 +93,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(far.remote).toEqual(near.local);
     });
 
-    it('has a channel binding at both ends before the first data, only if encrypted', async () => {
+    it('gives both ends the same TLS channel binding before the first data, and none if it is not encrypted', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       const bindings: (Uint8Array | null)[] = [];
@@ -132,7 +132,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(near.flushedBytes).toBe(expected.length);
     });
 
-    it('has consumed the written buffer once nothing is queued', async () => {
+    it('no longer needs a written buffer once `queuedBytes` is 0', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       opened(near);
@@ -140,7 +140,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       const written = Buffer.alloc(3_000_000, 7);
       near.write(written);
       await world.until(() => near.queuedBytes === 0);
-      // Only networks with this method promise it.
+      // Only links with `writePieces` promise that the caller may reuse the buffer.
       if (near.writePieces) written.fill(9);
       await world.until(() => seen.bytes === written.length);
       expect(Buffer.concat(seen.chunks).equals(Buffer.alloc(written.length, 7))).toBe(true);
@@ -281,7 +281,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(frees).toBe(1);
     });
 
-    it('closes a listener that does not listen yet, which then never does', async () => {
+    it('never reports `listening` for a listener that is closed before it has bound its port', async () => {
       const world = makeWorld();
       const told: string[] = [];
       const handlers = {

@@ -38,9 +38,12 @@ test.each([
   new RequestTimeoutError(1, 5_000),
   new HandlerTimeoutError(1, 5_000),
   new ShardOwnerLostError(1, 'a'),
-])('a retryable error whose work may be done warns of a repetition: $message', (error) => {
-  expect(error).toMatchObject({ retryable: true, hint: expect.stringContaining('idempotent') });
-});
+])(
+  'the hint of a retryable error mentions idempotency if the work may already have been done: $message',
+  (error) => {
+    expect(error).toMatchObject({ retryable: true, hint: expect.stringContaining('idempotent') });
+  },
+);
 
 test.each(
   entriesOf<ConnectReason>({

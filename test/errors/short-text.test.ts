@@ -21,7 +21,7 @@ test('any thrown value can be described as a string', () => {
   );
 });
 
-test('an error of another realm is an error', () => {
+test('`isError` recognizes an error from another JavaScript realm', () => {
   const foreign = runInNewContext('new RangeError("far")');
   expect([foreign instanceof Error, isError(foreign), thrownText(foreign)]).toEqual([
     ...[false, true, 'far'],

@@ -51,12 +51,12 @@ function listedIn(file: string): readonly string[] {
   return [...members].map(([, code = '']) => code.replace(/\$.*/, '*')).sort();
 }
 
-test('TroubleCode has every code of `entity.troubled`, and no other', () => {
+test('the type TroubleCode lists exactly the codes that the source emits in `entity.troubled`', () => {
   const codes = new Set([...codesInSource(), 'UNEXPECTED']);
   expect(listedIn('inspect/trouble-code.ts')).toEqual([...codes].sort());
 });
 
-test('WarningCode has every warning, and no other', () => {
+test('the type WarningCode lists exactly the warning codes that occur in the source', () => {
   const file = 'inspect/warning-codes.ts';
   const codes = sourceOf('src', file).match(/(?<=')CHARTMESH_\w+(?=')/g) ?? [];
   // This one is made from the code of an error.
@@ -69,7 +69,12 @@ test.each([
   [new FeedError('orders/mail', 'late_query'), 'FEED_FAILED_LATE_QUERY', 'Await each tx.query()'],
   [Object.assign(new Error('foreign'), { code: 'EPIPE' }), 'UNEXPECTED', 'please report it'],
   [undefined, 'UNEXPECTED', 'please report it'],
-])('%s has the code %s, and a remedy', (error, code, remedy) => {
-  expect(troubleCodeOf(error)).toBe(code);
-  expect(describe({ type: 'entity.troubled', code, entity: 'orders/a', error })).toContain(remedy);
-});
+])(
+  'the error %s is reported in `entity.troubled` with the code %s and a remedy',
+  (error, code, remedy) => {
+    expect(troubleCodeOf(error)).toBe(code);
+    expect(describe({ type: 'entity.troubled', code, entity: 'orders/a', error })).toContain(
+      remedy,
+    );
+  },
+);

@@ -20,7 +20,7 @@ function reporter() {
   return { clock, events, all, intruder };
 }
 
-describe('reports of refusals', () => {
+describe('events for refused handshakes', () => {
   it('come once per reason, host and interval, and count the suppressed ones', () => {
     const { clock, events, intruder } = reporter();
     for (const port of [1, 2, 3]) intruder(port);
@@ -34,7 +34,7 @@ describe('reports of refusals', () => {
     expect(events.at(-1)).toMatchObject({ reason: 'auth', address: '10.0.0.9:5', suppressed: 2 });
   });
 
-  it('distinguish the nodes of one host, and made-up names do not fill the log', () => {
+  it('are emitted separately for different node ids of one host, but at most eight in total', () => {
     const { events, all } = reporter();
     const refuse = (nodeId: string) =>
       all.refused('inbound', { reason: 'auth', address: '10.0.0.9:1', nodeId, detail: 'wrong' });
@@ -44,7 +44,7 @@ describe('reports of refusals', () => {
     expect(events).toHaveLength(8);
   });
 
-  it('name one of the links that were reset before anything was read, and count the others', () => {
+  it('include one `link.reset` per interval for connections that were reset before any data, with a count of the others', () => {
     const { clock, events, all } = reporter();
     for (const host of ['10.0.0.8', '10.0.0.9', '10.0.0.10']) all.linkReset(host);
     expect(events).toEqual([{ type: 'link.reset', host: '10.0.0.8', suppressed: 0 }]);
@@ -76,7 +76,7 @@ describe('reports of refusals', () => {
   );
 });
 
-describe('other reports', () => {
+describe('events for seeds, name conflicts and addresses', () => {
   it('distinguish a seed that is this node from one that fails', () => {
     const { events, all } = reporter();
     all.seedFailed('s:1', 'self');
@@ -87,7 +87,7 @@ describe('other reports', () => {
     ]);
   });
 
-  it('name a conflict and a wrong address once per interval', () => {
+  it('report a name conflict and an unreachable address only once per interval', () => {
     const { events, all } = reporter();
     for (let time = 0; time < 3; time += 1) {
       all.nameConflict(B, '10.0.0.9:1');
@@ -97,7 +97,7 @@ describe('other reports', () => {
   });
 });
 
-describe('the limiter', () => {
+describe('the rate limiter for reports', () => {
   it('remembers at most 256 keys, and evicts the oldest', () => {
     const clock = new TestClock();
     const limiter = new ReportLimiter(clock, 1_000);
@@ -108,7 +108,7 @@ describe('the limiter', () => {
   });
 });
 
-it('reports dead letters once per reason and node, for all actors together', () => {
+it('`letter.dead` is emitted once per interval for each reason and sending node, however many actors are affected', () => {
   const { clock, events, all } = reporter();
   const letter = (number: number, from = B) =>
     all.deadLetter({

@@ -22,13 +22,13 @@ async function follow(
   return { work, reads };
 }
 
-test('a cycle ends the search', async () => {
+test('`followAwaited` stops at entities that wait for each other, and marks them as a cycle', async () => {
   const { work, reads } = await follow(['k/a'], () => view(['k/root', 'k/a']));
   const cycle = { awaited: { status: 'cycle' } };
   expect([reads, work]).toMatchObject([['a'], [{ awaited: { work: [cycle, cycle] } }]]);
 });
 
-test('an entity that two others wait for is read once, and is one blocker', async () => {
+test('`followAwaited` reads a halted entity that two others wait for only once, and it counts as one blocker', async () => {
   const { work, reads } = await follow(['k/a', 'k/b'], (key) =>
     key === 'x/y' ? view([null, 'k/beyond'], '503') : view(['k/x/y']),
   );
@@ -40,7 +40,7 @@ test('an entity that two others wait for is read once, and is one blocker', asyn
   ]);
 });
 
-test('an entity that cannot be read is reported, and hides no other', async () => {
+test('`followAwaited` reports missing, unserved, silent and unreadable entities each with its own status', async () => {
   const { work } = await follow(['k/missing', 'k/unserved', 'k/silent', 'k/old'], (key) => {
     if (key === 'silent') throw new Error('no answer');
     if (key === 'missing' || key === 'unserved') return key;
@@ -57,9 +57,12 @@ test('an entity that cannot be read is reported, and hides no other', async () =
 test.each([
   [1, 5],
   [30, 100],
-])('of endless entities that each wait for %i, it reads %i', async (breadth, count) => {
-  const below = (key: string) => Array.from({ length: breadth }, (_, at) => `k/${key}.${at}`);
-  const { work, reads } = await follow(below('0'), (key) => view(below(key)));
-  expect(reads).toHaveLength(count);
-  expect(JSON.stringify(work)).toContain('"skipped"');
-});
+])(
+  'in an endless tree in which each entity waits for %i others, `followAwaited` reads only %i',
+  async (breadth, count) => {
+    const below = (key: string) => Array.from({ length: breadth }, (_, at) => `k/${key}.${at}`);
+    const { work, reads } = await follow(below('0'), (key) => view(below(key)));
+    expect(reads).toHaveLength(count);
+    expect(JSON.stringify(work)).toContain('"skipped"');
+  },
+);

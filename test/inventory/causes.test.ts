@@ -17,11 +17,11 @@ test.each([
   ['ids of letters', ['a: ch_KqzTxWbn failed', 'b: ch_PPaazzQr failed'], '2 … failed'],
   ['amounts', ['a: 1,200.50 is over 99', 'b: 450 is over 99'], '2 … is over 99'],
   ['addresses', ['a: to x@shop.test: lost', 'b: to yy@shop.test: lost'], '2 to …: lost'],
-])('errors that differ in %s have one cause', (_, lines, cause) => {
+])('halt errors that differ only in %s are grouped as one cause', (_, lines, cause) => {
   expect(causes(...lines)).toEqual([cause]);
 });
 
-test('different words or statuses are different causes, the most frequent first', () => {
+test('halt errors with different words or HTTP statuses are separate causes, the most frequent first', () => {
   expect(causes('x: no stock', 'a: 401 for a', 'b: 503 for b', 'c: 503 for c')).toEqual([
     '2 503 for …',
     '1 no stock',
@@ -29,7 +29,7 @@ test('different words or statuses are different causes, the most frequent first'
   ]);
 });
 
-test('many different numbers that look like statuses are not treated as statuses', () => {
+test('halt errors with many different three-digit numbers are grouped, because the numbers are unlikely to be HTTP statuses', () => {
   const lines = Array.from({ length: 7 }, (_, n) => `k${n}: ${400 + n} cents are missing`);
   expect(causes(...lines)).toEqual(['7 … cents are missing']);
 });

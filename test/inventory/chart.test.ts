@@ -30,7 +30,7 @@ const machine = setup({
   },
 });
 
-test('a chart has nested, parallel and final states, each after its parent', () => {
+test('`chartOf` lists nested, parallel, history and final states, each after its parent', () => {
   const { id, states } = chartOf(machine);
   expect(id).toBe('order');
   expect(states.map(({ id: state, type, initial }) => [state, type, initial])).toEqual([
@@ -46,7 +46,7 @@ test('a chart has nested, parallel and final states, each after its parent', () 
   expect(states[1]).toMatchObject({ name: 'paying', parent: 'order', invokes: ['charge'] });
 });
 
-test('edges have readable labels, delays and guards', () => {
+test('`chartOf` gives each transition a readable label, with its delay and guard', () => {
   const { edges, names } = chartOf(machine);
   const short = (text: string) => text.replace('order.', '');
   const shown = edges.map(({ from, to, label, delay, guard }) =>
@@ -65,7 +65,7 @@ test('edges have readable labels, delays and guards', () => {
   expect(names['xstate.after.patience.order.paying']).toBe('after patience');
 });
 
-test('equal machines have the same hash, and others have another', () => {
+test('`chartOf` gives equal machines the same hash, and different machines different hashes', () => {
   const small = (target: string) =>
     chartOf(createMachine({ id: 'm', initial: 'a', states: { a: { on: { go: target } }, b: {} } }));
   expect(small('b').hash).toBe(small('b').hash);

@@ -7,7 +7,7 @@ import { A, B, machine } from '../console/problems/stand-in.ts';
 
 const failure = (at: number, step = 'send') => ({ step, at, key: `m-${at}`, error: `error ${at}` });
 
-test('a step is listed until two minutes after its last retry is due, and then counts anew', () => {
+test('a failing step is listed until two minutes after its last retry is due, and a later failure restarts its count', () => {
   const steps = new FailingSteps();
   steps.add(failure(1_000), 300_000);
   steps.add(failure(2_000), 3_000);
@@ -17,14 +17,14 @@ test('a step is listed until two minutes after its last retry is due, and then c
   expect(steps.list(420_000)).toEqual([{ ...failure(420_000), attempts: 1, since: 420_000 }]);
 });
 
-test('the 32 steps that failed last are kept', () => {
+test('the list of failing steps keeps only the 32 that failed most recently', () => {
   const steps = new FailingSteps();
   for (let n = 0; n < 40; n += 1) steps.add(failure(n, `step ${n}`), 1_000);
   expect(steps.list(100)).toHaveLength(32);
   expect(steps.list(100)[0]?.step).toBe('step 8');
 });
 
-test('the page adds up the attempts of all nodes, and links to the latest entity', () => {
+test("the console adds up a step's failed attempts from all nodes, and links to the entity that failed last", () => {
   const mails = (at: number, attempts: number, since: number) => [
     machine('entity:mails', {}, { failing: [{ ...failure(at), attempts, since }] }),
   ];

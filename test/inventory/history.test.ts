@@ -14,24 +14,24 @@ const chartWith = (open: AnyStateNodeConfig) =>
     }),
   );
 
-describe('an entry with the ids of its edges', () => {
+describe('a history entry that has recorded the ids of its chart edges', () => {
   const pay = { guard: 'isCovered', target: 'paid' };
   const entry = { event: { type: 'pay' }, from: 'open', to: 'paid' };
   // The ids are stored, so this number never changes.
   const edgeIds = [664_417_056];
 
-  test('names the same edge after others were added before it', () => {
+  test('still maps to the same edge after other transitions were added to the machine before it', () => {
     expect(edgeIdsOf(chartWith({ on: { pay } })).slice(0, 1)).toEqual(edgeIds);
     const edited = chartWith({ on: { refuse: 'refused', pay } });
     expect(pathOfEntry(edited, { ...entry, edgeIds })).toEqual({ edges: [1], hasGap: false });
   });
 
-  test('has a gap where its edge was removed, although another one fits its states', () => {
+  test('is marked with a gap if its transition was removed, although another one connects the same states', () => {
     const edited = chartWith({ on: { pay: { guard: 'isFree', target: 'paid' } } });
     expect(pathOfEntry(edited, { ...entry, edgeIds })).toEqual({ edges: [], hasGap: true });
   });
 
-  test('tells inline guards with one target apart, until their number changes', () => {
+  test('distinguishes inline guards with the same target, and is marked with a gap once their number changes', () => {
     const inline = { guard, target: 'paid' };
     const chart = chartWith({ on: { pay: [inline, inline] } });
     const second = { ...entry, edgeIds: edgeIdsOf(chart).slice(1, 2) };
@@ -42,7 +42,7 @@ describe('an entry with the ids of its edges', () => {
   });
 });
 
-test('in words, a path has its named guards and the states that it left at once', () => {
+test('the text of a history entry includes its named guards, and the transient states that it passed through', () => {
   const chart = chartWith({ on: { pay: { guard: 'isCovered', target: 'booked' } } });
   expect(withPath(chart, [0, 1], { event: 'pay', state: 'paid' })).toEqual({
     event: 'pay [isCovered]',
@@ -50,7 +50,7 @@ test('in words, a path has its named guards and the states that it left at once'
   });
 });
 
-test("in words, the guards of `always` and of a raised event are not the event's own", () => {
+test("the text of a history entry labels the guards of `always` and of raised events separately from the event's own guard", () => {
   const states = {
     open: { on: { pay: { guard: 'isCovered', target: 'booked' } } },
     booked: { always: { guard: 'isLarge', target: 'checking' } },
@@ -63,7 +63,7 @@ test("in words, the guards of `always` and of a raised event are not the event's
   );
 });
 
-describe('an entry of an earlier release', () => {
+describe('a history entry of an earlier release, which has no edge ids,', () => {
   const chart = chartWith({
     on: {
       pay: [
@@ -87,13 +87,16 @@ describe('an entry of an earlier release', () => {
     ['xstate.init', null, 'open', [], false],
     ['xstate.init', null, 'paid', [], true],
     ['pay', 'of another version', { gone: 'too' }, [], true],
-  ])('%s from %j to %j shows %j, with a gap: %s', (type, from, to, taken, isGap) => {
-    const { edges, hasGap } = pathOfEntry(chart, { event: { type }, from, to });
-    const ends = edges.map((index) => `${chart.edges[index]?.from} ${chart.edges[index]?.to}`);
-    expect([ends, hasGap]).toEqual([taken, isGap]);
-  });
+  ])(
+    'for %s from %j to %j is inferred to have taken %j (marked with a gap: %s)',
+    (type, from, to, taken, isGap) => {
+      const { edges, hasGap } = pathOfEntry(chart, { event: { type }, from, to });
+      const ends = edges.map((index) => `${chart.edges[index]?.from} ${chart.edges[index]?.to}`);
+      expect([ends, hasGap]).toEqual([taken, isGap]);
+    },
+  );
 
-  test('gets no edge from the chart of another version, or one that has lost its states', () => {
+  test("gets no edges if the chart has another version, or no longer has the entry's states", () => {
     const entry = { event: { type: 'pay' }, from: 'open', to: 'paid', version: 1 };
     const unknown = { edges: [], hasGap: true };
     expect(pathOfEntry(chart, entry, 1)).toEqual({ edges: [2], hasGap: false });

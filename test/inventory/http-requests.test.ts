@@ -16,7 +16,7 @@ const response = { status: 500, headers: {}, data: { id: 7 }, config };
 const error = Object.assign(new Error('Request failed'), { status: 500, config, response });
 const line = { method: 'post', url: 'https://bank.test/pay?sig=[hidden]' };
 
-test('a dead letter and a view show only the method and the URL of the request', () => {
+test('redaction reduces the HTTP request inside an axios error or response to its method and URL', () => {
   const kept = { status: 500, headers: {}, data: { id: 7 }, config: line };
   expect(shown({ response }, isSecretName)).toEqual({ response: kept });
   expect(hidden({ failure: error }, isSecretName)).toMatchObject({
@@ -25,13 +25,16 @@ test('a dead letter and a view show only the method and the URL of the request',
   expect(inspect(hidden({ failure: error }, isSecretName), { depth: 9 })).not.toContain('s3cr3t');
 });
 
-test.each([{ output: response }, { error }])('a history stores no request (%#)', (fields) => {
-  const { bytes } = hiddenFacts({ type: 'ended', ...fields }, [], isSecretName);
-  expect(Buffer.from(bytes).toString()).toContain(line.url);
-  expect(Buffer.from(bytes).toString()).not.toContain('s3cr3t');
-});
+test.each([{ output: response }, { error }])(
+  'a history entry stores no headers or body of the HTTP request inside an axios response or error (case %#)',
+  (fields) => {
+    const { bytes } = hiddenFacts({ type: 'ended', ...fields }, [], isSecretName);
+    expect(Buffer.from(bytes).toString()).toContain(line.url);
+    expect(Buffer.from(bytes).toString()).not.toContain('s3cr3t');
+  },
+);
 
-test('a request that is the data of an event stays', () => {
+test('redaction keeps an HTTP request that is ordinary data of an event', () => {
   const event = { type: 'webhook', request: config };
   expect(hidden(event, isSecretName)).toEqual(event);
 });
@@ -41,16 +44,19 @@ test.each([
   ['a cause', new Error('no payment', { cause: error })],
   ['one of several errors', new AggregateError([error])],
   ['a thrown response', response],
-])('a logger gets %s without its request', (_, thrown) => {
-  const logged: unknown[] = [];
-  const log = (...parts: unknown[]) => void logged.push(parts);
-  const logger = { debug: log, info: log, warn: log, error: log };
-  logEvent(logger, { type: 'entity.halted', entity: 'orders/o-1', error: thrown });
-  expect(inspect(logged, { depth: 9 })).toContain('status: 500');
-  expect(inspect(logged, { depth: 9 })).not.toContain('s3cr3t');
-});
+])(
+  "the `logger` receives %s from an HTTP client without the request's headers and body",
+  (_, thrown) => {
+    const logged: unknown[] = [];
+    const log = (...parts: unknown[]) => void logged.push(parts);
+    const logger = { debug: log, info: log, warn: log, error: log };
+    logEvent(logger, { type: 'entity.halted', entity: 'orders/o-1', error: thrown });
+    expect(inspect(logged, { depth: 9 })).toContain('status: 500');
+    expect(inspect(logged, { depth: 9 })).not.toContain('s3cr3t');
+  },
+);
 
-test('any other error reaches a logger as it is, also with a cycle of causes', () => {
+test('an error without an HTTP request reaches the `logger` unchanged, even with a cycle of causes', () => {
   const other = new Error('no payment');
   other.cause = other;
   expect(withoutRequests(other, isSecretName)).toBe(other);

@@ -18,7 +18,7 @@ const numbers = (inventory: Inventory, machine: string) =>
     Object.entries(states(inventory, machine)).map(([id, { count }]) => [id, count]),
   );
 
-describe.each(versions)('with the %s version of XState', (_, xstate) => {
+describe.each(versions)('in the inventory, with the %s version of XState,', (_, xstate) => {
   const { createActor, createMachine } = xstate;
 
   const door = createMachine({
@@ -77,7 +77,7 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     expect(numbers(inventory, 'actor:door')).toEqual({ 'door.shut': 1 });
   });
 
-  test('a state keeps its time while parallel and inner states change', () => {
+  test('a state keeps its entry time while its children and parallel regions change', () => {
     const { clock, inventory, began } = world();
     const order = createMachine({
       ...{ id: 'order', initial: 'open' },
@@ -112,7 +112,7 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     expect(numbers(inventory, 'entity:orders')).toEqual({ 'order.over': 1 });
   });
 
-  test('delays, `always` and events of the machine itself count as edges', () => {
+  test('delayed, `always` and raised transitions are counted as taken edges', () => {
     const { clock, inventory } = world();
     const machine = createMachine({
       ...{ id: 'm', initial: 'a' },
@@ -150,7 +150,7 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     );
   });
 
-  test('machines inside a machine have records of their own, until they end', () => {
+  test('invoked child machines are counted separately, until they finish, fail or are stopped', () => {
     const { inventory } = world();
     const inner = createMachine({
       ...{ id: 'inner', initial: 'calm' },
@@ -192,7 +192,7 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     expect(counts).toMatchObject({ running: 0, ended: 3 });
   });
 
-  test('inspectors see the same events with and without the inventory', () => {
+  test('inspectors see the same events whether or not an actor is watched', () => {
     const { inventory } = world();
     const seen = (isWatched: boolean) => {
       const types: string[] = [];
@@ -205,7 +205,7 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     expect(seen(true).length).toBeGreaterThan(4);
   });
 
-  test('without the private function of XState the inventory uses `inspect`', () => {
+  test('counting falls back to `inspect` if the private `_sendInspectionEvent` is missing', () => {
     const { inventory } = world();
     const actor = createActor(door);
     const { system } = actor;
@@ -223,35 +223,38 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
   });
 });
 
-describe.each(versions)('a machine inside a stored one, with the %s version', (_, xstate) => {
-  const kid = xstate.createMachine({
-    ...{ id: 'kid', initial: 'a' },
-    states: { a: { on: { go: 'b' } }, b: {} },
-  });
-  const family = xstate.setup({ actors: { kid } }).createMachine({
-    ...{ id: 'family', invoke: { src: 'kid', id: 'first' } },
-    on: { more: { actions: xstate.spawnChild('kid', { id: 'second' }) } },
-  });
-
-  test('counts its time in its state from when the record was written', () => {
-    const { clock, inventory, began } = world();
-    const before = xstate.createActor(family).start();
-    const snapshot = before.getPersistedSnapshot();
-    clock.advance(50_000);
-    const actor = xstate.createActor(family, { snapshot });
-    inventory.watch(actor, 'family', 1, { since: began - 9_000, recordedAt: began });
-    actor.start().send({ type: 'more' });
-    const view = (key: string) => {
-      const { since = 0, hasAllSteps } = inventory.show('family/kid', key, 'here') ?? {};
-      return [since - began, hasAllSteps];
-    };
-    expect(view('1/first')).toEqual([0, false]);
-    expect(view('1/second')).toEqual([50_000, true]);
-    expect(inventory.show('family', '1', 'here')).toMatchObject({
-      ...{ since: began - 9_000, hasAllSteps: false },
+describe.each(versions)(
+  'a child machine of a restored actor, with the %s version of XState,',
+  (_, xstate) => {
+    const kid = xstate.createMachine({
+      ...{ id: 'kid', initial: 'a' },
+      states: { a: { on: { go: 'b' } }, b: {} },
     });
-  });
-});
+    const family = xstate.setup({ actors: { kid } }).createMachine({
+      ...{ id: 'family', invoke: { src: 'kid', id: 'first' } },
+      on: { more: { actions: xstate.spawnChild('kid', { id: 'second' }) } },
+    });
+
+    test("has its time in its state measured from when the parent's record was written", () => {
+      const { clock, inventory, began } = world();
+      const before = xstate.createActor(family).start();
+      const snapshot = before.getPersistedSnapshot();
+      clock.advance(50_000);
+      const actor = xstate.createActor(family, { snapshot });
+      inventory.watch(actor, 'family', 1, { since: began - 9_000, recordedAt: began });
+      actor.start().send({ type: 'more' });
+      const view = (key: string) => {
+        const { since = 0, hasAllSteps } = inventory.show('family/kid', key, 'here') ?? {};
+        return [since - began, hasAllSteps];
+      };
+      expect(view('1/first')).toEqual([0, false]);
+      expect(view('1/second')).toEqual([50_000, true]);
+      expect(inventory.show('family', '1', 'here')).toMatchObject({
+        ...{ since: began - 9_000, hasAllSteps: false },
+      });
+    });
+  },
+);
 
 const { createActor, createMachine } = newest;
 const light = createMachine({
@@ -266,7 +269,7 @@ function lit(inventory: Inventory, key: number, since?: number) {
   return actor.start();
 }
 
-test('the usual time is that of nine of ten visits, and makes no instance stuck', () => {
+test('`usualMs` of a state is about the time that 90 % of visits take, and exceeding it does not make an instance stuck', () => {
   const { clock, inventory } = world();
   const busy = lit(inventory, 1);
   lit(inventory, 2);
@@ -280,7 +283,7 @@ test('the usual time is that of nine of ten visits, and makes no instance stuck'
   expect(off).toMatchObject({ count: 2, stuck: 0 });
 });
 
-test('a restored instance counts its time from when it entered the state', () => {
+test("a restored instance's time in its state is measured from its stored entry time", () => {
   const { clock, inventory, began } = world();
   const busy = lit(inventory, 1);
   for (let round = 0; round < 40; round += 1) {
@@ -296,7 +299,7 @@ test('a restored instance counts its time from when it entered the state', () =>
   expect(off()).toMatchObject({ count: 3, oldest: began - 3 * 3_600_000 });
 });
 
-test('an instance that moves elsewhere counts neither as ended nor for the usual duration', () => {
+test('an instance that moves to another node counts neither as ended nor toward `usualMs`', () => {
   const { clock, inventory, began } = world();
   const actor = lit(inventory, 1, began - 5_000);
   expect(states(inventory, 'actor:light')['light.off']?.oldest).toBe(began - 5_000);
@@ -312,7 +315,7 @@ test('an instance that moves elsewhere counts neither as ended nor for the usual
   expect(inventory.counts()).toMatchObject([{ running: 0, ended: 1, states: {} }]);
 });
 
-test('another machine of the same name is counted separately', () => {
+test('the inventory counts a different machine with the same name separately', () => {
   const { inventory } = world();
   lit(inventory, 1);
   const other = createActor(createMachine({ id: 'light', initial: 'dim', states: { dim: {} } }));
@@ -324,7 +327,7 @@ test('another machine of the same name is counted separately', () => {
   expect(numbers(inventory, second?.machine ?? '')).toEqual({ 'light.dim': 1 });
 });
 
-test('an instance keeps its last eight transitions', () => {
+test('the inventory keeps the last eight transitions of an instance', () => {
   const { clock, inventory } = world();
   const actor = createActor(light);
   const instance = inventory.watch(actor, 'actor:light', 1);
@@ -339,7 +342,7 @@ test('an instance keeps its last eight transitions', () => {
   expect(steps.at(-1)).toMatchObject({ taken: 0, position: { text: 'on' } });
 });
 
-test('an instance has all its transitions until the eighth', () => {
+test('`hasAllSteps` is true until an instance has had more than eight transitions', () => {
   const { inventory } = world();
   const actor = lit(inventory, 1);
   const isWhole = () => inventory.show('actor:light', '1', 'here')?.hasAllSteps;
@@ -348,11 +351,11 @@ test('an instance has all its transitions until the eighth', () => {
     actor.send({ type: 'flip' });
     seen.push(isWhole());
   }
-  // The start is the first one.
+  // The start counts as the first transition.
   expect(seen).toEqual([...Array<boolean>(8).fill(true), false, false]);
 });
 
-test('a transition of a thousand edges is counted in full, and listed in part', () => {
+test('a macrostep with a thousand transitions is counted in full, but only its first 32 are recorded', () => {
   const { inventory } = world();
   const loop = createMachine({
     ...{ id: 'loop', initial: 'off', context: { left: 1_000 } },
@@ -375,7 +378,7 @@ test('a transition of a thousand edges is counted in full, and listed in part', 
   expect(step?.taken).toEqual({ event: 'begin', edges: [0, ...Array<number>(31).fill(1)] });
 });
 
-test('a state that cannot be entered does not keep its machine from running', () => {
+test('the inventory can watch a machine in which an unvisited state has an invalid `initial`', () => {
   const { inventory } = world();
   const machine = createMachine({
     ...{ id: 'm', initial: 'fine' },
@@ -397,21 +400,24 @@ test.each([
     1,
   ],
   ['a declared time that has yet to pass', { meta: { stuckAfterMs: 50_000 } }, 0],
-])('a long stay in a state with %s', (_, off, stuck) => {
-  const { clock, inventory } = world();
-  const lamp = createMachine({
-    id: 'lamp',
-    initial: 'off',
-    states: { off: { ...off, on: { flip: 'on' } }, on: { on: { flip: 'off' } } },
-  });
-  const [busy] = [1, 2].map((key) => {
-    const actor = createActor(lamp, { clock });
-    inventory.watch(actor, 'actor:lamp', key);
-    return actor.start();
-  });
-  for (let round = 0; round < 40; round += 1) {
-    clock.advance(1_000);
-    busy?.send({ type: 'flip' });
-  }
-  expect(states(inventory, 'actor:lamp')['lamp.off']).toMatchObject({ count: 2, stuck });
-});
+])(
+  'an instance counts as stuck only beyond `stuckAfterMs`: 40 s in a state with %s',
+  (_, off, stuck) => {
+    const { clock, inventory } = world();
+    const lamp = createMachine({
+      id: 'lamp',
+      initial: 'off',
+      states: { off: { ...off, on: { flip: 'on' } }, on: { on: { flip: 'off' } } },
+    });
+    const [busy] = [1, 2].map((key) => {
+      const actor = createActor(lamp, { clock });
+      inventory.watch(actor, 'actor:lamp', key);
+      return actor.start();
+    });
+    for (let round = 0; round < 40; round += 1) {
+      clock.advance(1_000);
+      busy?.send({ type: 'flip' });
+    }
+    expect(states(inventory, 'actor:lamp')['lamp.off']).toMatchObject({ count: 2, stuck });
+  },
+);

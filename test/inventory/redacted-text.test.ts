@@ -16,7 +16,7 @@ test.each([
   ['no postgres://ann:p@ss@db/shop', 'no postgres://ann:[hidden]@db/shop'],
   ['sk_live_4eC39 or eyJhb.eyJzd.c2ln', '[hidden] or [hidden]'],
   ['4242 4242 4242 4242 of ann@example.org.', '[hidden] of [hidden].'],
-])('%s loses its secret', (text, redacted) => {
+])('`redactedText` hides the secret in the text: %s', (text, redacted) => {
   expect(redactedText(text, isSecretName)).toBe(redacted);
   expect(redactedText(redacted, isSecretName)).toBe(redacted);
 });
@@ -25,6 +25,6 @@ test.each([
   'CardError: 503 from the provider',
   'web@shop.example.org:4369 has order 4242424242424241 since 1798313228006',
   'connect ECONNREFUSED 127.0.0.1:5432',
-])('%s stays', (text) => {
+])('`redactedText` leaves a text without secrets unchanged: %s', (text) => {
   expect(redactedText(text, isSecretName)).toBe(text);
 });

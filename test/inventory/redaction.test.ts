@@ -14,7 +14,7 @@ test('common names of secrets are recognized, however they are written', () => {
   expect(open.filter(isSecretName)).toEqual([]);
 });
 
-test('a value is shown as plain data without its secrets', () => {
+test('`shown` converts a value to plain data, and hides its secret fields', () => {
   class Ref {
     readonly id = 'stock@10.0.0.2:4369/1';
   }
@@ -50,7 +50,7 @@ test('long, deep and circular values are truncated', () => {
 
 const dictionary = (fields: object) => Object.assign(Object.create(null), fields);
 
-test('a full copy hides secrets in dictionaries and in the keys of maps, and ends at a cycle', () => {
+test('`hidden` redacts secrets in prototype-less objects and in the keys of maps, and stops at a cycle', () => {
   const error = new Error('failed');
   error.cause = error;
   const value = { user: dictionary({ pin: 1 }), seats: new Map([[{ email: 'a' }, 2]]), error };
@@ -66,7 +66,7 @@ test.each([
   ['a dictionary', dictionary({ token: 's3cr3t' })],
   ['an error', { failure: Object.assign(new Error(), { token: 's3cr3t' }) }],
   ['40 arrays', JSON.parse(`${'['.repeat(40)}{"token":"s3cr3t"}${']'.repeat(40)}`)],
-])('an error does not quote a secret that its event holds in %s', (_, event) => {
+])('`redactedError` hides a quoted secret that the event contains inside %s', (_, event) => {
   expect(redactedError('got s3cr3t', event, isSecretName)).toBe('got [hidden]');
 });
 

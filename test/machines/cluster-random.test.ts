@@ -83,7 +83,7 @@ function actual(test: ReturnType<typeof createTestCluster>): string[] {
 
 const RUNS_OF_STEPS = { numRuns: inGate(100, 25) };
 
-describe('a cluster, after any events', () => {
+describe("the node's lifecycle statechart, after any random sequence of events,", () => {
   it('runs in each state exactly the actors of that state, and never fails', () => {
     fc.assert(
       fc.property(steps, (steps) => {

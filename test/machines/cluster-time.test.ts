@@ -14,8 +14,8 @@ const RUN = [
   'seed.settled/names',
 ] as const;
 
-describe('a cluster that starts', () => {
-  it('binds, tries its seeds, and runs once it knows the names of its peers', () => {
+describe('the lifecycle statechart of a starting node', () => {
+  it('binds its port, dials its seeds, and reaches `running` once it has the actor names of its peers', () => {
     const test = begin('start');
     expect(test.open).toEqual(['listener']);
     test.send(EVENTS['listener.bound']);
@@ -31,7 +31,7 @@ describe('a cluster that starts', () => {
     expect(test.children()).toEqual(['listener', 'seed:s1', 'seed:s2']);
   });
 
-  it('has one join timeout for the seeds and the names together', () => {
+  it('has one join timeout for dialling the seeds and fetching the actor names together', () => {
     const test = begin('start', 'listener.bound');
     test.clock.advance(1_000);
     test.send(EVENTS['seed.settled'], EVENTS['seed.settled/other']);
@@ -81,7 +81,7 @@ describe('a cluster that starts', () => {
   });
 });
 
-describe('the peers of a cluster', () => {
+describe("the peer actors of the node's lifecycle statechart", () => {
   it.each([
     ['binding', ['start']],
     ['joining', ['start', 'listener.bound']],
@@ -130,7 +130,7 @@ describe('the peers of a cluster', () => {
   });
 });
 
-describe('a cluster that stops', () => {
+describe('the lifecycle statechart of a stopping node', () => {
   it('says goodbye while it still listens, closes, and cuts the remaining links', () => {
     const test = begin('start/alone', 'listener.bound', 'stop', 'goodbye.done', 'teardown.done');
     expect(test.journal).toEqual([
@@ -145,7 +145,7 @@ describe('a cluster that stops', () => {
     expect(test.state()).toBe('stopped');
   });
 
-  it('gives the goodbye its whole time after a drain of any length', () => {
+  it('starts the leave timeout only after the drain, however long that takes', () => {
     const test = begin(...RUN, 'drain');
     test.clock.advance(60_000);
     test.send(EVENTS['drain.done'], EVENTS['handOver.done'], EVENTS['terminate.done']);
@@ -158,7 +158,7 @@ describe('a cluster that stops', () => {
     expect(test.state()).toBe('stopped');
   });
 
-  it('ends its seeds at once', () => {
+  it('stops its seed actors immediately', () => {
     const test = begin(...RUN, 'stop');
     expect(test.children().filter((id) => id.startsWith('seed:'))).toEqual([]);
     expect(test.open).toEqual(['listener', 'goodbye']);
@@ -191,7 +191,7 @@ describe('a cluster that stops', () => {
     });
   });
 
-  it('ignores a listener that reports after the stop', () => {
+  it('ignores `listener.bound` and `listener.failed` after `stop`', () => {
     const test = begin('start', 'stop', 'listener.bound', 'listener.failed');
     expect(test.state()).toBe('goodbye');
     expect(test.context().failure).toBeNull();

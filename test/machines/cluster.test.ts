@@ -27,7 +27,7 @@ function reach(names: readonly EventName[]) {
   return { snapshot, actions, names: actions.map(({ type }) => type) };
 }
 
-describe('the cluster chart as a function', () => {
+describe("the node's lifecycle statechart", () => {
   // A row with the same state in both places: the event causes an action, and the state stays.
   const moves = eventTable(`
                        stopped binding joining running  draining    handingOver terminating goodbye closing gathering
@@ -50,19 +50,22 @@ describe('the cluster chart as a function', () => {
     gather.done        .       .       .       .        .           .           .           .       .       running
   `);
 
-  it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
-    if (!isEventName(event)) throw new Error(`no such event: ${event}`);
-    const given = GIVEN[from] ?? [];
-    const before = reach(given).snapshot;
-    expect(leafOf(before.value)).toBe(from);
+  it.each(moves)(
+    'in $from, on $event, goes to $to (null: ignores the event)',
+    ({ from, event, to }) => {
+      if (!isEventName(event)) throw new Error(`no such event: ${event}`);
+      const given = GIVEN[from] ?? [];
+      const before = reach(given).snapshot;
+      expect(leafOf(before.value)).toBe(from);
 
-    const { snapshot, names } = reach([...given, event]);
-    expect(leafOf(snapshot.value)).toBe(to ?? from);
-    if (to === null) {
-      expect(names).toEqual([]);
-      expect(snapshot.context).toEqual(before.context);
-    }
-  });
+      const { snapshot, names } = reach([...given, event]);
+      expect(leafOf(snapshot.value)).toBe(to ?? from);
+      if (to === null) {
+        expect(names).toEqual([]);
+        expect(snapshot.context).toEqual(before.context);
+      }
+    },
+  );
 
   it('starts by opening the listener, with the options it was given', () => {
     const { snapshot, actions } = reach(['start']);
@@ -77,7 +80,7 @@ describe('the cluster chart as a function', () => {
     });
   });
 
-  it('tries all seeds as soon as the port is bound, for a limited time', () => {
+  it('dials all seeds as soon as the port is bound, and starts the join timeout', () => {
     expect(reach(['start', 'listener.bound']).actions).toMatchObject([
       { type: 'xstate.spawnChild', params: { id: 'seed:s1', systemId: 'seed:s1' } },
       { type: 'xstate.spawnChild', params: { id: 'seed:s2', systemId: 'seed:s2' } },
@@ -91,7 +94,7 @@ describe('the cluster chart as a function', () => {
     ['stopping', [...RUN, 'drain']],
     ['stopping', ['start', 'stop']],
     ['stopped', []],
-  ] as const)('counts %s as a public status', (status, names) => {
+  ] as const)('matches the public status `%s` in the corresponding state', (status, names) => {
     expect(reach(names).snapshot.matches(status)).toBe(true);
   });
 
@@ -131,7 +134,7 @@ describe('the cluster chart as a function', () => {
     ]);
   });
 
-  it('fails loudly when the node provided no listener', () => {
+  it('fails with an error if no `listener` actor was provided', () => {
     const errors: unknown[] = [];
     const cluster = createActor(clusterMachine);
     cluster.subscribe({ error: (error) => errors.push(error) });

@@ -60,7 +60,7 @@ function startWatched() {
 const check = (run: (steps: Step[]) => void) =>
   fc.assert(fc.property(steps, run), { numRuns: inGate(100, 25) });
 
-it('holds a session exactly while greeting or connected, and closes each other one once', {
+it('under random events, the peer statechart holds a session exactly while greeting or connected, and every other session is closed once', {
   tags: 'slow',
 }, () => {
   check((steps) => {
@@ -76,7 +76,7 @@ it('holds a session exactly while greeting or connected, and closes each other o
   });
 });
 
-it('alternates up and down, and emits unreachable at most once between two ups', {
+it('under random events, the peer statechart alternates `up` and `down`, and emits `unreachable` at most once between two `up` events', {
   tags: 'slow',
 }, () => {
   check((steps) => {
@@ -95,7 +95,7 @@ it('alternates up and down, and emits unreachable at most once between two ups',
   });
 });
 
-it('alternates suspect and fresh while up, and never emits them otherwise', () => {
+it('under random events, the peer statechart alternates `suspect` and `fresh` while it is up, and never emits them otherwise', () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
@@ -106,7 +106,7 @@ it('alternates suspect and fresh while up, and never emits them otherwise', () =
   });
 });
 
-it('ignores the end of a session it does not hold', () => {
+it('in any state, the peer statechart ignores `session.closed` for a session that it does not hold', () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
@@ -119,7 +119,7 @@ it('ignores the end of a session it does not hold', () => {
   });
 });
 
-it('has one dial while dialling and none otherwise, and only the timers of its state', {
+it('under random events, the peer statechart has a dial open only in `dialing`, and only the timers of its current state', {
   tags: 'slow',
 }, () => {
   const timers: Record<string, readonly number[]> = {
@@ -128,7 +128,7 @@ it('has one dial while dialling and none otherwise, and only the timers of its s
     dialing: [0],
     waiting: [1],
     greeting: [1],
-    // One timer until the peer has been healthy for T.
+    // One timer runs until the peer has been connected for a whole heartbeat timeout.
     alive: [0, 1],
     suspect: [0, 1],
   };
@@ -144,7 +144,7 @@ it('has one dial while dialling and none otherwise, and only the timers of its s
   });
 });
 
-it('always dials after a wait, and never by itself when idle or left', () => {
+it('the peer statechart always redials after its backoff, and never dials by itself in `idle` or `left`', () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
@@ -157,7 +157,7 @@ it('always dials after a wait, and never by itself when idle or left', () => {
   });
 });
 
-it('forgets earlier failures only after it has been healthy for T', () => {
+it('the peer statechart resets its backoff only after it has been connected for a whole heartbeat timeout', () => {
   check((steps) => {
     const test = startWatched();
     let upSinceMs: number | null = null;
@@ -173,7 +173,7 @@ it('forgets earlier failures only after it has been healthy for T', () => {
   });
 });
 
-it('survives everything', () => {
+it('the peer statechart stays active, without errors, after any random sequence of events', () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);

@@ -45,7 +45,7 @@ describe('a peer that is dialled', () => {
     expect(context()).toMatchObject({ attempt: 1, lastFailure: 'self' });
   });
 
-  it('is dialled when introduced, also after it left, but not while a redial is scheduled', () => {
+  it('is dialled on `introduced`, even after it has left, but not during a backoff', () => {
     const { clock, dials, send } = startPeer();
     send(introduced, failed('refused'), introduced);
     expect(dials).toMatchObject({ startedAtMs: [0], open: 0 });
@@ -63,7 +63,7 @@ describe('a peer that is dialled', () => {
     expect(dials.startedAtMs).toEqual([0, 50]);
   });
 
-  it('is not dialled again once it has connected by itself', () => {
+  it('is not dialled again once it has opened a session from its side', () => {
     const { clock, dials, send, state } = startPeer();
     send(dial, failed('refused'), session(1), beat);
     clock.advance(10_000);
@@ -81,7 +81,7 @@ describe('a peer that is dialled', () => {
   );
 });
 
-describe('a session that was adopted', () => {
+describe('a new session with a peer', () => {
   it('is closed when no heartbeat comes in time', () => {
     const test = startPeer();
     test.send(session(1));
@@ -94,7 +94,7 @@ describe('a session that was adopted', () => {
     expect(test.context()).toMatchObject({ session: null, attempt: 1, delayMs: 100 });
   });
 
-  it('gives its successor the full greeting timeout', () => {
+  it('that replaces another one before the first heartbeat gets the full greeting timeout', () => {
     const { clock, closed, send, state } = startPeer();
     send(session(1));
     clock.advance(400);
@@ -116,7 +116,7 @@ describe('a session that was adopted', () => {
     expect(closedByChart).toEqual([]);
   });
 
-  it('may be replaced without an event, and its end is then ignored', () => {
+  it('may be replaced without a `down` event, and the close of the old session is then ignored', () => {
     const test = startPeer();
     test.send(session(1), beat, session(2), closed(1));
     expect(test.state()).toBe('alive');
@@ -179,7 +179,7 @@ describe('a peer that is up', () => {
     expect(emitted).toEqual([{ type: 'up' }, { type: 'suspect' }, { type: 'fresh' }]);
   });
 
-  it('keeps its failures until it has been healthy for T', () => {
+  it('keeps its count of failed dials until it has been connected for a whole heartbeat timeout', () => {
     const { clock, send, context } = startPeer();
     send(dial, failed('refused'), dial, failed('refused'), session(1), beat);
     expect(context()).toMatchObject({ attempt: 2, lastFailure: null, reported: false });
@@ -192,7 +192,7 @@ describe('a peer that is up', () => {
     expect(context()).toMatchObject({ attempt: 1, delayMs: 100 });
   });
 
-  it('continues with the longer backoff when it goes down before that', () => {
+  it('continues with the longer backoff if it goes down within one heartbeat timeout of connecting', () => {
     const { clock, dials, send } = startPeer();
     send(dial, failed('refused'));
     clock.advance(100);

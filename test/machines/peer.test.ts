@@ -43,7 +43,7 @@ function reach(events: readonly PeerEvent[]) {
   return { snapshot, actions, names: actions.map(({ type }) => type) };
 }
 
-describe('the peer chart as a function', () => {
+describe('the statechart for a peer', () => {
   const moves = eventTable(`
                          idle     waiting  left      dialing  greeting alive   suspect redialing
     dial                 dialing  dialing  dialing   .        .        .       .       dialing
@@ -62,20 +62,23 @@ describe('the peer chart as a function', () => {
     redial               .        dialing  redialing .        .        .       .       .
   `);
 
-  it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
-    const given = GIVEN[from] ?? [];
-    const sent = EVENTS[event];
-    if (!sent) throw new Error(`no such event: ${event}`);
-    const before = reach(given).snapshot;
-    expect(leafOf(before.value)).toBe(from);
+  it.each(moves)(
+    'in $from, on $event, goes to $to (null: ignores the event)',
+    ({ from, event, to }) => {
+      const given = GIVEN[from] ?? [];
+      const sent = EVENTS[event];
+      if (!sent) throw new Error(`no such event: ${event}`);
+      const before = reach(given).snapshot;
+      expect(leafOf(before.value)).toBe(from);
 
-    const { snapshot, names } = reach([...given, sent]);
-    expect(leafOf(snapshot.value)).toBe(to ?? from);
-    if (to === null) {
-      expect(names).toEqual([]);
-      expect(snapshot.context).toEqual(before.context);
-    }
-  });
+      const { snapshot, names } = reach([...given, sent]);
+      expect(leafOf(snapshot.value)).toBe(to ?? from);
+      if (to === null) {
+        expect(names).toEqual([]);
+        expect(snapshot.context).toEqual(before.context);
+      }
+    },
+  );
 
   it('starts idle, without a session or earlier failures', () => {
     const { snapshot, names } = reach([]);
@@ -89,7 +92,7 @@ describe('the peer chart as a function', () => {
     expect(names).toEqual(['closeHeld']);
   });
 
-  it('keeps its backoff at a redial if the peer has rejected this node', () => {
+  it("ignores `redial`, and keeps its backoff, if the peer has refused this node's secret", () => {
     const rejected: PeerEvent = { type: 'dial.failed', failure: 'auth' };
     const { snapshot } = reach([{ type: 'dial' }, rejected, { type: 'redial' }]);
     expect(snapshot.value).toEqual({ disconnected: 'waiting' });
@@ -100,7 +103,7 @@ describe('the peer chart as a function', () => {
     expect(reach([{ type: 'leave' }, { type: 'redial' }, failed]).names).toEqual(['endDial']);
   });
 
-  it('dials without a timer of its own', () => {
+  it('sets no timer when it starts a dial', () => {
     expect(reach([{ type: 'dial' }]).names).toEqual(['beginDial']);
   });
 
@@ -121,11 +124,14 @@ describe('the peer chart as a function', () => {
     ['disconnected', 'left', [{ type: 'leave' }]],
     ['connecting', 'dialing', [{ type: 'dial' }]],
     ['connected', 'alive', [session, beat]],
-  ] as const)('counts %s as a public status', (status, leaf, events) => {
-    const { snapshot } = reach(events);
-    expect(snapshot.value).toEqual({ [status]: leaf });
-    expect(snapshot.matches(status)).toBe(true);
-  });
+  ] as const)(
+    'matches the public status `%s` in the corresponding state',
+    (status, leaf, events) => {
+      const { snapshot } = reach(events);
+      expect(snapshot.value).toEqual({ [status]: leaf });
+      expect(snapshot.matches(status)).toBe(true);
+    },
+  );
 
   it('can reach every state', () => {
     const paths = getShortestPaths(peerMachine, {
@@ -148,7 +154,7 @@ describe('the peer chart as a function', () => {
   });
 });
 
-describe('a peer chart that was not given its effects', () => {
+describe('the statechart for a peer, if its actions were not provided,', () => {
   const startBare = () => {
     const errors: unknown[] = [];
     const peer = createActor(peerMachine, { input: PEER });

@@ -31,7 +31,10 @@ const EVENTS: Record<SeedEvent['type'], SeedEvent> = {
   redial: { type: 'redial' },
 };
 
-/** A seed chart on its own clock. Its rounds only record when they start and end. */
+/**
+ * A seed chart on its own clock. Its rounds (attempts to dial all addresses of the seed) only
+ * record when they start and end.
+ */
 function startSeed() {
   const clock = new TestClock();
   const rounds = { startedAtMs: [] as number[], open: 0, seeds: new Set<string>() };
@@ -71,7 +74,7 @@ function startSeed() {
   };
 }
 
-describe('the seed chart as a function', () => {
+describe('the statechart for a seed address', () => {
   const GIVEN: Record<string, readonly SeedEvent['type'][]> = {
     dialing: [],
     waiting: ['round.failed'],
@@ -89,17 +92,21 @@ describe('the seed chart as a function', () => {
     redial       .        dialing  .        .
   `);
 
-  it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
-    let [before] = initialTransition(seedMachine, NAME);
-    for (const type of GIVEN[from] ?? []) [before] = transition(seedMachine, before, EVENTS[type]);
-    expect(before.value).toBe(from);
-    const sent = Object.values(EVENTS).find(({ type }) => type === event);
-    if (!sent) throw new Error(`no such event: ${event}`);
+  it.each(moves)(
+    'in $from, on $event, goes to $to (null: ignores the event)',
+    ({ from, event, to }) => {
+      let [before] = initialTransition(seedMachine, NAME);
+      for (const type of GIVEN[from] ?? [])
+        [before] = transition(seedMachine, before, EVENTS[type]);
+      expect(before.value).toBe(from);
+      const sent = Object.values(EVENTS).find(({ type }) => type === event);
+      if (!sent) throw new Error(`no such event: ${event}`);
 
-    const [after, actions] = transition(seedMachine, before, sent);
-    expect(after.value).toBe(to ?? from);
-    if (to === null) expect([actions, after.context]).toEqual([[], before.context]);
-  });
+      const [after, actions] = transition(seedMachine, before, sent);
+      expect(after.value).toBe(to ?? from);
+      if (to === null) expect([actions, after.context]).toEqual([[], before.context]);
+    },
+  );
 
   it('can reach every state', () => {
     const paths = getShortestPaths(seedMachine, {
@@ -112,7 +119,7 @@ describe('the seed chart as a function', () => {
     expect(leaves.sort()).toEqual(['dialing', 'held', 'itself', 'waiting']);
   });
 
-  it('fails loudly when it was given no way to make a round', () => {
+  it('fails with an error if no `round` actor was provided for dialling', () => {
     const errors: unknown[] = [];
     const seed = createActor(seedMachine, { input: NAME });
     seed.subscribe({ error: (error) => errors.push(error) });
@@ -123,8 +130,8 @@ describe('the seed chart as a function', () => {
   });
 });
 
-describe('a seed in time', () => {
-  it('keeps its backoff at a redial if it has rejected this node', () => {
+describe('a seed address', () => {
+  it("ignores `redial`, and keeps its backoff, if it has refused this node's secret", () => {
     const { seed, send, state } = startSeed();
     seed.send({ type: 'round.failed', failure: 'auth' });
     send('redial');
@@ -180,7 +187,7 @@ describe('a seed in time', () => {
     expect(context()).toMatchObject({ attempt: 2, delayMs: 200 });
   });
 
-  it('needs no round when its node connects by itself', () => {
+  it('is not dialled again once its node has connected from its side', () => {
     const { clock, rounds, send, context } = startSeed();
     send('round.failed', 'found');
     clock.advance(1_000_000);
@@ -188,7 +195,7 @@ describe('a seed in time', () => {
     expect(context()).toMatchObject({ nodes: ['a@10.0.0.1:4369'], attempt: 0, lastFailure: null });
   });
 
-  it('retries an address that led back to this node, with growing backoff', () => {
+  it('that led back to this node is retried with growing backoff', () => {
     const { clock, rounds, send, context } = startSeed();
     for (const waitMs of [100, 200, 400]) {
       send('round.self');
@@ -199,7 +206,7 @@ describe('a seed in time', () => {
     expect(rounds.startedAtMs).toEqual([0, 100, 300, 700]);
   });
 
-  it('is searched for further nodes exactly while it is held', () => {
+  it('is searched for further nodes exactly while a node that was found through it is connected', () => {
     const { searches, send, context } = startSeed();
     expect(searches).toEqual([]);
     send('round.met');
@@ -219,12 +226,12 @@ const TIMERS: Record<string, { readonly min: number; readonly max: number }> = {
   itself: { min: 1, max: 1 },
 };
 
-describe('a seed, after any events', () => {
+describe('the statechart for a seed address, after any random sequence of events,', () => {
   const event = fc.constantFrom(...Object.values(EVENTS).map(({ type }) => type));
   const wait = fc.constantFrom(1, 100, 8_000);
   const steps = fc.array(fc.oneof(event, wait), { maxLength: 40, size: 'max' });
 
-  it('makes one round at a time, has a timer when it needs one, and is never stuck', {
+  it('has at most one dial attempt open, has only the timers of its state, and can still connect', {
     tags: 'slow',
   }, () => {
     fc.assert(
@@ -234,7 +241,7 @@ describe('a seed, after any events', () => {
           if (typeof step === 'number') test.clock.advance(step);
           else test.send(step);
           expect(test.rounds.open).toBe(test.state() === 'dialing' ? 1 : 0);
-          // `held` has one timer until the seed has been healthy for T.
+          // `held` has one timer until the seed has been connected for a whole heartbeat timeout.
           const { min, max } = TIMERS[test.state()] ?? { min: 0, max: 0 };
           expect(test.clock.pending).toBeGreaterThanOrEqual(min);
           expect(test.clock.pending).toBeLessThanOrEqual(max);

@@ -49,17 +49,20 @@ const MOVES = eventTable(`
   time    voting   .        .        .        .        ending    .         .          voting     .
 `);
 
-test.each(MOVES)('in $from, $event leads to $to', ({ from, event, to }) => {
-  const clock = new SimulatedClock();
-  const actors = { vote: fromCallback(() => {}), close: fromCallback(() => {}) };
-  const chart = createActor(singletonMachine.provide({ actors }), {
-    clock,
-    input: { ...FREE, minNodes: 2 },
-  }).start();
-  for (const name of `${PATHS[from]} ${event}`.split(' ')) {
-    const known = EVENTS[name];
-    if (known) chart.send(known);
-    else clock.increment(30_000);
-  }
-  expect(leafOf(chart.getSnapshot().value)).toBe(to ?? from);
-});
+test.each(MOVES)(
+  'the singleton statechart in $from, on $event, goes to $to (null: stays in its state)',
+  ({ from, event, to }) => {
+    const clock = new SimulatedClock();
+    const actors = { vote: fromCallback(() => {}), close: fromCallback(() => {}) };
+    const chart = createActor(singletonMachine.provide({ actors }), {
+      clock,
+      input: { ...FREE, minNodes: 2 },
+    }).start();
+    for (const name of `${PATHS[from]} ${event}`.split(' ')) {
+      const known = EVENTS[name];
+      if (known) chart.send(known);
+      else clock.increment(30_000);
+    }
+    expect(leafOf(chart.getSnapshot().value)).toBe(to ?? from);
+  },
+);

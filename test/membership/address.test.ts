@@ -19,7 +19,7 @@ test.each([
 });
 
 test.each(['', 'localhost', '::1', '::1:4369', 'h:0', ':1', 'a@h:1', 'http://h:1'])(
-  'not an address: %j',
+  '`readAddress` returns an error message for %j, which is not host:port',
   (text) => {
     expect(readAddress(text)).toBeTypeOf('string');
   },
@@ -39,7 +39,7 @@ test.each([
   ['notlocalhost', false],
   ['::2', false],
   ['0.0.0.0', false],
-])('whether %s is the machine itself: %s', (host, expected) => {
+])('`isLoopback` for the host %s returns %s', (host, expected) => {
   expect(isLoopback(host)).toBe(expected);
 });
 
@@ -53,11 +53,11 @@ test.each([
   ['0.0.0.1', false],
   ['::1', false],
   ['localhost', false],
-])('whether %s is a wildcard: %s', (host, expected) => {
+])('`isWildcard` for the host %s returns %s', (host, expected) => {
   expect(isWildcard(host)).toBe(expected);
 });
 
-it('reads a seed with and without a name', () => {
+it('`parseSeed` reads a seed with or without a node name', () => {
   expect(parseSeed('seed1@LOCALHOST:4369')).toEqual({
     name: 'seed1',
     host: 'localhost',
@@ -77,10 +77,13 @@ test.each([
   ['order_service:4369', 'order_service'],
   ['a@_db._tcp.local:4369', '_db._tcp.local'],
   ['orders-0.orders.svc.cluster.local.:4369', 'orders-0.orders.svc.cluster.local.'],
-])('a seed has a name that only resolvers accept: %s', (text, host) => {
-  expect(parseSeed(text)).toMatchObject({ host, port: 4369, text });
-  expect(readAddress(text)).toBeTypeOf('string');
-});
+])(
+  'the DNS name in %s is accepted in a seed, although it is not valid in the address of a node',
+  (text, host) => {
+    expect(parseSeed(text)).toMatchObject({ host, port: 4369, text });
+    expect(readAddress(text)).toBeTypeOf('string');
+  },
+);
 
 test.each([
   ['peer@host', 'peer@host:4369'],
@@ -89,9 +92,12 @@ test.each([
   ['peer@::1', 'peer@::1'],
   ['peer@', 'peer@'],
   ['host', 'host'],
-])('the target %s of a call means %s', (target, expected) => {
-  expect(withPort(target)).toBe(expected);
-});
+])(
+  '`withPort` adds the default port only to a valid name@host: %s becomes %s',
+  (target, expected) => {
+    expect(withPort(target)).toBe(expected);
+  },
+);
 
 test.each([
   ['invalid', 'has no port: expected host:port'],
@@ -104,7 +110,7 @@ test.each([
   ['h:1|h:2', 'has more than one port: separate seeds by commas'],
   ['::1:4369', 'an IPv6 host must be in brackets, like [::1]:4369'],
   ['a@h:x', 'port must be an integer from 1 to 65535, in decimal digits without leading zero'],
-])('not a seed: %j', (text, reason) => {
+])('`parseSeed` refuses %j, and gives the reason', (text, reason) => {
   expect(() => parseSeed(text)).toThrow(expect.objectContaining({ value: text, reason }));
   expect(() => parseSeed(text)).toThrow(InvalidNodeIdError);
 });

@@ -41,16 +41,16 @@ const refuse = (status: Refusal, knownIncarnation = 0) => ({
 });
 const challenge = (ifAlive: string) => ({ kind: 'challenge', ifAlive });
 
-it('accepts an unknown peer', () => {
+it('the handshake admission accepts an unknown peer', () => {
   expect(asked({})).toEqual(accept);
 });
 
-it('refuses every peer while leaving', () => {
+it('the handshake admission refuses every peer while this node is leaving', () => {
   expect(asked({ leaving: true, expectedPeer: 'x@' })).toEqual(refuse('leaving'));
   expect(asked({ leaving: true, sessionUid: 'new' })).toEqual(refuse('leaving'));
 });
 
-describe('the peer that the dialer expects', () => {
+describe('a handshake is accepted only if the id that the dialer expects matches this node', () => {
   test.each([
     ['', true],
     ['me@10.0.0.1:1', true],
@@ -63,18 +63,18 @@ describe('the peer that the dialer expects', () => {
     ['me@10.0.0.1', false],
     ['me@10.0.0.1:11', false],
     ['@', false],
-  ])('%j matches this node: %s', (expectedPeer, expected) => {
+  ])('(expected id %j, accepted: %s)', (expectedPeer, expected) => {
     expect(asked({ expectedPeer })).toEqual(expected ? accept : refuse('wrongPeer'));
   });
 });
 
-it('refuses another process under its own name', () => {
+it("the handshake admission refuses another process with this node's own id as a name conflict", () => {
   expect(asked({ peer: { id: SELF, uid: 'other', incarnation: 99 } })).toEqual(
     refuse('nameConflict'),
   );
 });
 
-describe('without a session', () => {
+describe('a connecting peer without an open session is accepted unless its incarnation is stale', () => {
   test.each<[string, Partial<ViewEntry>, object]>([
     ['the same life, alive', { incarnation: 5 }, accept],
     ['the same life, alive, at a higher incarnation', { incarnation: 7 }, accept],
@@ -92,28 +92,28 @@ describe('without a session', () => {
       refuse('stale', 6),
     ],
     ['another life, earlier and left', { uid: 'old', incarnation: 4, state: 'left' }, accept],
-  ])('when the view has %s', (_, known, expected) => {
+  ])('when the membership view has %s', (_, known, expected) => {
     expect(asked({ known: knows(known) })).toEqual(expected);
   });
 });
 
-describe('with an open session', () => {
+describe('a connecting peer causes a liveness check of the open session with its id, unless its incarnation is stale,', () => {
   test.each<[string, string, Partial<ViewEntry>, object]>([
     ['of the same life', 'new', { incarnation: 5 }, challenge('duplicate')],
     ['of the same life, grown since', 'new', { incarnation: 9 }, challenge('duplicate')],
     ['of an earlier life', 'old', { uid: 'old', incarnation: 4 }, challenge('nameConflict')],
     ['of an equal life', 'old', { uid: 'old', incarnation: 5 }, challenge('nameConflict')],
     ['of a later life', 'old', { uid: 'old', incarnation: 6 }, refuse('stale', 6)],
-  ])('%s', (_, sessionUid, known, expected) => {
+  ])('when that session is one %s', (_, sessionUid, known, expected) => {
     expect(asked({ sessionUid, known: knows(known) })).toEqual(expected);
   });
 
-  it('of another run that the view has forgotten', () => {
+  it('when that session belongs to another run that the view has forgotten', () => {
     expect(asked({ sessionUid: 'old' })).toEqual(challenge('nameConflict'));
   });
 });
 
-describe('a node whose view is full', () => {
+describe('a node whose membership view is full', () => {
   it('refuses a new node as busy', () => {
     expect(asked({ hasRoom: false })).toEqual(refuse('busy'));
   });

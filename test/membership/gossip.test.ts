@@ -43,12 +43,12 @@ const everything = (entries: readonly GossipEntry[]): GossipView => ({
   entries,
 });
 
-describe('the whole view', () => {
+describe('the full membership view, as sent by gossip,', () => {
   it('is one empty chunk when nothing is known', () => {
     expect(wholeView(new View(1), NOW, LIMITS, true).map(shape)).toEqual([['', null, true, []]]);
   });
 
-  it('is split into ranges without a gap', () => {
+  it('is split into chunks whose id ranges have no gap', () => {
     const view = viewOf(...['e', 'b', 'a', 'd', 'c'].map((name) => entry(name)));
     expect(wholeView(view, NOW, LIMITS, true).map(shape)).toEqual([
       ['', 'b@h:1', true, ['a@h:1', 'b@h:1']],
@@ -57,14 +57,14 @@ describe('the whole view', () => {
     ]);
   });
 
-  it('ends with the last id when it fits exactly', () => {
+  it('has no extra empty chunk when its entries fill the last chunk exactly', () => {
     const view = viewOf(entry('a'), entry('b'));
     expect(wholeView(view, NOW, LIMITS, false).map(shape)).toEqual([
       ['', null, false, ['a@h:1', 'b@h:1']],
     ]);
   });
 
-  it('has no tombstone older than half its retention', () => {
+  it('omits tombstones that are older than half their retention time', () => {
     const view = viewOf(
       entry('a', { state: 'left', since: NOW - 5 }),
       entry('b', { state: 'left', since: NOW - 6 }),
@@ -79,7 +79,7 @@ describe('the whole view', () => {
     ]);
   });
 
-  it('keeps chunks of the longest ids smaller than a record', () => {
+  it('is split by size, so that a chunk with very long ids still fits into one record', () => {
     const label = 'x'.repeat(61);
     const ids = Array.from({ length: 256 }, (_, index) =>
       entry('a', { id: NodeId.parse(`n${1_000 + index}@${label}.${label}.${label}.${label}:1`) }),
@@ -89,7 +89,7 @@ describe('the whole view', () => {
   });
 });
 
-describe('an answer', () => {
+describe("the answer to a peer's gossiped view", () => {
   it('is empty between equal views, even when the tombstones differ in age', () => {
     const view = viewOf(entry('a'), entry('b', { state: 'down', since: NOW - 9 }));
     const other = viewOf(entry('a'), entry('b', { state: 'down', since: NOW - 3 }));
@@ -122,7 +122,7 @@ describe('an answer', () => {
     ]);
   });
 
-  it('has no old tombstone', () => {
+  it('omits tombstones that are older than half their retention time', () => {
     const view = viewOf(entry('a', { state: 'left', since: NOW - 6 }));
     expect(answersTo(view, everything([]), NOW, LIMITS)).toEqual([]);
   });
@@ -136,7 +136,7 @@ describe('an answer', () => {
   });
 });
 
-it('makes two views equal in one exchange', () => {
+it('one gossip exchange makes any two membership views equal', () => {
   const arbitrary = fc.array(
     fc.record({
       name: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'),
@@ -172,7 +172,7 @@ it('makes two views equal in one exchange', () => {
   );
 });
 
-describe('conversion', () => {
+describe('the conversion between gossip entries and view entries', () => {
   it('converts an age to a time on the local clock and back', () => {
     const told: GossipEntry = { id: 'a@h:1', uid: 'u', incarnation: 3, state: 'down', ageMs: 40 };
     const taken = toViewEntry(told, NOW);
@@ -196,7 +196,7 @@ describe('conversion', () => {
     ['a negative age', { ageMs: -1 }],
     ['no age', { ageMs: Number.NaN }],
     ['an endless age', { ageMs: Number.POSITIVE_INFINITY }],
-  ])('refuses %s', (_, part) => {
+  ])('refuses a gossip entry with %s', (_, part) => {
     const sound: GossipEntry = { id: 'a@h:1', uid: 'u', incarnation: 1, state: 'down', ageMs: 0 };
     expect(toViewEntry(sound, NOW)).not.toBeNull();
     expect(toViewEntry({ ...sound, ...part }, NOW)).toBeNull();

@@ -10,7 +10,7 @@ import {
 const times = (count: number, step: (health: Health) => Health, from: Health = HEALTHY) =>
   Array.from({ length: count }).reduce<Health>((health) => step(health), from);
 
-describe('the health score', () => {
+describe('the local health score, where higher is worse,', () => {
   it('grows with each problem, up to eight', () => {
     expect(times(3, troubled).score).toBe(3);
     expect(times(20, troubled).score).toBe(8);
@@ -33,11 +33,14 @@ describe('the health score', () => {
     [4, 4, 1],
     [9, 5, 1],
     [9, 9, 1],
-  ])('of %d peers %d fall silent in one interval: %d', (peers, silent, expected) => {
-    expect(times(silent, (health) => fellSilent(health, peers)).score).toBe(expected);
-  });
+  ])(
+    'rises only if most of several peers fall silent together: with %d peers of which %d are silent, it is %d',
+    (peers, silent, expected) => {
+      expect(times(silent, (health) => fellSilent(health, peers)).score).toBe(expected);
+    },
+  );
 
-  it('does not add up the silence of different intervals', () => {
+  it('does not add up peers that fall silent in different heartbeat intervals', () => {
     let health = fellSilent(HEALTHY, 3);
     health = intervalPassed(health);
     health = fellSilent(health, 3);

@@ -17,12 +17,12 @@ describe('an id with an IPv4 address', () => {
     ['a@1.2.3.4:01', false],
     ['a@1.2.3.4:65536', false],
     ['a@1.2.3.4:1\n', false],
-  ])('is judged alike by the quick check and by parsing: %j', (text, isValid) => {
+  ])('gets the same verdict from `isNodeId` and from the full parser: %j', (text, isValid) => {
     expect([isNodeId(text), NodeId.isValid(text)]).toEqual([isValid, isValid]);
   });
 });
 
-describe('valid ids, with name, host and port', () => {
+describe('a valid node id', () => {
   test.each([
     ['app1@192.168.1.1:4369', 'app1', '192.168.1.1', 4369],
     ['worker-1@localhost:4370', 'worker-1', 'localhost', 4370],
@@ -34,27 +34,30 @@ describe('valid ids, with name, host and port', () => {
     ['a@123456789012:1', 'a', '123456789012', 1],
     [`${'n'.repeat(64)}@h:1`, 'n'.repeat(64), 'h', 1],
     [`a@${HOST_253}:65535`, 'a', HOST_253, 65535],
-  ])('%s', (text, name, host, port) => {
-    const id = NodeId.parse(text);
-    expect(id).toBe(text);
-    expect(NodeId.components(id)).toEqual({ name, host, port });
-    expect([NodeId.getName(id), NodeId.getHost(id), NodeId.getPort(id)]).toEqual([
-      name,
-      host,
-      port,
-    ]);
-    expect(NodeId.create(name, host, port)).toBe(text);
-    expect(NodeId.isValid(text)).toBe(true);
-    expect(isNodeId(text)).toBe(true);
-  });
+  ])(
+    'such as %s is parsed into name, host and port, and can be rebuilt from them',
+    (text, name, host, port) => {
+      const id = NodeId.parse(text);
+      expect(id).toBe(text);
+      expect(NodeId.components(id)).toEqual({ name, host, port });
+      expect([NodeId.getName(id), NodeId.getHost(id), NodeId.getPort(id)]).toEqual([
+        name,
+        host,
+        port,
+      ]);
+      expect(NodeId.create(name, host, port)).toBe(text);
+      expect(NodeId.isValid(text)).toBe(true);
+      expect(isNodeId(text)).toBe(true);
+    },
+  );
 });
 
-test('any parsable string can be split into components, and an invalid one throws', () => {
+test('`NodeId.components` also accepts a non-canonical id, and the getters throw for an invalid one', () => {
   expect(NodeId.components('app@HOST:1')).toEqual({ name: 'app', host: 'host', port: 1 });
   expect(() => NodeId.getName('app@host')).toThrow(InvalidNodeIdError);
 });
 
-describe('invalid ids, with the reason', () => {
+describe('an invalid node id', () => {
   const port = 'port must be an integer from 1 to 65535, in decimal digits without leading zero';
   const octets = 'host must be four numbers from 0 to 255 without leading zeros';
   const label =
@@ -108,7 +111,7 @@ describe('invalid ids, with the reason', () => {
     [`app@${'a'.repeat(64)}:1`, label],
     [`app@${HOST_253}b:1`, 'host must have at most 253 characters'],
     [`app@${'h'.repeat(400)}:1`, 'must have at most 330 characters'],
-  ])('%j', (value, reason) => {
+  ])('such as %j is refused with the specific reason', (value, reason) => {
     expect(() => NodeId.parse(value)).toThrow(expect.objectContaining({ value, reason }));
     expect(() => NodeId.parse(value)).toThrow(InvalidNodeIdError);
     expect(NodeId.tryParse(value)).toBeUndefined();
@@ -117,7 +120,7 @@ describe('invalid ids, with the reason', () => {
   });
 });
 
-it('lower-cases the host and keeps the name', () => {
+it('`NodeId.parse` lower-cases the host, but keeps the case of the name', () => {
   const id = NodeId.parse('App@LocalHost:4369');
   expect(id).toBe('App@localhost:4369');
   expect(NodeId.equals(id, NodeId.create('App', 'LOCALHOST', 4369))).toBe(true);
@@ -125,16 +128,16 @@ it('lower-cases the host and keeps the name', () => {
   expect(NodeId.toString(id)).toBe('App@localhost:4369');
 });
 
-it('accepts a non-canonical string as valid, but not yet as a NodeId', () => {
+it('an id with an upper-case host passes `NodeId.isValid`, but not the type guard `isNodeId`', () => {
   expect(NodeId.isValid('a@HOST:1')).toBe(true);
   expect(isNodeId('a@HOST:1')).toBe(false);
 });
 
-it('creates from an IPv6 host with or without brackets', () => {
+it('`NodeId.create` accepts an IPv6 host with or without brackets', () => {
   expect(NodeId.create('a', '::1', 7)).toBe('a@[::1]:7');
   expect(NodeId.create('a', '[::1]', 7)).toBe('a@[::1]:7');
 });
 
-test.each([0, -1, 1.5, 65536, Number.NaN, 1e21])('refuses to create with port %s', (port) => {
+test.each([0, -1, 1.5, 65536, Number.NaN, 1e21])('`NodeId.create` refuses the port %s', (port) => {
   expect(() => NodeId.create('a', 'h', port)).toThrow(InvalidNodeIdError);
 });

@@ -17,8 +17,8 @@ describe('the lag of a handshake', () => {
   });
 });
 
-describe('the pace of dials', () => {
-  it('is as fast as allowed at first', () => {
+describe('the number of concurrent dials', () => {
+  it('starts at `maxDials`', () => {
     expect(fullPace(MAX_DIALS)).toEqual({ window: 8, turnMs: 500, isSlow: false });
   });
 
@@ -28,16 +28,16 @@ describe('the pace of dials', () => {
     expect(paceAfter(500).window).toBe(8);
   });
 
-  it('never stops', () => {
+  it('never falls below one', () => {
     expect(paceAfter(900, 900, 900, 900, 900, 900).window).toBe(1);
   });
 
-  it('gives a dial twice the lag of the last one before the next may begin', () => {
+  it('stops counting a dial after twice the lag of the last handshake, and at least 500 ms', () => {
     expect(paceAfter(400).turnMs).toBe(800);
     expect(paceAfter(400, 100).turnMs).toBe(500);
   });
 
-  it('never lets a hanging dial block the others for more than a second', () => {
+  it('stops counting a hanging dial after at most one second', () => {
     expect(paceAfter(2_900).turnMs).toBe(1_000);
   });
 

@@ -13,15 +13,18 @@ test.each([
   [1, 0.8],
   [2, 1.643],
   [3, 2.871],
-])('%d deviations late are phi %d', (deviations, expected) => {
-  expect(phiOf(deviations)).toBeCloseTo(expected, 1);
-});
+])(
+  'a heartbeat that is %d standard deviations late has a phi of about %d',
+  (deviations, expected) => {
+    expect(phiOf(deviations)).toBeCloseTo(expected, 1);
+  },
+);
 
 test.each([1, 3, 8, 12])('deviationsAt is the inverse of phiOf at %d', (phi) => {
   expect(phiOf(deviationsAt(phi))).toBeCloseTo(phi, 6);
 });
 
-describe('the limit', () => {
+describe('the timeout of the phi accrual failure detector', () => {
   const limitOf = (samples: readonly number[], options = PHI_DEFAULTS) => {
     const history = new ArrivalHistory(1_000);
     for (const sample of samples) history.add(sample);
@@ -30,7 +33,7 @@ describe('the limit', () => {
   const steady = Array.from({ length: 300 }, () => 1_000);
   const uneven = Array.from({ length: 300 }, (_, index) => (index % 2 === 0 ? 500 : 1_500));
 
-  it('is mean plus pause plus 5.2 deviations at phi 8', () => {
+  it('is the mean interval, plus the acceptable pause, plus 5.2 standard deviations, at threshold 8', () => {
     expect(limitOf(steady)).toBeCloseTo(1_000 + 3_000 + 5.226 * 100, -1);
   });
 
@@ -42,7 +45,7 @@ describe('the limit', () => {
     expect(limitOf(steady, { ...PHI_DEFAULTS, threshold: 12 })).toBeGreaterThan(limitOf(steady));
   });
 
-  it('starts from the agreed interval', () => {
+  it('is estimated from the configured heartbeat interval before there are samples', () => {
     expect(limitOf([])).toBeCloseTo(1_000 + 3_000 + 5.226 * 250, -1);
   });
 

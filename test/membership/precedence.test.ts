@@ -6,8 +6,8 @@ const NODES = Array.from({ length: 100 }, (_, index) =>
   NodeId.parse(`n${index}@10.0.0.1:${4_369 + index}`),
 );
 
-describe('of two nodes', () => {
-  it('exactly one dials first', { tags: 'slow' }, () => {
+describe('`dialsFirst`, which decides which of two nodes dials the other,', () => {
+  it('chooses exactly one node of every pair', { tags: 'slow' }, () => {
     for (const a of NODES) {
       for (const b of NODES) {
         if (a !== b) expect(dialsFirst(a, b)).toBe(!dialsFirst(b, a));
@@ -15,7 +15,7 @@ describe('of two nodes', () => {
     }
   });
 
-  it('each one does so for about half of the others', () => {
+  it('chooses each node for about half of its peers', () => {
     const firsts = NODES.map((a) => NODES.filter((b) => a !== b && dialsFirst(a, b)).length);
     expect(Math.min(...firsts)).toBeGreaterThanOrEqual(35);
     expect(Math.max(...firsts)).toBeLessThanOrEqual(65);
@@ -29,8 +29,11 @@ describe('a node known only by gossip', () => {
     [9, 8, 2],
     [100, 8, 13],
     [2_000, 8, 20],
-  ])('with %i nodes to dial, %i at once, is waited for %i times as long', (...row) => {
-    const [known, maxDials, delays] = row;
-    expect(hearsayDelays(known, maxDials)).toBe(delays);
-  });
+  ])(
+    'with %i nodes to dial and %i concurrent dials, gets %i times the usual delay in which to dial first',
+    (...row) => {
+      const [known, maxDials, delays] = row;
+      expect(hearsayDelays(known, maxDials)).toBe(delays);
+    },
+  );
 });

@@ -15,21 +15,24 @@ test.each([
   ['noRetry', 1, 0, 0, 1, 'none'],
   ['aggressive', 5, 50, 3_000, 2, 'full'],
   ['conservative', 2, 500, 10_000, 2, 'full'],
-] as const)('preset %s', (name, maxAttempts, baseDelayMs, maxDelayMs, multiplier, jitter) => {
-  const expected = { maxAttempts, baseDelayMs, maxDelayMs, multiplier, jitter };
-  expect(retry[name]()).toEqual(expected);
-});
+] as const)(
+  'the retry policy preset `%s` has the expected attempts, delays and jitter',
+  (name, maxAttempts, baseDelayMs, maxDelayMs, multiplier, jitter) => {
+    const expected = { maxAttempts, baseDelayMs, maxDelayMs, multiplier, jitter };
+    expect(retry[name]()).toEqual(expected);
+  },
+);
 
-it('doubles up to the maximum', () => {
+it('the default retry delay doubles with each attempt, up to `maxDelayMs`', () => {
   expect(delays(retry.default(), 0, 8)).toEqual([100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000]);
 });
 
-it('caps the range of full jitter', () => {
+it('full jitter gives a retry delay between 0 and the exponential delay', () => {
   expect(delays(retry.aggressive(), ALMOST_ONE, 5)).toEqual([50, 100, 200, 400, 800]);
   expect(delays(retry.aggressive(), 0, 5)).toEqual([0, 0, 0, 0, 0]);
 });
 
-it('stops growing at the ninth attempt and counts from the first', () => {
+it('the retry delay stops growing at the ninth attempt, and attempts below 1 count as the first', () => {
   const policy = retry.withMaxDelayMs(retry.default(), 1e9);
   expect(retry.delayMs(policy, 9)).toBe(25_600);
   expect(retry.delayMs(policy, 1_000)).toBe(25_600);
@@ -37,7 +40,7 @@ it('stops growing at the ninth attempt and counts from the first', () => {
   expect(retry.delayMs(policy, -5)).toBe(100);
 });
 
-it('truncates the result of a fractional multiplier', () => {
+it('a retry delay with a fractional multiplier is rounded down', () => {
   const policy = retry.withMultiplier(retry.withBaseDelayMs(retry.default(), 5), 1.5);
   expect(delays(policy, 0, 4)).toEqual([5, 7, 11, 16]);
 });
@@ -49,24 +52,27 @@ test.each([
   ['equal', ALMOST_ONE, 100],
   ['decorrelated', 0, 101],
   ['decorrelated', ALMOST_ONE, 303],
-] as const)('%s jitter of a first delay of 101 at %d', (jitter, random01, expected) => {
-  const policy = retry.withJitter(retry.withBaseDelayMs(retry.default(), 101), jitter);
-  expect(at(random01).delayMs(policy, 1)).toBe(expected);
-});
+] as const)(
+  '%s jitter on a first retry delay of 101 ms gives the end of its range for the random value %d',
+  (jitter, random01, expected) => {
+    const policy = retry.withJitter(retry.withBaseDelayMs(retry.default(), 101), jitter);
+    expect(at(random01).delayMs(policy, 1)).toBe(expected);
+  },
+);
 
-it('lets decorrelated jitter exceed the maximum', () => {
+it('decorrelated jitter may exceed `maxDelayMs`', () => {
   const policy = retry.withJitter(retry.default(), 'decorrelated');
   expect(at(ALMOST_ONE).delayMs(policy, 7)).toBe(6_000);
 });
 
-it('keeps delays that are too small to spread', () => {
+it('jitter leaves a retry delay of 0 or 1 ms unchanged', () => {
   const one = retry.withJitter(retry.withBaseDelayMs(retry.default(), 1), 'equal');
   expect(at(0.9).delayMs(one, 1)).toBe(1);
   const none = retry.withJitter(retry.noRetry(), 'decorrelated');
   expect(at(0.9).delayMs(none, 1)).toBe(0);
 });
 
-it('asks for randomness only when there is jitter', () => {
+it('a retry policy draws a random number only if it has jitter', () => {
   const strict = createRetryPolicy(() => {
     throw new Error('asked');
   });
@@ -74,7 +80,7 @@ it('asks for randomness only when there is jitter', () => {
   expect(() => strict.delayMs(strict.defaultWithJitter(), 1)).toThrow('asked');
 });
 
-it('clamps the arguments of the builders', () => {
+it('the builders of a retry policy, such as `withMaxAttempts`, clamp invalid arguments', () => {
   const policy = retry.default();
   expect(retry.withMaxAttempts(policy, 0).maxAttempts).toBe(1);
   expect(retry.withMaxAttempts(policy, 5).maxAttempts).toBe(5);
@@ -85,14 +91,14 @@ it('clamps the arguments of the builders', () => {
   expect(retry.withMultiplier(policy, Number.NaN).multiplier).toBe(1);
 });
 
-it('never changes a policy in place', () => {
+it('the builders of a retry policy return a frozen copy, and leave the original unchanged', () => {
   const policy = retry.default();
   retry.withMaxAttempts(policy, 9);
   expect(policy.maxAttempts).toBe(3);
   expect(Object.isFrozen(retry.withMaxAttempts(policy, 9))).toBe(true);
 });
 
-it('retries until the last attempt', () => {
+it('`shouldRetry` is true only before attempt number `maxAttempts`', () => {
   const policy = retry.withMaxAttempts(retry.default(), 5);
   expect([1, 4, 5, 6].map((attempt) => retry.shouldRetry(policy, attempt))).toEqual([
     true,
@@ -104,7 +110,7 @@ it('retries until the last attempt', () => {
   expect(retry.shouldRetry(retry.noRetry(), 1)).toBe(false);
 });
 
-it('returns a delay with its base delay, its attempt and whether it is final', () => {
+it('`calculateDelay` returns the delay, the delay before jitter, the attempt, and whether it is the last', () => {
   expect(at(0.5).calculateDelay(retry.defaultWithJitter(), 3)).toEqual({
     delayMs: 200,
     baseDelayMs: 400,

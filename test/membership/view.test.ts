@@ -38,7 +38,7 @@ const merged = (...lists: readonly (readonly ViewEntry[])[]) => {
   return view;
 };
 
-describe('merging', () => {
+describe('merging entries into the membership view', () => {
   it('does not depend on the order of updates', () => {
     const shuffled = arbitraryEntries.chain((list) =>
       fc.tuple(
@@ -94,7 +94,7 @@ describe('merging', () => {
     expect(merged([entry({ since: 7 })]).get(A)).toEqual(entry({ since: 0 }));
   });
 
-  it('reports what changed', () => {
+  it('returns whether the view has changed', () => {
     const view = new View(100);
     expect(view.merge(entry({}))).toBe(true);
     const down = entry({ state: 'down', since: 5 });
@@ -102,7 +102,7 @@ describe('merging', () => {
     expect(view.merge(entry({}))).toBe(false);
   });
 
-  it('adopts a greater age without reporting a change', () => {
+  it('adopts the earlier time of an otherwise equal tombstone without reporting a change', () => {
     const view = viewOf(entry({ state: 'down', since: 5 }));
     expect(view.merge(entry({ state: 'down', since: 3 }))).toBe(false);
     expect(view.get(A)?.since).toBe(3);
@@ -123,7 +123,7 @@ describe('merging', () => {
   });
 });
 
-it('puts first-hand knowledge above any claim, and stores it beyond the limit', () => {
+it('`View.put` overwrites even a newer entry, and ignores the size limit of the view', () => {
   const view = new View(1);
   view.merge(entry({ incarnation: 9, state: 'down' }));
   view.put(entry({ incarnation: 2 }));
@@ -132,14 +132,14 @@ it('puts first-hand knowledge above any claim, and stores it beyond the limit', 
   expect(view.size).toBe(2);
 });
 
-it('lists by id', () => {
+it('`View.entries` lists the entries sorted by node id', () => {
   const view = viewOf(entry({ id: C }), entry({ id: A, state: 'left' }), entry({ id: B }));
   expect(view.entries().map((item) => item.id)).toEqual([A, B, C]);
   view.delete(B);
   expect(view.entries().map((item) => item.id)).toEqual([A, C]);
 });
 
-describe('digest', () => {
+describe('the digest of the membership view', () => {
   it('matches known test vectors', () => {
     expect(new View(1).digest).toBe('0000000000000000');
     expect(viewOf(entry({}), entry({ id: B })).digest).toBe('e556f23b3deaa5c6');
@@ -155,7 +155,7 @@ describe('digest', () => {
     ['incarnation', { incarnation: 2 }],
     ['state', { state: 'down' }],
     ['id', { id: C }],
-  ])('changes with %s', (_, part) => {
+  ])('changes when the %s of an entry changes', (_, part) => {
     const view = viewOf(entry({}), entry({ id: B }));
     const before = view.digest;
     view.put(entry(part));
@@ -163,7 +163,7 @@ describe('digest', () => {
   });
 });
 
-describe('reaping', () => {
+describe('`View.reap`, which removes expired tombstones,', () => {
   const retention = { leftRetentionMs: 10, downRetentionMs: 100 };
   const all = [
     entry({ id: A, state: 'left', since: 0 }),
@@ -181,15 +181,15 @@ describe('reaping', () => {
     [100, [A]],
     [101, [A, B]],
     [1e12, [A, B]],
-  ])('at age %d', (now, expected) => {
+  ])('returns only those past their retention time at the age of %d ms', (now, expected) => {
     expect(reapedAt(now)).toEqual(expected);
   });
 
-  it('spares the entries that must be kept', () => {
+  it('skips the entries for which `keep` returns true', () => {
     expect(reapedAt(1e12, (id) => id === A)).toEqual([B]);
   });
 
-  it('removes what it returns', () => {
+  it('deletes the returned entries from the view', () => {
     const view = viewOf(...all);
     view.reap(1e12, retention, () => false);
     expect(view.entries().map((item) => item.id)).toEqual([C]);

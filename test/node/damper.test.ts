@@ -32,15 +32,15 @@ function damper(isOn = true) {
   return { clock, told, all, flap };
 }
 
-describe('the damper', () => {
-  it('passes on a normal up and down', () => {
+describe('flap damping', () => {
+  it('passes on the first up and down events of a node immediately', () => {
     const { all, told } = damper();
     all.up(B);
     all.down(B, 'graceful_shutdown');
     expect(told).toEqual(['up', 'graceful_shutdown']);
   });
 
-  it('holds the up of a flapping node, and emits it if the node stays up', () => {
+  it('delays the up event of a flapping node, and emits it if the node stays up', () => {
     const { all, told, clock, flap } = damper();
     flap(3);
     all.up(B);
@@ -53,7 +53,7 @@ describe('the damper', () => {
     expect(told.at(-1)).toBe('heartbeat_timeout');
   });
 
-  it('emits nothing for an up that did not last', () => {
+  it('emits neither up nor down if a flapping node goes down again during the delay', () => {
     const { all, told, clock, flap } = damper();
     flap(3);
     all.up(B);
@@ -62,7 +62,7 @@ describe('the damper', () => {
     expect(told).toEqual(['held 1000']);
   });
 
-  it('can be switched off', () => {
+  it('delays nothing with `flapDamping: false`', () => {
     const { all, told, flap } = damper(false);
     flap(20);
     all.up(B);
@@ -78,7 +78,7 @@ describe('the damper', () => {
     expect(told).toEqual(['up']);
   });
 
-  it('leaves no timer behind', () => {
+  it('leaves no timer behind after `stop`', () => {
     const { all, clock, flap } = damper();
     flap(3);
     all.up(B);

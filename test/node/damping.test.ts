@@ -13,18 +13,18 @@ function holds(transitions: number, everyMs: number): number[] {
   return ups;
 }
 
-describe('a node that comes and goes', () => {
-  it('is announced at once five times a minute, then with growing delay, up to a minute', () => {
+describe('a node that keeps connecting and disconnecting', () => {
+  it('is announced immediately for five changes a minute, and then with a doubling delay of up to a minute', () => {
     expect(holds(22, 1_000)).toEqual([
       0, 0, 0, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000,
     ]);
   });
 
-  it('is never held when it flaps slowly', () => {
+  it('is never announced with a delay if it changes less often than every 12 s', () => {
     expect(holds(40, 12_001).every((holdMs) => holdMs === 0)).toBe(true);
   });
 
-  it('is forgiven after a quiet minute', () => {
+  it('is announced without delay again after a minute without changes', () => {
     let state = STEADY;
     for (let at = 0; at < 10; at += 1) state = flapped(state, at, at % 2 === 0);
     expect(isSteady(state, 59_000)).toBe(false);
@@ -32,7 +32,7 @@ describe('a node that comes and goes', () => {
     expect(flapped(state, 60_009, true).holdMs).toBe(0);
   });
 
-  it('takes only a few numbers of state, however much it flaps', () => {
+  it('has only its last six changes remembered', () => {
     let state = STEADY;
     for (let at = 0; at < 1_000; at += 1) state = flapped(state, at, at % 2 === 0);
     expect(state.at).toHaveLength(6);

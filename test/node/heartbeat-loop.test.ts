@@ -99,35 +99,41 @@ function takingTime(clock: Pick<Clock, 'now' | 'afterPoll'>) {
 }
 
 describe('the heartbeat loop', () => {
-  it.each([0, 0.5, 0.99])('beats once per interval, to the millisecond (phase %d)', (phase) => {
-    const { clock, hear, beats } = loop(phase);
-    for (let second = 0; second < 5; second += 1) {
-      clock.advance(999);
-      hear();
-    }
-    clock.advance(10);
-    expect(beats).toHaveLength(5);
-    beats.forEach((atMs, index) => {
-      expect(atMs).toBeGreaterThanOrEqual((index + 1) * BEAT_MS);
-      expect(atMs).toBeLessThanOrEqual((index + 1) * BEAT_MS + 1);
-    });
-  });
+  it.each([0, 0.5, 0.99])(
+    'sends one heartbeat per interval, accurate to a millisecond (phase %d)',
+    (phase) => {
+      const { clock, hear, beats } = loop(phase);
+      for (let second = 0; second < 5; second += 1) {
+        clock.advance(999);
+        hear();
+      }
+      clock.advance(10);
+      expect(beats).toHaveLength(5);
+      beats.forEach((atMs, index) => {
+        expect(atMs).toBeGreaterThanOrEqual((index + 1) * BEAT_MS);
+        expect(atMs).toBeLessThanOrEqual((index + 1) * BEAT_MS + 1);
+      });
+    },
+  );
 
-  it.each([0, 0.3, 0.7])('suspects after 1.2 intervals and times out at T (phase %d)', (phase) => {
-    const { clock, hear, seen } = loop(phase);
-    clock.advance(437);
-    hear();
-    clock.advance(T + 400);
-    expect(seen.map(([what]) => what)).toEqual(['suspect', 'doubtful', 'silent']);
-    const [suspectMs, doubtfulMs, silentMs] = seen.map(([, silenceMs]) => silenceMs);
-    expect(suspectMs).toBeGreaterThanOrEqual(1_200);
-    expect(suspectMs).toBeLessThanOrEqual(1_300);
-    // The last third of the time is for asking other nodes.
-    expect(doubtfulMs).toBeGreaterThanOrEqual(2_000);
-    expect(doubtfulMs).toBeLessThanOrEqual(2_100);
-    expect(silentMs).toBeGreaterThanOrEqual(T);
-    expect(silentMs).toBeLessThanOrEqual(T + 1);
-  });
+  it.each([0, 0.3, 0.7])(
+    'suspects a silent peer after 1.2 intervals, and drops it at the heartbeat timeout (phase %d)',
+    (phase) => {
+      const { clock, hear, seen } = loop(phase);
+      clock.advance(437);
+      hear();
+      clock.advance(T + 400);
+      expect(seen.map(([what]) => what)).toEqual(['suspect', 'doubtful', 'silent']);
+      const [suspectMs, doubtfulMs, silentMs] = seen.map(([, silenceMs]) => silenceMs);
+      expect(suspectMs).toBeGreaterThanOrEqual(1_200);
+      expect(suspectMs).toBeLessThanOrEqual(1_300);
+      // The last third of the time is for asking other nodes.
+      expect(doubtfulMs).toBeGreaterThanOrEqual(2_000);
+      expect(doubtfulMs).toBeLessThanOrEqual(2_100);
+      expect(silentMs).toBeGreaterThanOrEqual(T);
+      expect(silentMs).toBeLessThanOrEqual(T + 1);
+    },
+  );
 
   it('clears a suspicion at the first sign of life', () => {
     const { clock, hear, seen } = loop();
@@ -152,7 +158,7 @@ describe('the heartbeat loop', () => {
     expect(session.isOpen).toBe(true);
   });
 
-  it('first reads what arrived while other code blocked the process before the check', () => {
+  it('reads pending input before it judges a peer, even if other code blocked the process just before the check', () => {
     const { clock, a, b, seen, session, lags } = loop();
     clock.advance(2_850);
     // From the tick of the timer until long after the scheduled check.
@@ -173,7 +179,7 @@ describe('the heartbeat loop', () => {
     expect(lags[0]).toBeGreaterThan(4_900);
   });
 
-  it('counts neither its own sending nor its reading as a pause, unless one alone is that long', () => {
+  it('counts the time for its own sending or reading as a process pause only if one of them alone exceeds the threshold', () => {
     const { clock, beats, lags, spend } = loop();
     clock.advance(1_990);
     spend.speakingMs = 200;
@@ -188,7 +194,7 @@ describe('the heartbeat loop', () => {
     expect(lags).toEqual([300]);
   });
 
-  it('credits one pause in full, however long, as when a whole machine was suspended', () => {
+  it('extends the timeout by the whole of one long pause, as when the host was suspended', () => {
     const { clock, a, b, seen } = loop();
     a.clock.freeze();
     b.clock.freeze();
@@ -201,7 +207,7 @@ describe('the heartbeat loop', () => {
     expect(seen.map(([what]) => what)).toEqual(['suspect', 'doubtful', 'silent']);
   });
 
-  it('credits a pause when nothing was waiting', () => {
+  it('extends the timeout by a local pause, even if no input was waiting after it', () => {
     const { clock, a, seen } = loop();
     a.clock.freeze();
     clock.advance(2_000);
@@ -214,7 +220,7 @@ describe('the heartbeat loop', () => {
     expect(seen[2]?.[1]).toBeLessThanOrEqual(T + 2_000 + 110);
   });
 
-  it('reports a death within 3 T although this process was paused again and again', () => {
+  it('drops a dead peer within three heartbeat timeouts, although this process pauses repeatedly', () => {
     const { clock, a, seen } = loop();
     for (let pause = 0; pause < 40 && seen.at(-1)?.[0] !== 'silent'; pause += 1) {
       a.clock.freeze();
@@ -259,7 +265,7 @@ describe('the heartbeat loop', () => {
     expect(scores).toEqual([1, 2, 3, 2]);
   });
 
-  it('waits longer while its health score is raised', () => {
+  it('waits longer for a silent peer while its own health score is raised', () => {
     const { clock, hear, seen, all } = loop();
     hear();
     // Refuted again in every interval: the score stays.
@@ -286,7 +292,7 @@ describe('the heartbeat loop', () => {
     expect(beats.at(-1)).toBe(6_000);
   });
 
-  it('gives up a peer that reads nothing for T, though it still sends', () => {
+  it('drops a peer that reads nothing for a whole heartbeat timeout, although it still sends', () => {
     const { clock, network, a, seen, session } = loop();
     network.cutOneWay(A, B);
     // More than the receive window of the peer, so some bytes stay queued here.

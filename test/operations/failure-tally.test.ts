@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { FailureTally } from '../../src/operations/failure-tally.ts';
 
-test('one cause in many kinds is one group', () => {
+test('`FailureTally` puts failures with the same cause into one group, even across many kinds', () => {
   const tally = new FailureTally();
   for (const kind of 'abcdefghijkl') tally.add(kind, 'k1', 'status 503');
   tally.add('a', 'k2', 'declined');

@@ -12,7 +12,7 @@ const machine = sequence<{ text: string }>()
   .step('print', () => new Promise<void>(() => {}), { limit: limit('printer', { concurrency: 1 }) })
   .done();
 
-test('a bulk action checks each turn just before it, without a search, also for large jobs', async () => {
+test('a bulk action rechecks the status of each batch of jobs just before it acts, without a store search, even for large jobs', async () => {
   const { sim, cluster } = await openBank(2);
   const jobs = entities(sim.node('n2').cluster, defineKind({ name: 'jobs', machine }));
   const keys = Array.from({ length: 40 }, (_, n) => `j${n}`);
@@ -34,10 +34,13 @@ test('a bulk action checks each turn just before it, without a search, also for 
   expect(find).not.toHaveBeenCalled();
 });
 
-test.for([['a'], [[7]], [Array(101).fill('a')]])('bad keys are refused: %#', async ([keys]) => {
-  const { sim, cluster } = await openBank();
-  const filter = { limit: 1, internal: { keys } };
-  await expect(sim.settle(handleOf(cluster, 'jobs').list(filter, {}))).rejects.toThrow(
-    'keys must be a list of up to 100 keys',
-  );
-});
+test.for([['a'], [[7]], [Array(101).fill('a')]])(
+  'listing entities by key refuses anything but a list of up to 100 strings (case %#)',
+  async ([keys]) => {
+    const { sim, cluster } = await openBank();
+    const filter = { limit: 1, internal: { keys } };
+    await expect(sim.settle(handleOf(cluster, 'jobs').list(filter, {}))).rejects.toThrow(
+      'keys must be a list of up to 100 keys',
+    );
+  },
+);

@@ -86,17 +86,20 @@ describe('the advertised host', () => {
     expect(advertised({ bindHost: '0.0.0.0' }, onlyIpv6).asked).toEqual(['192.0.2.1']);
   });
 
-  it.each(['0.0.0.0', '127.0.0.1', '169.254.3.4', '::', 'fe80::1'])('is never %s', (source) => {
-    expect(advertised({ bindHost: '::' }, { '192.0.2.1': source }).host).toBe('192.168.1.7');
-  });
+  it.each(['0.0.0.0', '127.0.0.1', '169.254.3.4', '::', 'fe80::1'])(
+    'is never the unusable source address %s',
+    (source) => {
+      expect(advertised({ bindHost: '::' }, { '192.0.2.1': source }).host).toBe('192.168.1.7');
+    },
+  );
 
-  it('is an address of a real interface without any route, else loopback', () => {
+  it('is the address of a physical interface if there is no route, and loopback if there is no such interface', () => {
     expect(advertised({}).host).toBe('192.168.1.7');
     expect(advertised({ advertiseHost: '0.0.0.0' }).host).toBe('192.168.1.7');
     expect(advertised({}, {}, INTERFACES.slice(0, 3)).host).toBe('127.0.0.1');
   });
 
-  it('differs between machines that start before their network is up, so that their ids differ', () => {
+  it('is a random loopback address on a host whose network is not up yet, so that node ids still differ', () => {
     const outside = seeds('127.0.0.1', 'seed.local');
     const lastResort = [1, 2].map((seed) => lastResortFor(outside, seededRandom(seed)));
     expect(new Set(lastResort).size).toBe(2);
@@ -110,7 +113,7 @@ describe('the advertised host', () => {
     expect(lastResortFor([], seededRandom(1))).toBe('127.0.0.1');
   });
 
-  it('is found on this machine', async () => {
+  it('is a specific IPv4 address on the real host that runs this test', async () => {
     const host = await new Promise<string>((resolve) => {
       advertisedHost(
         { bindHost: '0.0.0.0', advertiseHost: undefined, seeds: seeds('127.0.0.1') },
@@ -122,7 +125,7 @@ describe('the advertised host', () => {
     expect(host).not.toBe('0.0.0.0');
   });
 
-  it('asks the kernel which address it would use', async () => {
+  it('comes from asking the kernel which source address it would use for a destination', async () => {
     const source = (to: string) =>
       new Promise((resolve) => {
         systemSources.routeSource(to, resolve);
@@ -143,7 +146,7 @@ describe('the default address to listen on', () => {
     ['IPv6 only', [lo4, lo6, own('2001:db8::1', 'IPv6', false)], '::'],
     ['no network yet', [lo4, lo6], '::'],
     ['no IPv6 at all', [lo4], '0.0.0.0'],
-  ])('with %s', (_, interfaces, expected) => {
+  ])('is the matching wildcard on a host with %s', (_, interfaces, expected) => {
     expect(defaultBindHost(interfaces)).toBe(expected);
   });
 
@@ -151,12 +154,15 @@ describe('the default address to listen on', () => {
     ['fdaa:0:1::2', true, '::'],
     ['fdaa:0:1::2', false, '0.0.0.0'],
     ['2001:db8::1', true, '0.0.0.0'],
-  ])('with IPv4 and %s, for a node with a store: %s', (address, hasStore, expected) => {
-    const interfaces = [own('10.0.0.1', 'IPv4', false), own(address, 'IPv6', false)];
-    expect(defaultBindHost(interfaces, hasStore)).toBe(expected);
-  });
+  ])(
+    'is the IPv6 wildcard on a dual-stack host only for a private IPv6 address and a store (address %s, store: %s)',
+    (address, hasStore, expected) => {
+      const interfaces = [own('10.0.0.1', 'IPv4', false), own(address, 'IPv6', false)];
+      expect(defaultBindHost(interfaces, hasStore)).toBe(expected);
+    },
+  );
 
-  it('makes a node advertise the IPv6 address of an interface without any route', () => {
+  it('lets a node without routes advertise the IPv6 address of an interface only if it is the IPv6 wildcard', () => {
     const interfaces = [lo4, lo6, own('2001:db8::1', 'IPv6', false)];
     expect(advertised({ bindHost: '::' }, {}, interfaces).host).toBe('2001:db8::1');
     expect(advertised({}, {}, interfaces).host).toBe('127.0.0.1');

@@ -33,9 +33,12 @@ test.each([
   ['a flag', ['--max-old-space-size=200'], '--max-old-space-size=120', PRINT, 200],
   ['a worker', [], '', IN_WORKER, 100],
   ['a flag, in a worker', ['--max-old-space-size=200'], '', IN_WORKER, 200],
-])('the heap limit of %s excludes the young generation', async (_, flags, options, code, mib) => {
-  expect((await limitsOf(flags, options, code)).own).toBe(mib);
-});
+])(
+  '`heapLimitBytes` is the old-generation limit alone, when that is set by %s',
+  async (_, flags, options, code, mib) => {
+    expect((await limitsOf(flags, options, code)).own).toBe(mib);
+  },
+);
 
 const PERCENTAGE = '--max-old-space-size-percentage';
 
@@ -43,9 +46,9 @@ describeUnless(
   process.allowedNodeEnvironmentFlags.has(PERCENTAGE)
     ? null
     : `Node.js ${process.version} has no flag ${PERCENTAGE}`,
-  'a percentage of the memory',
+  'the flag --max-old-space-size-percentage',
   () => {
-    test('overrides a size', async () => {
+    test('takes precedence over --max-old-space-size in `heapLimitBytes`', async () => {
       const flags = [`${PERCENTAGE}=10`, '--max-old-space-size=64'];
       const { own, reported } = await limitsOf([...flags, '--max-semi-space-size=16']);
       // The young generation is three semi-spaces, and Node.js rounds down to whole MiB.
@@ -62,7 +65,7 @@ test.each([
     'the program raises NODE_OPTIONS for its children',
     `process.env.NODE_OPTIONS = '--max-old-space-size=999999'; ${PRINT}`,
   ],
-])("V8's limit applies if %s", async (_, code) => {
+])('`heapLimitBytes` is the limit that V8 reports if %s', async (_, code) => {
   const { own, reported } = await limitsOf([], '', code);
   expect(own).toBe(reported);
 });

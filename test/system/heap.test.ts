@@ -47,11 +47,15 @@ async function run(flags: readonly string[], options: string): Promise<unknown> 
   return { ...JSON.parse(program.stdout), warnings: program.stderr.match(/CHARTMESH_\w+/g) ?? [] };
 }
 
-test('by default a node changes no flag and starts no collection', { tags: 'slow' }, async () => {
+test('by default, a node changes no V8 flag and forces no garbage collection', {
+  tags: 'slow',
+}, async () => {
   expect(await run([], '{}')).toEqual({ ...UNCHANGED, forced: [], warnings: [] });
 });
 
-test('an exposed `gc` is not used unless the option says so', { tags: 'slow' }, async () => {
+test('a node does not call an exposed `gc` without `collectGarbage`', {
+  tags: 'slow',
+}, async () => {
   expect(await run(['--expose-gc'], '{}')).toEqual({ ...EXPOSED, forced: [], warnings: [] });
 });
 

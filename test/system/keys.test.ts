@@ -31,12 +31,12 @@ describe('key agreement', () => {
     ['a short key', '01'.repeat(31)],
     ['a long key', '01'.repeat(33)],
     ['nothing', ''],
-  ])('refuses %s', (_, key) => {
+  ])('refuses %s as the public key of the peer', (_, key) => {
     expect(systemKeys.pair().agree(Buffer.from(key, 'hex'))).toBeNull();
   });
 });
 
-describe('the stretched secret', () => {
+describe('the key that is derived from the cluster secret', () => {
   it('is scrypt with the cluster name in the salt', () => {
     expect(hex(systemKeys.stretch(bytes('correct horse'), 'default'))).toBe(
       'bb3eac44f62c07420f09686f218da912de8bec606524f57d112bbd409b7eb709',

@@ -38,8 +38,8 @@ function process() {
   return { clock, lookedUp, threads, isMute, answers, resolve };
 }
 
-describe('lookups', () => {
-  it('occupy one thread at a time, whatever the name server does', () => {
+describe('DNS lookups', () => {
+  it('for names that never resolve occupy only one thread of the pool at a time', () => {
     const { clock, threads, resolve } = process();
     for (let round = 0; round < 100; round += 1) {
       for (let name = 1; name <= 5; name += 1) resolve(`mute${name}`);
@@ -77,7 +77,7 @@ describe('lookups', () => {
     expect([lookedUp, answers.get('mute')]).toEqual([['mute', 'mute'], 'found at 15040']);
   });
 
-  it('retry such a name after five minutes, since it may resolve from another source', () => {
+  it('retry a name whose lookup hung after five minutes, since it may resolve from another source than DNS', () => {
     const { clock, lookedUp, resolve } = process();
     resolve('mute');
     clock.advance(310_000);

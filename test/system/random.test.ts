@@ -5,7 +5,7 @@ import { systemRandom } from '../../src/system/random.ts';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
-it('returns fresh bytes of any length, within and beyond the pool size', () => {
+it('`systemRandom` returns fresh bytes of any length, below and above the size of its pool', () => {
   const drawn = new Set<string>();
   for (let i = 0; i < 1_000; i += 1) drawn.add(hex(systemRandom.bytes(32)));
   expect(drawn.size).toBe(1_000);
@@ -15,19 +15,19 @@ it('returns fresh bytes of any length, within and beyond the pool size', () => {
   expect(new Set(systemRandom.bytes(4_096)).size).toBeGreaterThan(200);
 });
 
-it('returns bytes that the caller may keep and mutate', () => {
+it('`systemRandom` returns bytes that the caller may keep and mutate', () => {
   const first = systemRandom.bytes(16);
   const before = hex(first);
   systemRandom.bytes(16).fill(0);
   expect(hex(first)).toBe(before);
 });
 
-it('returns floats between zero and one', () => {
+it('`systemRandom` returns floats between zero and one', () => {
   const floats = Array.from({ length: 1_000 }, () => systemRandom.float());
   expect(floats.every((x) => x >= 0 && x < 1)).toBe(true);
 });
 
-it('counts from zero, by one or more, up and down', () => {
+it('a counter starts at zero, and can be raised or lowered by any amount', () => {
   const counters = createCounters();
   counters.add('processes');
   counters.add('processes', 5);
@@ -35,6 +35,6 @@ it('counts from zero, by one or more, up and down', () => {
   expect([counters.get('processes'), counters.get('bytes.in')]).toEqual([4, 0]);
 });
 
-it('has no faults outside of a simulation', () => {
+it('`noFaults`, which is used outside of simulations, injects no fault', () => {
   expect(noFaults.strikes('dial')).toBe(false);
 });

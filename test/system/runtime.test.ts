@@ -9,6 +9,9 @@ test.each([
   [{ node: '24.3.0', bun: '1.4.0' }, true, null],
   [{ node: '24.3.0', bun: '2.0.0' }, true, null],
   [{ node: '24.3.0', deno: '2.9.6' }, true, `tls does not work on Deno 2.9.6${NEVER}`],
-])('with the versions %j and certificates %j, the problem is %j', (versions, has, problem) => {
-  expect(tlsProblem(runtimeOf(versions), has)).toBe(problem);
-});
+])(
+  'on a runtime with the versions %j (certificates: %j), `tlsProblem` returns %j',
+  (versions, has, problem) => {
+    expect(tlsProblem(runtimeOf(versions), has)).toBe(problem);
+  },
+);

@@ -42,7 +42,7 @@ async function launch(mode = 'none', program = PROGRAM) {
   return { child, exit, prints, url, output: () => output };
 }
 
-test('a running request finishes, the node stops, and the process exits', {
+test('with `stopOnSignals`, SIGTERM lets a running HTTP request finish, then stops the node and exits', {
   tags: 'slow',
 }, async () => {
   const { child, exit, prints, url } = await launch();
@@ -58,7 +58,7 @@ test('a running request finishes, the node stops, and the process exits', {
   await expect(events.text()).rejects.toThrow('terminated');
 });
 
-test('a server stays open for requests that were routed before the signal', {
+test('after SIGTERM, an HTTP server keeps listening briefly for requests that were already routed to it', {
   tags: 'slow',
 }, async () => {
   const { child, prints, url } = await launch('routed');
@@ -150,7 +150,7 @@ test.for([
   ['Hono', HONO, 'data: first\n\ndata: last\n\n'],
   ['node:http', NODE_HTTP, 'first last'],
 ])(
-  "behind %s, the stop waits for the application's own stream, but not for a page's",
+  "with %s, the shutdown waits for the application's own stream, but closes the stream of a `web` handler",
   { tags: 'slow' },
   async ([, program, expected]) => {
     const { child, exit, url, output } = await launch('none', program);
@@ -169,7 +169,9 @@ test.for([
   },
 );
 
-test('a second signal ends the process at once', { tags: 'slow' }, async () => {
+test('with `stopOnSignals`, a second signal ends the process immediately', {
+  tags: 'slow',
+}, async () => {
   const { child, exit, prints, url } = await launch();
   fetch(url).catch(() => {});
   await prints('request');
@@ -179,7 +181,9 @@ test('a second signal ends the process at once', { tags: 'slow' }, async () => {
   expect(await exit).toEqual([130, null]);
 });
 
-test('an application with its own listener ends the process itself', { tags: 'slow' }, async () => {
+test('if the application has its own SIGTERM listener, the node stops but leaves the exit to the application', {
+  tags: 'slow',
+}, async () => {
   const { child, exit, prints } = await launch('own');
   child.kill('SIGTERM');
   await prints('own listener\nstopping\nstopped');
@@ -187,7 +191,7 @@ test('an application with its own listener ends the process itself', { tags: 'sl
   expect(await exit).toEqual([7, null]);
 });
 
-test('beside a listener that ends nothing, a request finishes, and a warning follows the stop', {
+test('if another SIGTERM listener never exits, a running request finishes, the node stops, and CHARTMESH_NO_EXIT is emitted', {
   tags: 'slow',
 }, async () => {
   const { child, prints, url } = await launch('library');
@@ -201,7 +205,7 @@ test('beside a listener that ends nothing, a request finishes, and a warning fol
   expect((await fetch(`${url}/events`)).status).toBe(200);
 });
 
-test('a process that its listener winds down ends without a warning', {
+test("if the application's SIGTERM listener closes its server, the process ends without a warning", {
   tags: 'slow',
 }, async () => {
   const { child, exit, output } = await launch('closing');
@@ -210,7 +214,7 @@ test('a process that its listener winds down ends without a warning', {
   expect(output()).toMatch(/own listener\nclosed\nstopping\nstopped\n$/);
 });
 
-test('nodes share one listener, which the last stop removes', async () => {
+test('the nodes of a process share one signal listener, which is removed when they have all stopped', async () => {
   const before = process.listenerCount('SIGTERM');
   const clusters = [createTestCluster(), createTestCluster()];
   const options = { nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true };

@@ -43,13 +43,13 @@ class ModelHeap implements Heap {
   }
 }
 
-test('collects when 4 MiB of arrays have arrived since the first check after a collection', () => {
+test('`YoungCollector` triggers a minor garbage collection after each further 4 MiB of received arrays', () => {
   const heap = new ModelHeap();
   heap.receive(16);
   expect(heap.collectedAt).toEqual([5, 10, 15]);
 });
 
-test('messages without arrays cause no collection', () => {
+test('`YoungCollector` triggers no garbage collection for messages without byte arrays', () => {
   const heap = new ModelHeap();
   heap.receive(1_000, { hasArrays: false });
   expect(heap.collectedAt).toEqual([]);
@@ -58,26 +58,32 @@ test('messages without arrays cause no collection', () => {
 test.each([
   [128, 17],
   [4_000, 33],
-])('with a heap of %i MiB, the collection interval is %i MiB', (usedMib, step) => {
-  const heap = new ModelHeap();
-  heap.usedMib = usedMib;
-  heap.receive(200);
-  expect(heap.steps).toEqual([step]);
-});
+])(
+  'with a heap of %i MiB, `YoungCollector` collects after every %i MiB received',
+  (usedMib, step) => {
+    const heap = new ModelHeap();
+    heap.usedMib = usedMib;
+    heap.receive(200);
+    expect(heap.steps).toEqual([step]);
+  },
+);
 
 test.each([
   [4, [5]],
   [7, [5, 7]],
   [20, [5, 7, 33]],
-])('while the program holds %i arrays, the collection intervals are %j', (heldArrays, steps) => {
-  const heap = new ModelHeap();
-  heap.heldArrays = heldArrays;
-  heap.receive(150);
-  expect(heap.steps).toEqual(steps);
-});
+])(
+  'while the program retains its last %i arrays, the intervals between forced collections are %j MiB',
+  (heldArrays, steps) => {
+    const heap = new ModelHeap();
+    heap.heldArrays = heldArrays;
+    heap.receive(150);
+    expect(heap.steps).toEqual(steps);
+  },
+);
 
 test.each([6, 12, 30])(
-  'under a tenth of the arrays reach the old generation while the program holds %i',
+  'forced collections promote under a tenth of all arrays to the old generation while the program retains its last %i',
   (heldArrays) => {
     const heap = new ModelHeap();
     heap.usedMib = 50;
@@ -87,7 +93,7 @@ test.each([6, 12, 30])(
   },
 );
 
-test('the interval returns to its minimum after the program stops holding arrays', () => {
+test('the interval between forced collections returns to its minimum after the program stops retaining arrays', () => {
   const heap = new ModelHeap();
   heap.heldArrays = 20;
   heap.receive(100);

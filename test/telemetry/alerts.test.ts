@@ -52,7 +52,7 @@ async function shop() {
   return { scrape, outage, cluster, orders };
 }
 
-test('the exporter has each metric and label of the rules', async () => {
+test('the Prometheus exporter provides each metric and label that the alert rules use', async () => {
   const lines = await (await shop()).scrape();
   expect(lines).toContain('chartmesh_entity_stuck{entity="orders",state="packing"} 1');
   expect(lines).toContainEqual(expect.stringMatching(/^chartmesh_feed_waiting{.*"mail"} [1-9]/));
@@ -64,7 +64,7 @@ test('the exporter has each metric and label of the rules', async () => {
   }
 });
 
-test('the exporter has the metrics and labels of the rules on steps', async () => {
+test('the Prometheus exporter provides the metrics and labels that the alert rules for steps use', async () => {
   const { scrape, cluster } = await shop();
   const machine = sequence()
     .step('send', () => Promise.reject(new Error('503')), {
@@ -84,7 +84,7 @@ test('the exporter has the metrics and labels of the rules on steps', async () =
     expect(lines).toContainEqual(expect.stringContaining(`${name}{entity="mails",step="send"`));
 });
 
-test('a store outage is reported, and clears no alert', async () => {
+test('a store outage sets `chartmesh_entity_uncounted`, and the last halted count stays so that its alert keeps firing', async () => {
   const { scrape, outage } = await shop();
   expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 0');
   outage.isOn = true;
@@ -92,13 +92,13 @@ test('a store outage is reported, and clears no alert', async () => {
   expect(await scrape()).toContain('chartmesh_entity_halted{entity="orders"} 1');
 });
 
-test('a stopped node reports its kind as uncounted', async () => {
+test('a stopped node sets `chartmesh_entity_uncounted` for its kind', async () => {
   const { scrape, cluster } = await shop();
   await cluster.stop();
   expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 1');
 });
 
-test('other kinds in the store report an unserved kind until a node serves it', {
+test('a node that serves another kind of the same store reports `chartmesh_entity_unserved` until the kind is served again', {
   tags: 'slow',
 }, async () => {
   const { scrape, cluster, orders } = await shop();
@@ -118,7 +118,7 @@ test('a message for a misspelt kind counts as an unserved entity', { tags: 'slow
 });
 
 test.each(['docs/production/runbook.md', 'test/telemetry/alert-cases.yml'])(
-  '%s has each alert',
+  '%s mentions exactly the alerts that the rules define',
   (file) =>
     expect(alertsIn(readFileSync(pathOf(file), 'utf8')).sort()).toEqual(alertsIn(rules).sort()),
 );
@@ -131,7 +131,7 @@ describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => 
   const run = (...args: readonly string[]) =>
     execFileSync(promtool ?? '', args, { encoding: 'utf8' });
 
-  test('accepts the rules', { tags: 'slow' }, () => {
+  test("accepts the package's alert rules", { tags: 'slow' }, () => {
     expect(run('check', 'rules', RULES)).toContain('SUCCESS: 11 rules found');
   });
 

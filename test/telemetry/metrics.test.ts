@@ -38,7 +38,7 @@ async function startPair() {
   return { a, b };
 }
 
-test('a node reports its activity, with times in seconds and without keys', {
+test('a node reports the metrics of the catalog, with durations in seconds and without entity keys', {
   tags: 'slow',
 }, async () => {
   const collected = new Collected();
@@ -84,7 +84,7 @@ test('a node reports its activity, with times in seconds and without keys', {
   for (const [name, attributes] of durations) {
     const taken = () => measured(name, attributes);
     await expect.poll(taken, { message: name }).toMatchObject({ count: expect.any(Number) });
-    // In milliseconds it would be more.
+    // A value in milliseconds would exceed 3.
     expect(await taken(), name).toMatchObject({ max: expect.toSatisfy((max) => max < 3) });
   }
   expect(await measured('chartmesh.delay.lateness', { entity: 'bells' })).toMatchObject({
@@ -115,7 +115,7 @@ test('a node reports its activity, with times in seconds and without keys', {
 
   const all = await collected.metrics();
   expect(JSON.stringify([...all])).not.toContain('a secret key');
-  // The test of the alerts has a feed.
+  // The metrics of feeds are covered by the test of the alerts.
   const told = new Map(
     Object.entries({ ...HISTOGRAMS, ...COUNTERS, ...GAUGES, ...STORE_GAUGES })
       .filter(([name]) => !name.includes('.feed.'))
@@ -211,7 +211,7 @@ test('a message causes no SDK call unless telemetry is enabled for its node', as
   expect(calls).toContain('tracers.getTracer().startSpan');
 });
 
-test('without an SDK, `telemetry()` leaves messages unchanged', async () => {
+test('without a registered OpenTelemetry SDK, `telemetry()` installs no probe on messages', async () => {
   const { a } = await startPair();
   const { counters } = ActorsOwner.internals(a.cluster.actors) ?? {};
   telemetry(a.cluster)();
@@ -224,7 +224,7 @@ test('without an SDK, `telemetry()` leaves messages unchanged', async () => {
   expect((await collected.metrics()).size).toBeGreaterThan(0);
 });
 
-test('an argument that is not a cluster is refused', () => {
+test('`telemetry()` refuses an argument that is not a cluster', () => {
   const nothing: unknown = {};
   expect(() => telemetry(nothing as LocalCluster)).toThrow('needs Cluster, or the result of');
 });

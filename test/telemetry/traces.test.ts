@@ -97,7 +97,7 @@ test('an ask propagates the trace to functions, servers and machines on another 
   });
 });
 
-test('a failed ask fails both spans', async () => {
+test("a failed ask marks both the caller's span and the handler's span as errors", async () => {
   const { a, b, collected } = await startPair();
   b.cluster.actors.behaviors.register('bad', () => {
     throw new Error('a secret text');

@@ -42,7 +42,7 @@ function setUp() {
 }
 
 test.each([true, false])(
-  'a creation with wait: %s traces each attempt and the child',
+  'the trace of `create` with `wait: %s` includes each attempt of a step, and the work of a child entity',
   slow,
   async (wait) => {
     const { start, spansNamed, tracesOf } = setUp();
@@ -85,47 +85,58 @@ test.each([true, false])(
   },
 );
 
-test('queued steps keep their own traces, also in the next process', slow, async () => {
-  const { start, tracesOf } = setUp();
-  const kindOf = (run: (signal: AbortSignal) => Promise<void>) =>
-    defineKind({
-      name: 'mails',
-      handOverMs: 20,
-      machine: setup({
-        actors: { send: step(({ signal }) => run(signal), { concurrency: 1, minDelayMs: 1 }) },
-      }).createMachine({ invoke: { src: 'send' } }),
+test(
+  'each queued step stays in the trace of its own creation, even after a restart of the node',
+  slow,
+  async () => {
+    const { start, tracesOf } = setUp();
+    const kindOf = (run: (signal: AbortSignal) => Promise<void>) =>
+      defineKind({
+        name: 'mails',
+        handOverMs: 20,
+        machine: setup({
+          actors: { send: step(({ signal }) => run(signal), { concurrency: 1, minDelayMs: 1 }) },
+        }).createMachine({ invoke: { src: 'send' } }),
+      });
+    const hanging = kindOf(() => new Promise(() => {}));
+    const first = await start(hanging);
+    const ids = [];
+    for (const key of ['a', 'b'])
+      ids.push(await traced(() => entities(first, hanging).create(key)));
+    await first.stop();
+
+    await start(kindOf(async () => mark('sent')()));
+    expect((await tracesOf('sent', 2)).sort()).toEqual(ids.sort());
+  },
+);
+
+test(
+  'a deferred event runs in the trace of its sender, and an `after` timer starts a new, linked trace',
+  slow,
+  async () => {
+    const { start, spansNamed, tracesOf } = setUp();
+    const machine = setup({
+      actions: { ship: mark('ship'), remind: mark('remind') },
+    }).createMachine({
+      initial: 'unpaid',
+      states: {
+        unpaid: { meta: { defer: ['ship'] }, on: { pay: 'paid' } },
+        paid: { on: { ship: { actions: 'ship' } }, after: { 20: { actions: 'remind' } } },
+      },
     });
-  const hanging = kindOf(() => new Promise(() => {}));
-  const first = await start(hanging);
-  const ids = [];
-  for (const key of ['a', 'b']) ids.push(await traced(() => entities(first, hanging).create(key)));
-  await first.stop();
+    const kind = defineKind({ name: 'orders', machine });
+    const orders = entities(await start(kind), kind);
+    const order = await orders.create('o');
+    const shipping = await traced(() => orders.deliver('o', { type: 'ship' }));
+    const paying = await traced(() => order.ask({ type: 'pay' }));
 
-  await start(kindOf(async () => mark('sent')()));
-  expect((await tracesOf('sent', 2)).sort()).toEqual(ids.sort());
-});
-
-test('a deferred event keeps its trace, and a delay starts a linked one', slow, async () => {
-  const { start, spansNamed, tracesOf } = setUp();
-  const machine = setup({ actions: { ship: mark('ship'), remind: mark('remind') } }).createMachine({
-    initial: 'unpaid',
-    states: {
-      unpaid: { meta: { defer: ['ship'] }, on: { pay: 'paid' } },
-      paid: { on: { ship: { actions: 'ship' } }, after: { 20: { actions: 'remind' } } },
-    },
-  });
-  const kind = defineKind({ name: 'orders', machine });
-  const orders = entities(await start(kind), kind);
-  const order = await orders.create('o');
-  const shipping = await traced(() => orders.deliver('o', { type: 'ship' }));
-  const paying = await traced(() => order.ask({ type: 'pay' }));
-
-  expect(await tracesOf('ship')).toEqual([shipping]);
-  const [delay] = await spansNamed('delay orders');
-  expect(delay?.links.map((link) => link.context.traceId)).toEqual([paying]);
-  expect(delay?.spanContext().traceId).not.toBe(paying);
-  expect(await tracesOf('remind')).toEqual([delay?.spanContext().traceId]);
-});
+    expect(await tracesOf('ship')).toEqual([shipping]);
+    const [delay] = await spansNamed('delay orders');
+    expect(delay?.links.map((link) => link.context.traceId)).toEqual([paying]);
+    expect(delay?.spanContext().traceId).not.toBe(paying);
+    expect(await tracesOf('remind')).toEqual([delay?.spanContext().traceId]);
+  },
+);
 
 const BETWEEN = {
   nothing: null,

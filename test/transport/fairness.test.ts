@@ -131,7 +131,7 @@ async function heardTogether(strangerMs: number, turnMs: number): Promise<string
   return heard;
 }
 
-test('members are read first, then concurrent unauthenticated clients, one per tick', async () => {
+test('links of members are read first, and then those of unauthenticated clients, one per tick', async () => {
   expect(await heardTogether(20, 0)).toMatch(/^m\|*a\|b\|c\|$/);
 });
 
@@ -197,7 +197,7 @@ test.each([
   },
 );
 
-test('dialled links read into one buffer, and a member whose read is queued keeps its bytes', async () => {
+test('outbound links share one read buffer, and a chunk whose handling is deferred is not overwritten', async () => {
   const links = await Promise.all([0, 1, 2].map(() => linked(tcpNetwork())));
   const heard: string[] = [];
   const buffers: unknown[] = [];

@@ -81,10 +81,13 @@ test.each([
   [65_536, 200, 'signed', KEYS],
   [1_000_000, 12, 'plain', NO_KEYS],
   [1_000_000, 12, 'signed', KEYS],
-])('%d bytes arrive whole, %d times, %s', async (length, count, _, keys) => {
-  const { exchange } = await pair(keys);
-  expect(await exchange(messages(count, length))).toEqual(Array(count).fill(true));
-});
+])(
+  'byte strings of %d bytes arrive intact over TCP, %d times in a row, in %s records',
+  async (length, count, _, keys) => {
+    const { exchange } = await pair(keys);
+    expect(await exchange(messages(count, length))).toEqual(Array(count).fill(true));
+  },
+);
 
 test('a queued chunk is not overwritten by the reads of another link', async () => {
   const pairs = [await pair(NO_KEYS), await pair(NO_KEYS)];
@@ -93,7 +96,9 @@ test('a queued chunk is not overwritten by the reads of another link', async () 
   expect(await Promise.all(exchanges)).toEqual(Array(2).fill(Array(4).fill(true)));
 });
 
-test('a receiver may transfer its array at once', { tags: 'slow' }, async () => {
+test('a receiver may transfer the buffer of a received array immediately, without corrupting later messages', {
+  tags: 'slow',
+}, async () => {
   const moved = (bytes: Uint8Array) =>
     structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] });
   const { exchange } = await pair(NO_KEYS, moved);
@@ -119,7 +124,9 @@ test('uncaught errors in the same tick as a read corrupt no array', async () => 
   await vi.waitUntil(() => errors.length === 60, DEADLINE_MS);
 });
 
-test('timers can run after each full read', { tags: 'slow' }, async () => {
+test('a stream of large messages yields to the event loop after at most a few 64 KiB reads', {
+  tags: 'slow',
+}, async () => {
   const { exchange, chunks } = await pair(NO_KEYS);
   const turns: number[] = [];
   const count = () => {
@@ -132,7 +139,7 @@ test('timers can run after each full read', { tags: 'slow' }, async () => {
   expect(Math.max(...turns)).toBeLessThan(4 * 65_536);
 });
 
-test('timers can run after a slow handler, or after two whose messages came in one read', {
+test('at most two slow message handlers run in one tick, so that timers can fire in between', {
   tags: 'slow',
 }, async () => {
   const turns = [0];

@@ -23,7 +23,7 @@ async function chunksOf(texts: readonly string[], isKept: boolean): Promise<Uint
   return chunks;
 }
 
-test('the chunks of a handshake are not overwritten', async () => {
+test('before `keep()`, a link delivers chunks that later reads do not overwrite', async () => {
   expect((await chunksOf(['a', 'b', 'c'], false)).map(String)).toEqual(['a', 'b', 'c']);
 });
 
@@ -33,7 +33,7 @@ test('after `keep()`, a link delivers slices of the shared buffer', async () => 
   expect(chunks.map(({ buffer }) => buffer.byteLength)).toContain(65_536);
 });
 
-test('slow members receive all bytes in order before their links close', {
+test('links with slow handlers deliver all bytes in order before they close', {
   tags: 'slow',
 }, async () => {
   const sent = Buffer.alloc(1_000_000).map((_, at) => at % 251);

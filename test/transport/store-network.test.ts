@@ -124,7 +124,7 @@ describe.each([
   });
 });
 
-test('a paused link receives one window, and the rest when it resumes', async () => {
+test('a paused link through the store receives only one flow-control window of 1 MiB, and the rest when it resumes', async () => {
   const { until, turns, connect } = pair();
   const [a, b] = await connect();
   b.link.setPaused?.(true);
@@ -135,7 +135,7 @@ test('a paused link receives one window, and the rest when it resumes', async ()
   await until(() => b.size() === 3 * MIB);
 });
 
-test('with TLS, the store sees no content, and both ends have the same binding', async () => {
+test('with TLS over a link through the store, the store sees no plaintext, and both ends have the same channel binding', async () => {
   const { world, until, connect } = pair(withTls);
   const [a, b] = await connect();
   a.link.write(Buffer.from('card number'));
@@ -145,7 +145,7 @@ test('with TLS, the store sees no content, and both ends have the same binding',
   expect(b.link.channelBinding).toEqual(a.link.channelBinding);
 });
 
-test('a dial is refused when nothing is listening, and malformed packets are ignored', async () => {
+test('a dial through the store is refused when nothing is listening, and malformed packets are ignored', async () => {
   const { dial, far } = pair();
   far.receive([new Uint8Array(5)]);
   expect(far.collect()).toEqual([]);

@@ -23,9 +23,12 @@ describeCertificates('a certificate', () => {
     ['URI:chartmesh://default/a', { host: 'wherever.example' }],
     ['URI:chartmesh://a%20b%2Cc/a', { clusterName: 'a b,c' }],
     ['DNS:other.example,URI:chartmesh://default/a', {}],
-  ])('with %s vouches for %j', (names, claim) => {
-    expect(problem(names, claim)).toBeNull();
-  });
+  ])(
+    'with the names %s is accepted for node a at 10.0.0.1, with the claim changed by %j',
+    (names, claim) => {
+      expect(problem(names, claim)).toBeNull();
+    },
+  );
 
   it.each([
     ['IP:10.0.0.2', {}],
@@ -40,11 +43,14 @@ describeCertificates('a certificate', () => {
     // The host is only the common name of the subject.
     ['URI:chartmesh://shop/orders', { host: 'subject.example' }],
     ['DNS:chartmesh://default/a', {}],
-  ])('with %s does not vouch for %j', (names, claim) => {
-    expect(problem(names, claim)).toMatch(/^its certificate names .*, and neither the host /);
-  });
+  ])(
+    'with the names %s is refused for node a at 10.0.0.1, with the claim changed by %j',
+    (names, claim) => {
+      expect(problem(names, claim)).toMatch(/^its certificate names .*, and neither the host /);
+    },
+  );
 
-  it('cannot embed a name in another one, where a naive parser would find it', () => {
+  it("is refused if the node's URI occurs only inside another name, where a naive parser would find it", () => {
     const hidden = 'x, URI:chartmesh://default/a, y';
     const { cert } = authority.issue('a', '@names', { more: `[names]\nDNS=${hidden}\n` });
     const certificate = new X509Certificate(cert).toLegacyObject();
@@ -60,7 +66,7 @@ describeCertificates('a certificate', () => {
     expect(shown?.[1]).toBe(names.join(', ').slice(0, 200));
   });
 
-  it('gets an error that says what it names and what is missing', () => {
+  it('for another node is refused with an error that lists its names and the missing ones', () => {
     expect(problem('DNS:b.example')).toBe(
       'its certificate names DNS:b.example, and neither the host 10.0.0.1 nor ' +
         'chartmesh://default/a: issue one with the right subjectAltName',
@@ -68,7 +74,7 @@ describeCertificates('a certificate', () => {
   });
 });
 
-it('names a node by cluster and name, percent-encoded', () => {
+it('`nodeUri` builds the certificate URI of a node from the percent-encoded cluster name and the node name', () => {
   expect(nodeUri(CLAIM)).toBe('chartmesh://default/a');
   expect(nodeUri({ ...CLAIM, clusterName: "it's / 100%" })).toBe(
     'chartmesh://it%27s%20%2F%20100%25/a',

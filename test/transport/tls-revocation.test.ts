@@ -38,7 +38,7 @@ describe('certificate revocation lists', () => {
     ['of several CAs', [OTHER_2056 + ROOT_2026], '2026-12-31T23:59:58.000Z'],
     ['of several CAs, one by one', [ROOT_2026, OTHER_2056], '2026-12-31T23:59:58.000Z'],
     ['of which one never ends', [ROOT_2026, OTHER_ENDLESS], '2026-12-31T23:59:58.000Z'],
-  ])('%s expire when the first of them does', (_, texts, end) => {
+  ])('(%s) expire at the earliest next-update time among them', (_, texts, end) => {
     expect(new Date(listsEndAt(texts)).toISOString()).toBe(end);
   });
 
@@ -50,12 +50,12 @@ describe('certificate revocation lists', () => {
     expect(listsEndAt(texts)).toBeNaN();
   });
 
-  it('are found one by one, with any text between them', () => {
+  it('are extracted one by one from a PEM text, whatever stands between them', () => {
     const text = `Certificate Revocation List:\n${ROOT_2026}\nand\n${OTHER_2056}`;
     expect(singleLists(text)).toEqual([ROOT_2026.trim(), OTHER_2056.trim()]);
   });
 
-  it('are readable when all of them are', () => {
+  it('count as readable only if every list in the text can be parsed', () => {
     expect(isReadable(ROOT_2026 + OTHER_2056)).toBe(true);
     expect(isReadable(ROOT_2026 + OTHER_2056.replace('MIGX', 'MIGY'))).toBe(false);
     expect(isReadable('')).toBe(false);

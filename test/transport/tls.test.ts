@@ -81,7 +81,7 @@ describeCertificates('a link over TLS', () => {
   };
   const CLAIM = { clusterName: 'default', nodeName: 'a', host: '127.0.0.1' };
 
-  it('vouches for no node before the TLS handshake, then for the node in the certificate', async () => {
+  it('accepts no node identity before the TLS handshake, and afterwards only one that the certificate names', async () => {
     const { port, accepted } = await listening(CERTIFIED);
     const near = await dial(CERTIFIED, port);
     const far = await accepted();
@@ -100,7 +100,7 @@ describeCertificates('a link over TLS', () => {
     }
   });
 
-  it('vouches for every node without certificates: the handshake checks the proofs', async () => {
+  it('accepts any node identity in anonymous mode, where the cluster handshake checks the secret instead', async () => {
     const { port, accepted } = await listening(ANONYMOUS);
     const near = await dial(ANONYMOUS, port);
     const seen = opened(await accepted());
@@ -126,7 +126,7 @@ describeCertificates('a link over TLS', () => {
     },
   );
 
-  it('has no channel binding to an untrusted client, and vouches for none of its claims', async () => {
+  it('has no channel binding to an untrusted client, and accepts no node identity from it', async () => {
     const { port, accepted } = await listening(CERTIFIED);
     const client = foreign.issue('a', 'IP:127.0.0.1');
     const near = await dial(
@@ -269,7 +269,7 @@ describeCertificates('a link over TLS', () => {
     await expect.poll(() => seen.filter(({ closed }) => closed.length !== 1)).toEqual([]);
   });
 
-  it('is dropped at once before TLS has begun', async () => {
+  it('resets the connection immediately if it is destroyed before the TLS handshake', async () => {
     const { port, accepted } = await listening(CERTIFIED);
     const socket = connect({ host: '127.0.0.1', port });
     const errors: unknown[] = [];

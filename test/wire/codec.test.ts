@@ -28,7 +28,7 @@ const values = fc.letrec((tie) => ({
   ),
 })).value;
 
-describe('a value', () => {
+describe('a value in a control message', () => {
   test('survives a round trip', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(values, (value) => {
@@ -55,19 +55,19 @@ describe('a value', () => {
     expect(decoded).toEqual({ ok: true, value: [Uint8Array.of(1, 2)] });
   });
 
-  test('has byte strings that are not Buffers, wherever they came from', () => {
+  test('has its byte strings decoded as plain Uint8Arrays, even if they were Buffers', () => {
     const decoded = decode(Buffer.from(encode(Buffer.from('x'))));
     expect(decoded.ok && Object.getPrototypeOf(decoded.value)).toBe(Uint8Array.prototype);
   });
 
-  test('uses no record structures', () => {
+  test('is encoded without the record extension of msgpackr', () => {
     const rows = [{ a: 1 }, { a: 2 }, { a: 3 }];
     expect(Buffer.from(encode(rows)).includes(0x72)).toBe(false);
     expect(decode(encode(rows))).toEqual({ ok: true, value: rows });
   });
 });
 
-describe('hostile bytes', () => {
+describe('decoding hostile control messages:', () => {
   test.each([
     ['five bytes that reserve memory', 'dd04000000'],
     ['an array of 4 GiB', 'ddffffffff'],
@@ -89,7 +89,7 @@ describe('hostile bytes', () => {
     ['a set as users may send it', 'c9000000020201a0'],
     ['a date as users may send it', 'c70cff000000000000000000000000'],
     ['an error as users may send it', 'c90000000403a0a0c0c0'],
-  ])('%s', (_, hex) => {
+  ])('input with %s is refused', (_, hex) => {
     expect(decodeHex(hex).ok).toBe(false);
   });
 
@@ -106,7 +106,7 @@ describe('hostile bytes', () => {
     expect(decode(bytes)).toEqual({ ok: false, reason: 'too many values' });
   });
 
-  test('a peer cannot reach a prototype', () => {
+  test('a `__proto__` key is refused, and pollutes no prototype', () => {
     expect(decodeHex('81 a9 5f5f70726f746f5f5f 81 a161 01')).toEqual({
       ok: false,
       reason: 'a key is not allowed',

@@ -48,7 +48,7 @@ function send(writer: Writer, target: number, payload: unknown): void {
   writer.payload(payload);
 }
 
-test('a tally is decoded in order with the messages', () => {
+test("a tally, the peer's count of sent messages, is decoded in order with the data messages", () => {
   const journal = new Journal();
   const bytes = body((writer) => {
     writeTally(writer, 2 ** 40 + 3);
@@ -102,7 +102,7 @@ test('nothing is delivered after the connection was closed in the middle of a re
   expect(journal.heard).toEqual([['sent', 1, 'a']]);
 });
 
-describe('a record is refused', () => {
+describe('a data record', () => {
   test.each([
     ['with a code that is none', 'a178', 'a message has no code or number'],
     ['with a code that is not known', '090100', 'data message 9 is not known'],
@@ -112,12 +112,12 @@ describe('a record is refused', () => {
     ['with an ask whose number is too large', '05ce0001000000', 'an ask has no number'],
     ['with a time limit that is none', '02010000ff00', 'a message has no code or number'],
     ['with a value that is none', '0101c1', 'a type is not allowed'],
-  ])('%s', (_, hex, fault) => {
+  ])('%s is refused, and the reason is returned', (_, hex, fault) => {
     expect(read(Buffer.from(hex, 'hex'), new Journal())).toContain(fault);
   });
 });
 
-test('an error in a handler is not mistaken for an error of the peer', () => {
+test('an exception in a local handler is rethrown, and is not reported as a malformed record from the peer', () => {
   const journal = new Journal();
   journal.sent = () => {
     throw new Error('a bug');

@@ -20,7 +20,7 @@ describe('with any bit flipped in transit', () => {
     ['H2', 1],
     ['H3', 2],
     ['H4', 3],
-  ])('%s is refused by at least one side', (_, message) => {
+  ])('the handshake message %s is refused by at least one side', (_, message) => {
     const bits = (run(dialer(), acceptor()).frames[message]?.length ?? 0) * 8;
     expect(bits).toBeGreaterThan(250);
     const passed: number[] = [];
@@ -36,36 +36,40 @@ describe('with any bit flipped in transit', () => {
   test.each([
     ['H1', 0],
     ['H2', 1],
-  ])('%s is refused by at least one side without a secret too', (_, message) => {
-    const none = { psks: [] };
-    const bits = (run(dialer(none), acceptor(none)).frames[message]?.length ?? 0) * 8;
-    // Fewer bits: with and without a secret, the same code reads the fields.
-    for (let bit = 32; bit < bits; bit += inGate(3, 11)) {
-      const tamper = (bytes: Uint8Array, at: number) => (at === message ? flip(bytes, bit) : bytes);
-      expect(keysOf(run(dialer(none), acceptor(none), tamper).dialer)).toBe(null);
-    }
-  });
+  ])(
+    'in the handshake message %s, the dialer gets no session, even in a cluster without a secret',
+    (_, message) => {
+      const none = { psks: [] };
+      const bits = (run(dialer(none), acceptor(none)).frames[message]?.length ?? 0) * 8;
+      // Fewer bits: with and without a secret, the same code reads the fields.
+      for (let bit = 32; bit < bits; bit += inGate(3, 11)) {
+        const tamper = (bytes: Uint8Array, at: number) =>
+          at === message ? flip(bytes, bit) : bytes;
+        expect(keysOf(run(dialer(none), acceptor(none), tamper).dialer)).toBe(null);
+      }
+    },
+  );
 });
 
-describe('replayed messages', () => {
+describe('replaying a recorded handshake:', () => {
   const recorded = run(dialer(), acceptor()).frames.map((bytes) => opened(bytes));
   const [h1, h2, h3, h4] = recorded;
   const nothing: [number, Uint8Array] = [0, raw('')];
 
-  test('H1 and H3 open no second session', () => {
+  test("the dialer's greeting and proof (H1, H3) open no second session", () => {
     const a = acceptor({}, { nonce: new Uint8Array(32).fill(0xad) });
     expect(a.hello(...(h1 ?? nothing)).ok).toBe(true);
     expect(a.proved(...(h3 ?? nothing))).toMatchObject({ ok: false, failure: 'auth' });
   });
 
-  test('H1 and H3 open no session with another node', () => {
+  test("the dialer's greeting and proof (H1, H3) open no session with another node", () => {
     const self = { id: 'c@10.0.0.3:4369', uid: '3'.repeat(32), incarnation: 1_000 };
     const a = acceptor({ self });
     a.hello(...(h1 ?? nothing));
     expect(a.proved(...(h3 ?? nothing))).toMatchObject({ ok: false, failure: 'auth' });
   });
 
-  test('H2 and H4 convince no second dialer', () => {
+  test("the acceptor's challenge and answer (H2, H4) are refused by a second dialer", () => {
     const d = dialer({}, { nonce: new Uint8Array(32).fill(0xd2) });
     expect(d.challenged(...(h2 ?? nothing)).ok).toBe(true);
     d.prove();
@@ -93,7 +97,7 @@ test('a malformed proof is refused before keys are exchanged', () => {
   expect(exchanges).toBe(0);
 });
 
-describe('reflection', () => {
+describe('in a reflection attack on the handshake', () => {
   test('a node that receives its own greeting fails with `self`', () => {
     const config = configOf('a');
     const outcome = run(dialer(config), acceptor(config));

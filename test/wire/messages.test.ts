@@ -53,7 +53,7 @@ const ONE_OF_EACH: readonly ControlMessage[] = [
   { type: 'moved', id: 'b@10.0.0.2:4369', uid: UID, revision: 2, address: '10.0.0.9:4369' },
 ];
 
-describe('a batch', () => {
+describe('a batch of control messages', () => {
   test('is decoded in order', () => {
     const decoded = decodeControl(encodeControl(ONE_OF_EACH));
     expect(decoded).toEqual({ ok: true, messages: ONE_OF_EACH, unknown: 0 });
@@ -71,7 +71,7 @@ describe('a batch', () => {
     expect(decodeControl(encodeControl([]))).toEqual({ ok: true, messages: [], unknown: 0 });
   });
 
-  test('carries any number of any messages', () => {
+  test('round-trips for any sequence of messages', () => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...ONE_OF_EACH), { maxLength: 30 }), (messages) => {
         expect(decodeControl(encodeControl(messages))).toEqual({ ok: true, messages, unknown: 0 });
@@ -86,7 +86,7 @@ describe('a batch', () => {
     });
   });
 
-  test('has these exact bytes on the wire', () => {
+  test('encodes a heartbeat and a `bye` with fixed codes and field order', () => {
     const body = encodeControl([HEARTBEAT, { type: 'bye' }]);
     expect(decode(body)).toEqual({
       ok: true,
@@ -107,7 +107,7 @@ test('a heartbeat takes at most 90 bytes, header and tag included', () => {
   expect(sealer.seal(16, encodeControl([largest])).length).toBeLessThanOrEqual(90);
 });
 
-describe('forward compatibility', () => {
+describe('for forward compatibility of control messages,', () => {
   test('surplus fields are ignored', () => {
     expect(decodeControl(encode([4, [77, 'new', {}]]))).toEqual({
       ok: true,
@@ -129,16 +129,19 @@ describe('forward compatibility', () => {
     });
   });
 
-  test.each([0, 10, 127])('an unknown mandatory message is refused: %i', (code) => {
-    expect(decodeControl(encode([4, [1], code, []]))).toEqual({
-      ok: false,
-      reason: 'version',
-      detail: `message ${code} is not known`,
-    });
-  });
+  test.each([0, 10, 127])(
+    'an unknown mandatory message (code %i) is refused as a version mismatch',
+    (code) => {
+      expect(decodeControl(encode([4, [1], code, []]))).toEqual({
+        ok: false,
+        reason: 'version',
+        detail: `message ${code} is not known`,
+      });
+    },
+  );
 });
 
-describe('refused', () => {
+describe('a batch of control messages is refused as a protocol error', () => {
   const uid = Buffer.from(UID, 'hex');
   const digest = Buffer.from(DIGEST, 'hex');
 
@@ -181,11 +184,11 @@ describe('refused', () => {
     ['an id too long', [3, ['', null, false, [['b'.repeat(331), uid, 1, 0, 0]]]]],
     ['a service that is no text', [1, [1, 0, 1, 1, digest, [], [1]]]],
     ['a wrong message after a right one', [4, [1], 6, [-1]]],
-  ])('%s', (_, value) => {
+  ])('if it is malformed (%s)', (_, value) => {
     expect(decodeControl(encode(value))).toMatchObject({ ok: false, reason: 'protocol' });
   });
 
-  test('bytes that are not a valid value', () => {
+  test('if its bytes are not valid MessagePack', () => {
     expect(decodeControl(Buffer.from('92c100', 'hex'))).toEqual({
       ok: false,
       reason: 'protocol',

@@ -8,11 +8,11 @@ import { liveFieldsOf } from '../../src/xstate/snapshots.ts';
 import { isPlanning, plannedBy, sendTo } from '../../src/xstate/systems.ts';
 import { versions } from './versions.ts';
 
-describe.each(versions)('the %s version', (_, xstate) => {
+describe.each(versions)('in the %s supported version of XState,', (_, xstate) => {
   const { createActor, createMachine } = xstate;
   const source = { subscribe: () => ({ unsubscribe: () => {} }) };
 
-  test('an actor is unstarted, runs, and is stopped', () => {
+  test('`phaseOf` reads whether an actor is unstarted, running or stopped', () => {
     const actor = createActor(createMachine({}));
     const phases = [phaseOf(actor)];
     actor.start();
@@ -21,7 +21,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect([...phases, phaseOf(actor)]).toEqual(['unstarted', 'running', 'stopped']);
   });
 
-  test('the observers of an actor are counted', () => {
+  test('`observersOf` counts the subscribers of an actor', () => {
     const actor = createActor(createMachine({})).start();
     const subscription = actor.subscribe(() => {});
     actor.subscribe(() => {});
@@ -30,7 +30,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(observersOf(actor)).toBe(1);
   });
 
-  test('a child has a parent, and a copy of it may get another one', () => {
+  test('`parentOf` reads the parent of a child, and `setParent` on a copy leaves the original unchanged', () => {
     const kid = xstate.fromCallback(() => {});
     const parent = createActor(createMachine({ invoke: { src: kid, id: 'kid' } })).start();
     const { kid: child } = parent.getSnapshot().children;
@@ -88,7 +88,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(last?.snapshot).toBe(actor.getSnapshot());
   });
 
-  test('a state may accept an event and do nothing', () => {
+  test('`hasTransition` is true for an empty transition, and false for a refused or unknown event', () => {
     const actor = createActor(
       createMachine({ on: { IGNORED: {}, OTHER: { guard: () => false } } }),
     );
@@ -112,7 +112,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(guardsIn('a')).toBe(null);
   });
 
-  test('snapshots have fields that reference running code', () => {
+  test('snapshots contain the fields that `liveFieldsOf` lists as references to running code', () => {
     const machine = createActor(createMachine({})).start().getSnapshot();
     const observable = createActor(xstate.fromObservable(() => source))
       .start()
@@ -123,7 +123,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(liveFieldsOf(machine)).toEqual(['machine', '_nodes']);
   });
 
-  test('`sendTo` calls the method of a target that `isTarget` finds', () => {
+  test('`sendTo` delivers by calling the `_send` method of its target', () => {
     const got: unknown[] = [];
     const target = Object.assign(createActor(createMachine({})), {
       _send: (event: unknown) => void got.push(event),

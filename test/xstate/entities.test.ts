@@ -30,7 +30,7 @@ function fail(): never {
   throw new Error('bad');
 }
 
-describe.each(versions)('the %s version', (_, xstate) => {
+describe.each(versions)('in the %s supported version of XState,', (_, xstate) => {
   const { assign, createActor, createMachine, fromTransition, setup } = xstate;
   const source = { subscribe: () => ({ unsubscribe: () => {} }) };
   const kinds = {
@@ -99,7 +99,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     });
   });
 
-  test('an actor can keep its listeners after it is done', () => {
+  test('`keepListeners` lets an actor emit events to its listeners after it is done', () => {
     const heard: string[] = [];
     const emitLater: (() => void)[] = [];
     const machine = createMachine({
@@ -117,7 +117,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect([actor.getSnapshot().status, heard]).toEqual(['done', ['late']]);
   });
 
-  test('`emit` and `log` use the functions of the scope', () => {
+  test('the actions `emit` and `log` call the functions of the actor scope', () => {
     const seen: unknown[] = [];
     const machine = createMachine({ entry: [xstate.emit({ type: 'e' }), xstate.log('l')] });
     const spied = within(machine, (scope) => ({
@@ -182,7 +182,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     }
   });
 
-  test('a machine without children and history persists as XState says', () => {
+  test('`persistedAlone` equals `getPersistedSnapshot` for a machine without children and history, and is null otherwise', () => {
     const machine = createMachine({
       ...{ context: { list: [1] }, initial: 'a', output: () => 7 },
       states: {
@@ -217,7 +217,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(got).toEqual(['X']);
   });
 
-  test('the end of an actor reaches its logic as an event', () => {
+  test('stopping an actor passes the stop event to its logic', () => {
     const seen: string[] = [];
     const logic = fromTransition((state, { type }) => {
       seen.push(type);
@@ -249,7 +249,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     ]);
   });
 
-  test('the kinds of actor logic are distinguished, and have a `start`', () => {
+  test('promise, callback and observable logic can be told apart, and each has a `start` method', () => {
     const all = Object.values<AnyActorLogic>(kinds);
     const namesOf = (isKind: (logic: AnyActorLogic) => boolean) =>
       Object.entries<AnyActorLogic>(kinds).flatMap(([name, logic]) => (isKind(logic) ? name : []));

@@ -1,10 +1,10 @@
-/** What the move of a live machine assumes of XState. */
+/** Tests the behaviour of XState that moving a running machine to another node relies on. */
 import { expect, test } from 'vitest';
 import { assign, createActor, createMachine, SimulatedClock } from 'xstate';
 import { DelayRecorder } from '../../src/xstate/delays.ts';
 import { reserveIds } from '../../src/xstate/systems.ts';
 
-test('a new child does not take a reserved id', () => {
+test('a spawned child does not get an id that `reserveIds` has reserved', () => {
   const add = { actions: assign({ child: ({ spawn }) => spawn(createMachine({})) }) };
   const actor = createActor(createMachine({ on: { add } } as object)).start();
   const idAfter = (count: number) => `x:${Number(actor.sessionId.slice(2)) + count}`;
@@ -13,7 +13,7 @@ test('a new child does not take a reserved id', () => {
   expect(Object.keys(actor.getSnapshot().children)).toEqual([idAfter(3)]);
 });
 
-test('a delay is listed until it fires or is cancelled', () => {
+test('`DelayRecorder` lists a timer until it fires or is cancelled', () => {
   const clock = new SimulatedClock();
   const timers = {
     setTimeout: clock.setTimeout.bind(clock),

@@ -24,8 +24,8 @@ function withMachines(xstate: XState, change: (machine: object) => unknown): XSt
   return { ...xstate, createMachine };
 }
 
-describe.each(versions)('the %s version', (_, xstate) => {
-  test('passes, without a timer or a printed line', () => {
+describe.each(versions)('the %s supported version of XState', (_, xstate) => {
+  test('passes the compatibility probe, which sets no timer and prints nothing', () => {
     const spies = [
       vi.spyOn(globalThis, 'setTimeout'),
       vi.spyOn(console, 'warn'),
@@ -68,7 +68,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
         actor.getPersistedSnapshot = () => ({ ...persist(), added: 1 });
       }),
     ],
-  ])('is refused if %s differ', (part, changed) => {
+  ])('fails the compatibility probe if it is altered so that %s differ', (part, changed) => {
     expect(probe(changed)).toMatchObject({
       code: 'UNSUPPORTED_XSTATE',
       message: `This version of XState is not supported: ${part} work differently`,
@@ -76,7 +76,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
   });
 });
 
-test('`entities` refuses such a version before it uses the store, and callers need no probe', {
+test('`entities` refuses an incompatible XState before it uses the store, but only when it is to serve a kind', {
   tags: 'slow',
 }, () => {
   const program = `

@@ -73,7 +73,7 @@ function associations() {
   return { near, far, letters, heard, counters, replace, flush: () => link.outbox.flush(true) };
 }
 
-test('a reply that overtakes an earlier message causes no loss report on the next link', () => {
+test('a reply that overtakes an earlier large message does not cause a false report of lost messages when the link is replaced', () => {
   const { near, letters, heard, counters, replace, flush } = associations();
   near.send(1, new Uint8Array(200_000));
   replace();
@@ -86,14 +86,14 @@ test('a reply that overtakes an earlier message causes no loss report on the nex
   expect(letters).toEqual([]);
 });
 
-test("the peer's message count reveals missing messages, which are reported once", () => {
+test('after a link is replaced, messages that the peer counts as sent but that never arrived are reported once as dead letters', () => {
   const { far, letters, replace } = associations();
   const missed = (count: number) => {
     far.tallied(count);
     return letters.splice(0).map((letter) => letter.count);
   };
   far.sent(1, 'one');
-  // Over the first link nothing is missing, whatever the other side has sent before.
+  // On the first link, no count from the peer is treated as a sign of lost messages.
   expect(missed(100)).toEqual([]);
   replace();
   far.sent(1, 'two');

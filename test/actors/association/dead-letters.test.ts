@@ -82,7 +82,7 @@ describe.each(PLACES)('a message to an actor %s is a dead letter', (_, start) =>
     ]);
   });
 
-  test('when the machine throws, and only that message has the reason `threw`', async () => {
+  test('when it makes the machine throw (`threw`), and later messages have the reason `no_actor`', async () => {
     const { here, there } = await start();
     const letters = lettersOf(there);
     const ref = await spawnOn(here, there, adder);
@@ -131,7 +131,7 @@ describe.each(PLACES)('a message to an actor %s is a dead letter', (_, start) =>
     ]);
   });
 
-  test('when a function has too many pending promises, until one has settled', async () => {
+  test('when the actor is a function with `maxMailbox` pending promises, until one of them settles', async () => {
     const { here, there } = await start({ limits: { maxMailbox: 2 } });
     const letters = lettersOf(there);
     const open: (() => void)[] = [];
@@ -211,7 +211,7 @@ describe('a dead letter', () => {
     expect(letters[0]?.target).toMatch(new RegExp(`^${here.id}/ask/\\d+$`));
   });
 
-  test('that a subscriber causes while it handles another one is only counted', async () => {
+  test('that a subscriber of `deadLetters$` causes from within its callback is counted but not emitted', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     await there.node.cluster.stop();
@@ -224,7 +224,7 @@ describe('a dead letter', () => {
     expect(here.node.cluster.actors.deadLetterCount).toBe(4);
   });
 
-  test('is counted where it is detected, even without subscribers, and across a restart', async () => {
+  test('is counted on the node that detects it, even without subscribers, and the count survives a restart of the node', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     const count = () => [here, there].map(({ node }) => node.cluster.actors.deadLetterCount);
@@ -284,14 +284,15 @@ async function virtualEnds(config: Omit<Partial<ClusterConfig>, 'host'> = {}) {
   return { world, a: a.node, b, counters, ref, dead, heard: () => heard };
 }
 
-describe('the queue for a lost node', () => {
+describe('the queue of outgoing messages for a lost node', () => {
   test('is reported as one dead letter with the number of messages, and counted', async () => {
     const { world, a, counters, ref, dead } = await virtualEnds();
     const letters: DeadLetter[] = [];
     a.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
     world.network.stall(A, B);
     const outcomes: unknown[] = [];
-    // This node knows nothing of the messages that the link has taken. The rest waits here.
+    // The sender cannot know whether messages that the link has accepted arrive. The other messages
+    // wait in its queue.
     for (let sent = 0; sent < 20; sent += 1) ref.send(new Uint8Array(60_000));
     ref.ask('x').catch((error: unknown) => outcomes.push(error));
     await world.advance(1);
@@ -380,7 +381,7 @@ test('events for a flood of dead letters are rate-limited, and count the suppres
   expect(counters.get('letters.dead')).toBe(1_001);
 });
 
-test('a log line names the failed message, but not its contents', async () => {
+test('the log line for a dead letter names the type of the message, but not its contents', async () => {
   const associations: { fields: object; text: string }[] = [];
   const note = (fields: object, text: string) => associations.push({ fields, text });
   const logger = { debug() {}, info() {}, warn: note, error: note };
@@ -398,21 +399,24 @@ test('a log line names the failed message, but not its contents', async () => {
 test.each([
   ['throws', (error: Error) => raise(error)],
   ['rejects', (error: Error) => Promise.reject(error)],
-])('a server whose terminate %s is reported as an event', async (_, fail) => {
-  const here = await startEnd('here');
-  const letters = lettersOf(here);
-  const ref = await spawnOn(here, here, {
-    init: () => 0,
-    handleCall: () => [1, 0],
-    handleCast: () => 0,
-    terminate: () => fail(new Error('at the end')),
-  });
-  await ref.stop();
-  expect(here.node.journal.events('observer.failed')).toMatchObject([
-    { observer: 'terminate', error: { message: 'at the end' } },
-  ]);
-  expect(letters).toEqual([]);
-});
+])(
+  'when the `terminate` callback of a server %s, the node emits `observer.failed` and no dead letter',
+  async (_, fail) => {
+    const here = await startEnd('here');
+    const letters = lettersOf(here);
+    const ref = await spawnOn(here, here, {
+      init: () => 0,
+      handleCall: () => [1, 0],
+      handleCast: () => 0,
+      terminate: () => fail(new Error('at the end')),
+    });
+    await ref.stop();
+    expect(here.node.journal.events('observer.failed')).toMatchObject([
+      { observer: 'terminate', error: { message: 'at the end' } },
+    ]);
+    expect(letters).toEqual([]);
+  },
+);
 
 test.each([
   [{ type: 'add', by: 1 }, 'add'],
@@ -422,7 +426,7 @@ test.each([
   ['text', 'string'],
   [null, 'null'],
   [undefined, 'undefined'],
-])('a dead letter describes %o as %j', (message, kind) => {
+])('a dead letter summarizes the message %o as %j', (message, kind) => {
   expect(kindOf(message)).toBe(kind);
 });
 

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { Deadlines } from '../../../src/actors/association/deadlines.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
-/** A clock that polls only when the test says so. */
+/**
+ * A clock whose `afterPoll` callbacks, which normally follow the I/O phase of the event loop, run
+ * only when the test calls `read`.
+ */
 class UnreadClock extends TestClock {
   readonly #polled: (() => void)[] = [];
 

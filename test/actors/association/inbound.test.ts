@@ -51,7 +51,10 @@ class Carrier {
   }
 }
 
-/** The messages of two links, of which the second replaces the first. */
+/**
+ * An `Inbound` that reads from two links, `former` and `present`, of which the second replaces the
+ * first.
+ */
 function startMoved() {
   const peer = new NarrowPeer();
   const [former, present] = [new Carrier(), new Carrier()];
@@ -62,7 +65,7 @@ function startMoved() {
   return { peer, inbound, former, present };
 }
 
-describe('data on the newer of two links', () => {
+describe('data that arrives on a new link while the link that it replaces is still open', () => {
   test('is buffered as a copy, since the link reuses its read buffer', () => {
     const { peer, inbound, former, present } = startMoved();
     const record = new Uint8Array(recordOf('second'));
@@ -101,7 +104,7 @@ describe('data on the newer of two links', () => {
     ]);
   });
 
-  test('is delivered before the end of a peer that has said goodbye on that link', () => {
+  test('is delivered before the peer is reported as gone, if the peer says goodbye on the new link', () => {
     const { peer, inbound, former, present } = startMoved();
     inbound.received(present, recordOf('second'));
     inbound.gone();
@@ -112,7 +115,7 @@ describe('data on the newer of two links', () => {
     expect(peer.heard).toEqual(['first', 'second', 'the end']);
   });
 
-  test('ends that link when an internal error prevents reading it, and the error is rethrown', () => {
+  test('closes the new link when an internal error prevents reading the data, and the error is rethrown', () => {
     const { inbound, former, present } = startMoved();
     inbound.received(present, recordOf('x'));
     vi.spyOn(inbound.association, 'receive').mockImplementation(() => {
@@ -123,7 +126,9 @@ describe('data on the newer of two links', () => {
     expect(present.cuts).toBe(1);
   });
 
-  test('counts against the limit from zero after the next replacement', { tags: 'slow' }, () => {
+  test('does not count against the buffer limit of a later link replacement', {
+    tags: 'slow',
+  }, () => {
     const { inbound, former, present } = startMoved();
     for (let n = 0; n < 12; n += 1) inbound.received(present, recordOf('x'.padEnd(65_000)));
     former.isOver = true;
@@ -135,7 +140,7 @@ describe('data on the newer of two links', () => {
   });
 });
 
-describe('data on the newest of three links', () => {
+describe('data that arrives on a new link while two replaced links are still open', () => {
   function startMovedTwice() {
     const { present: second, ...moved } = startMoved();
     const third = new Carrier();
@@ -147,7 +152,7 @@ describe('data on the newest of three links', () => {
     return { ...moved, second, third, end };
   }
 
-  test('waits for both others, and neither is cut', () => {
+  test('is delivered after both older links have ended, and no link is cut', () => {
     const { peer, inbound, former, second, third, end } = startMovedTwice();
     inbound.received(third, recordOf(4));
     inbound.received(second, recordOf(2));
@@ -187,7 +192,7 @@ describe('data on the newest of three links', () => {
     expect(peer.heard).toEqual([1, 2, 3, 'the end']);
   });
 
-  test('shares the limit with the second link; beyond it the oldest is cut', () => {
+  test('shares the buffer limit with the data of the second link, and exceeding the limit cuts the oldest link', () => {
     const { inbound, former, second, third, end } = startMovedTwice();
     const fill = (carrier: Carrier, count: number) => {
       for (let n = 0; n < count; n += 1) inbound.received(carrier, recordOf('x'.padEnd(65_000)));
@@ -211,14 +216,14 @@ describe('data on the newest of three links', () => {
     expect([peer.heard, second.cuts, third.cuts]).toEqual([['sound'], 1, 0]);
   });
 
-  test('waits for no other link once the peer has returned', () => {
+  test('stops waiting on `cutReplaced`, which cuts both older links', () => {
     const { inbound, former, second, third } = startMovedTwice();
     inbound.cutReplaced();
     expect([former.cuts, second.cuts, third.cuts]).toEqual([1, 1, 0]);
   });
 });
 
-test('eight replaced links are read at most; a ninth cuts the oldest', () => {
+test('a node keeps reading at most eight replaced links, and cuts the oldest when a ninth is replaced', () => {
   const { inbound, former, present } = startMoved();
   for (let replaced = 1; replaced < 8; replaced += 1) inbound.move(new Carrier());
   expect(former.cuts).toBe(0);

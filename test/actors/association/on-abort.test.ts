@@ -15,7 +15,7 @@ test('all callbacks for a signal share one listener, and are called in order', (
   for (const end of letGo) end();
 });
 
-test('a signal without callbacks has no listener, and accepts new callbacks', () => {
+test('`onAbort` removes its listener from the signal with the last callback, and a callback added afterwards still runs', () => {
   const controller = new AbortController();
   const { signal } = controller;
   const told: number[] = [];

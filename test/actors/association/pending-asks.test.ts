@@ -9,7 +9,7 @@ const pending = (target: number): PendingAsk => ({
   ...{ deadline: 1_000, target, resolve: () => {}, reject: () => {}, detach: null },
 });
 
-test('a late reply matches no ask, even if the slot has been reused', () => {
+test('a late reply matches no pending ask, even if a newer ask has reused the slot of its ask', () => {
   const asks = new PendingAsks(new Rounds());
   const first = asks.add(pending(1));
   expect(asks.take(first)?.target).toBe(1);
@@ -19,8 +19,9 @@ test('a late reply matches no ask, even if the slot has been reused', () => {
   expect(asks.size).toBe(0);
 });
 
-// A peer that has not noticed the loss answers an ask of the former association over the next.
-test('an association ignores the reply to an ask of the previous association', () => {
+// A peer that has not noticed the lost connection may reply to an ask of the previous association
+// over the new one.
+test('after a reconnection, a reply to an ask from the previous association with the peer matches no new ask', () => {
   const rounds = new Rounds();
   const [former, next] = [new PendingAsks(rounds), new PendingAsks(rounds)];
   const old = former.add(pending(1));
@@ -29,7 +30,7 @@ test('an association ignores the reply to an ask of the previous association', (
   expect(next.take(present)?.target).toBe(2);
 });
 
-test('as many asks as the limit allows are found, each by its own number', () => {
+test('with 65,536 asks pending, each one is found by its own number', () => {
   const pendingAsks = new PendingAsks(new Rounds());
   const asks = Array.from({ length: 65_536 }, (_, target) => pendingAsks.add(pending(target)));
   expect(pendingAsks.all()).toHaveLength(65_536);
@@ -37,7 +38,7 @@ test('as many asks as the limit allows are found, each by its own number', () =>
   expect(pendingAsks.size).toBe(0);
 });
 
-test('finds the expired asks among the others, and the next deadline', () => {
+test('`due` returns the pending asks that have expired, and the earliest deadline of the others', () => {
   const asks = new PendingAsks(new Rounds());
   const numbers = [300, 100, 400, 200, 500].map((deadline) =>
     asks.add({ ...pending(1), deadline }),

@@ -13,7 +13,7 @@ function latch<T = void>() {
   return { promise, resolve };
 }
 
-/** A function that reads the signal of its asker only when the test says so. */
+/** An actor function that reads `replyTo.signal` only when the test calls `goesOn`. */
 function late() {
   const [begun, goesOn, looked] = [latch(), latch(), latch<boolean>()];
   const behavior = async (_: unknown, replyTo: ReplyTo | undefined) => {
@@ -25,7 +25,7 @@ function late() {
 }
 
 describe.each(PLACES)(
-  'the signal of an asker, read by a function %s after its first await',
+  '`replyTo.signal`, when an actor function %s first reads it after an await,',
   (_, start) => {
     test('is aborted if the ask was cancelled earlier', async () => {
       const { here, there } = await start();
@@ -67,16 +67,19 @@ describe.each(PLACES)(
   },
 );
 
-test.each(PLACES)('a signal that was read fires when the actor %s is stopped', async (_, start) => {
-  const { here, there } = await start();
-  const aborted = latch<string>();
-  const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
-    replyTo?.signal.addEventListener('abort', () => aborted.resolve('aborted'));
-    return aborted.promise;
-  });
-  const asked = ref.ask('x').catch(({ reason }) => reason);
-  await settled(here, there);
-  await ref.stop();
-  expect(await aborted.promise).toBe('aborted');
-  expect(await asked).toBe('stopped');
-});
+test.each(PLACES)(
+  '`replyTo.signal` emits `abort` when the asked actor %s is stopped',
+  async (_, start) => {
+    const { here, there } = await start();
+    const aborted = latch<string>();
+    const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
+      replyTo?.signal.addEventListener('abort', () => aborted.resolve('aborted'));
+      return aborted.promise;
+    });
+    const asked = ref.ask('x').catch(({ reason }) => reason);
+    await settled(here, there);
+    await ref.stop();
+    expect(await aborted.promise).toBe('aborted');
+    expect(await asked).toBe('stopped');
+  },
+);

@@ -30,7 +30,7 @@ function lineOf(from: ActorEnd, to: ActorEnd): Association {
   return association;
 }
 
-/** Messages that the link takes during the call are lost. */
+/** Discards all messages that arrive on `association` while `run` executes. */
 async function losing(association: Association, run: () => Promise<unknown>): Promise<void> {
   const { receive } = association;
   let lost = 0;
@@ -65,7 +65,7 @@ async function renew(...ends: readonly [ActorEnd, ActorEnd]): Promise<void> {
 }
 
 describe('after the replacement of a link that lost messages', () => {
-  test('a node knows all names and members of the other one, and no others', async () => {
+  test("a node's list of the peer's registered names and group members is correct again", async () => {
     const { here, there } = await startRenewable();
     const [gone, kept, late] = [
       await spawnOn(there, there, echo),
@@ -127,7 +127,7 @@ describe('after the replacement of a link that lost messages', () => {
     expect(downs.all).toHaveLength(1);
   });
 
-  test('a stopped monitor is removed though the message was lost, and others are kept', async () => {
+  test('the peer removes a stopped monitor although the `unwatch` message was lost, and keeps the other monitors', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, echo);
     const monitor = here.node.cluster.actors.monitor(ref, () => {});
@@ -158,7 +158,7 @@ describe('after the replacement of a link that lost messages', () => {
     expect((await down).reason).toBe('stopped');
   });
 
-  test('10,000 monitors report how an actor has ended', async () => {
+  test('all 10,000 monitors of an actor report its real exit reason, although the notifications were lost', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, brittle);
     const downs = new Downs();
@@ -169,7 +169,7 @@ describe('after the replacement of a link that lost messages', () => {
     expect(new Set(await downs.reasons(10_000))).toEqual(new Set(['normal']));
   });
 
-  test('an actor outlives a linked actor that was done, though the notification was lost', async () => {
+  test('an actor keeps running when its linked actor has finished normally, although the exit notification was lost', async () => {
     const { here, there } = await startRenewable();
     const [one, two] = [await spawnOn(here, here, echo), await spawnOn(here, there, brittle)];
     await here.node.cluster.actors.link(one, two);
@@ -208,23 +208,26 @@ describe('after the replacement of a link that lost messages', () => {
   test.each([
     ['a state', 'here'],
     ['that a state has arrived', 'there'],
-  ] as const)('a state subscription continues, though %s was lost', async (_, at) => {
-    const { here, there } = await startRenewable();
-    const ref = await spawnOn(there, there, adder);
-    const states: unknown[] = [];
-    const far = here.actors.snapshots(ref.nodeId, ref.uid, ref.number);
-    const subscription = far.subscribe((state) => states.push(state));
-    await until(() => states.length === 1);
-    const [from, to] = at === 'here' ? [here, there] : [there, here];
-    await losing(lineOf(from, to), async () => {
-      ref.send(1);
-      await settled(there, there);
-    });
-    await renew(here, there);
-    ref.send(10);
-    await expect.poll(() => states.at(-1)).toBe(11);
-    subscription.unsubscribe();
-  });
+  ] as const)(
+    'a subscription to the state of an actor continues, although the message reporting %s was lost',
+    async (_, at) => {
+      const { here, there } = await startRenewable();
+      const ref = await spawnOn(there, there, adder);
+      const states: unknown[] = [];
+      const far = here.actors.snapshots(ref.nodeId, ref.uid, ref.number);
+      const subscription = far.subscribe((state) => states.push(state));
+      await until(() => states.length === 1);
+      const [from, to] = at === 'here' ? [here, there] : [there, here];
+      await losing(lineOf(from, to), async () => {
+        ref.send(1);
+        await settled(there, there);
+      });
+      await renew(here, there);
+      ref.send(10);
+      await expect.poll(() => states.at(-1)).toBe(11);
+      subscription.unsubscribe();
+    },
+  );
 
   test('an observer learns that the actor has ended, though the notification was lost', async () => {
     const { here, there } = await startRenewable();

@@ -31,7 +31,7 @@ test('messages that do not fit into the outbox are sent later, in order and once
   expect([peer.heard, peer.clock.pending]).toEqual([[1, 2, 3, 4, 5, 6], 0]);
 });
 
-test('one node with a full outbox delays no other', () => {
+test('a full outbox for one peer does not delay the queued messages for another peer', () => {
   const { peer, retryQueue } = startQueue();
   const other = new NarrowPeer('other');
   for (const { association } of [peer, other]) {
@@ -69,7 +69,7 @@ test('nothing stays queued for a lost node, or on a node that stops', () => {
   expect(retryQueue.count(peer.association)).toBe(0);
 });
 
-test('a watcher that does not read gets a bounded number of notifications, then has to resync', () => {
+test('at most `maxMonitors` exit notifications are queued for a peer that does not read, and further ones request a resync', () => {
   const { peer, retryQueue } = startQueue();
   const missed: unknown[] = [];
   const monitors = new IncomingMonitors({

@@ -4,7 +4,7 @@ import { systemClock } from '../../../src/system/clock.ts';
 import { startPair } from '../actor-pair.ts';
 import { partHost } from '../part-host.ts';
 
-test('a removed callback is not called when the peer has received all announcements', async () => {
+test('once the peer has received all announcements, the `whenDone` callbacks run, except one that was removed', async () => {
   const { here, there } = await startPair();
   const association = here.actors.running().association(there.id);
   if (association === undefined) throw new Error('the nodes are connected');

@@ -54,7 +54,7 @@ const entries = (...names: readonly (readonly [string, boolean])[]) => [
   names.map(([name, isPresent]) => ['name', isPresent, name, 1, 1]),
 ];
 
-test('a guest receives the full state, and then each change', () => {
+test('a guest that subscribes receives all nodes and their registered names, and then each change', () => {
   const { news, b, guest, name, heard, parts } = setUp();
   name('clerk');
   expect(heard()).toEqual([]);
@@ -77,7 +77,7 @@ test('a guest receives the full state, and then each change', () => {
   expect(heard()).toEqual([['nodes', HERE]]);
 });
 
-test('a slow guest gets a full report instead of a growing queue', () => {
+test('updates for a guest with a long queue are skipped, and the guest gets the full state once the queue has drained', () => {
   const { time, news, guest, queue, name, heard } = setUp();
   news.sends.news([], guest);
   heard();
@@ -93,7 +93,7 @@ test('a slow guest gets a full report instead of a growing queue', () => {
   expect(heard()).toEqual([['about', THERE, entries(['d', true])]]);
 });
 
-test('a node sends no guest updates to other nodes', () => {
+test('a node ignores a subscription to guest updates if it comes from another node instead of a guest', () => {
   const { news, b, heard } = setUp();
   news.sends.news([], b);
   expect(heard()).toEqual([]);

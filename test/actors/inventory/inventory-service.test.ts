@@ -7,7 +7,10 @@ import { virtualPair } from '../../api/virtual-nodes.ts';
 
 const lamp = createMachine({ initial: 'on', states: { on: {} } });
 
-/** A node with a lamp, and a function that looks it up from another node. */
+/**
+ * Starts a node that runs an actor of the `lamp` machine. Returns a function that looks up
+ * instances from another node.
+ */
 async function lit() {
   const { world, a, b } = await virtualPair();
   b.cluster.actors.behaviors.register('lamp', lamp);
@@ -25,7 +28,7 @@ async function lit() {
   return { world, b, find, key: String((await started).number) };
 }
 
-test('an actor is found while a store of its node is unavailable', async () => {
+test('the inventory finds an actor while the entity store of its node is unavailable, but fails with NOT_KNOWN for a possible entity', async () => {
   const { world, b, find, key } = await lit();
   let isAway = false;
   const store = memoryStore({ fate: () => (isAway ? { lost: 'refused' } : null) });
@@ -35,11 +38,11 @@ test('an actor is found while a store of its node is unavailable', async () => {
   expect([await find(key), await find('77')]).toEqual([['actor:lamp'], []]);
   isAway = true;
   expect([await find(key), await find('77')]).toEqual([['actor:lamp'], 'NOT_KNOWN']);
-  // The actor with that number says nothing about an order of that name.
+  // Finding an actor with that number does not show whether an order with the same key exists.
   expect(await find(key, ['entity:orders', 'actor:orders'])).toBe('NOT_KNOWN');
 });
 
-test('only a lookup in a specific machine builds an index of its instances', async () => {
+test('the inventory indexes the instances of a machine only when a lookup names that machine', async () => {
   const { b, find, key } = await lit();
   const inventory = ActorsOwner.internals(b.cluster.actors)?.actors.inventory;
   const record = inventory?.machineOf('actor:lamp', lamp);
@@ -50,7 +53,7 @@ test('only a lookup in a specific machine builds an index of its instances', asy
   expect(await find(key)).toEqual(['actor:lamp']);
 });
 
-test('the usual time in a state is known while all its entities are passivated', async () => {
+test('the inventory still reports the usual time in a state (`usualMs`) when all entities of the kind are passivated', async () => {
   const { world, a, b } = await virtualPair();
   const machine = createMachine({
     ...{ id: 'lamp', initial: 'on' },

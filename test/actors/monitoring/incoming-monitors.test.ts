@@ -22,8 +22,8 @@ const server: Server = {
   },
 };
 
-describe.each(PLACES)('the end of an actor %s is reported', (_, start) => {
-  test('as `normal` when it was done', async () => {
+describe.each(PLACES)('the exit of a monitored actor %s is reported', (_, start) => {
+  test('as `normal` when its machine reaches a final state', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, brittle);
     const down = downOf(here, ref);
@@ -46,7 +46,7 @@ describe.each(PLACES)('the end of an actor %s is reported', (_, start) => {
     expect(await down).toEqual({ ref, reason: 'stopped' });
   });
 
-  test('even if its output cannot be read, and so are later ends', async () => {
+  test('even if reading its output throws, and so are the exits of other actors afterwards', async () => {
     const { here, there } = await start();
     const output = () => ({
       get broken() {
@@ -128,7 +128,7 @@ describe.each(PLACES)('the end of an actor %s is reported', (_, start) => {
     ]).toEqual([0, 0]);
   });
 
-  test('not to a monitor that is stopped while the report is in flight', async () => {
+  test('to no monitor that is stopped while the report is in flight', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, brittle);
     const ended = new Downs();
@@ -147,7 +147,7 @@ describe.each(PLACES)('the end of an actor %s is reported', (_, start) => {
     expect(ended.all).toEqual([]);
   });
 
-  test('never synchronously within `monitor`, even when the node is already down', async () => {
+  test('asynchronously, never within the call of `monitor`, even when the node is already down', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     await there.node.cluster.stop();
@@ -197,7 +197,7 @@ describe.each(PLACES)('the end of an actor %s is reported', (_, start) => {
     expect(heard).toHaveLength(1);
   });
 
-  test('to at most `maxMonitors` monitors', async () => {
+  test('to at most `maxMonitors` monitors, because `monitor` throws beyond that limit', async () => {
     const { here, there } = await start({ limits: { maxMonitors: 2 } });
     const ref = await spawnOn(here, there, brittle);
     const downs = new Downs();
@@ -211,7 +211,9 @@ describe.each(PLACES)('the end of an actor %s is reported', (_, start) => {
     expect(await downs.reasons(2)).toEqual(['normal', 'normal']);
   });
 
-  test('and nothing is left of 10,000 stopped monitors', { tags: 'slow' }, async () => {
+  test('to no stopped monitor, because both nodes release all 10,000 monitors that were stopped', {
+    tags: 'slow',
+  }, async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     for (let round = 0; round < 10; round += 1) {
@@ -261,7 +263,7 @@ describe('when a node is gone', () => {
     expect(here.actors.node.incomingMonitors.size).toBe(0);
   });
 
-  test('and it is this node, all its monitors report `node_down`', async () => {
+  test('because `stop` was called on it, all monitors that it had created report `node_down`', async () => {
     const { here, there } = await startPair();
     const downs = new Downs();
     const actors = [await spawnOn(here, there, echo), await spawnOn(here, here, echo)];
@@ -270,7 +272,7 @@ describe('when a node is gone', () => {
     expect(await downs.reasons(2)).toEqual(['node_down', 'node_down']);
   });
 
-  test('an actor of an earlier run is not mistaken for one of the current run', async () => {
+  test('and restarts, a monitor on an old reference reports `node_down`, although a new actor has the same number', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     const { port } = there.node;
@@ -308,15 +310,18 @@ test.each([
   ['unwatch', [77]],
   ['down', [1, 'normal']],
   ['down', []],
-])('%s with fields such as %j does no harm', async (verb, fields) => {
-  const { here, there } = await startPair();
-  const ref = await spawnOn(here, there, echo);
-  here.actors.associationTo(there.id, ref.uid).send(0, [verb, ...fields]);
-  expect(await ref.ask('x')).toBe('x');
-  expect(there.actors.node.incomingMonitors.size).toBe(0);
-});
+])(
+  'a `%s` message from a peer with the invalid fields %j creates no monitor, and actors keep answering',
+  async (verb, fields) => {
+    const { here, there } = await startPair();
+    const ref = await spawnOn(here, there, echo);
+    here.actors.associationTo(there.id, ref.uid).send(0, [verb, ...fields]);
+    expect(await ref.ask('x')).toBe('x');
+    expect(there.actors.node.incomingMonitors.size).toBe(0);
+  },
+);
 
-test('an end that a peer reports repeatedly is delivered once', async () => {
+test('a monitor fires only once when the peer reports the same exit repeatedly', async () => {
   const { here, there } = await startPair();
   const ref = await spawnOn(here, there, echo);
   const downs = new Downs();
@@ -340,7 +345,7 @@ test('repeated watch requests with the same token create one monitor', async () 
   expect(there.actors.node.incomingMonitors.size).toBe(0);
 });
 
-test('a peer cannot trigger monitors of actors that are not its own', async () => {
+test('a peer cannot trigger the monitor of an actor that runs on another node', async () => {
   const { here, there } = await startPair();
   const own = await spawnOn(here, here, echo);
   const downs = new Downs();
@@ -464,7 +469,7 @@ describe('the recipient of a monitor', () => {
   });
 });
 
-describe('down$', () => {
+describe('the observable `actors.down$(ref)`', () => {
   test('emits once and completes, for each subscriber', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, brittle);
@@ -486,7 +491,7 @@ describe('down$', () => {
     expect(seen).toEqual([down, 'complete', down, 'complete']);
   });
 
-  test('ends its monitor with the subscription', async () => {
+  test('stops its monitor when the subscriber unsubscribes', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, brittle);
     const seen: unknown[] = [];
@@ -501,7 +506,7 @@ describe('down$', () => {
     expect(seen).toEqual([]);
   });
 
-  test('fails where a monitor would', async () => {
+  test('emits the error ACTOR_LIMIT when `maxMonitors` is exceeded', async () => {
     const here = await startEnd('here', { limits: { maxMonitors: 1 } });
     const ref = await spawnOn(here, here, echo);
     const errors: unknown[] = [];
@@ -512,6 +517,6 @@ describe('down$', () => {
   });
 });
 
-test('there is room for 100,000 monitors by default', () => {
+test('`maxMonitors` is 100,000 by default', () => {
   expect(LIMITS.maxMonitors).toBe(100_000);
 });

@@ -108,7 +108,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await b.stop()).toBe(false);
   });
 
-  test('is also terminated by the other actor, whatever the argument order', async () => {
+  test('is terminated by the failure of its linked actor, even if that actor was the second argument of `link`', async () => {
     const { here, a, b } = await linked(alive, brittle);
     const down = downOf(here, a);
     b.send({ type: 'break' });
@@ -146,7 +146,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     });
   });
 
-  test('that is done right after it was linked leaves the other alone', async () => {
+  test('that finishes right after it was linked leaves the linked actor running', async () => {
     const { here, there } = await start();
     const [a, b] = [await spawnOn(here, there, brittle), await spawnOn(here, here, alive)];
     await here.node.cluster.actors.link(b, a);
@@ -204,8 +204,8 @@ test('a failure propagates along a chain of links', async () => {
   });
 });
 
-describe('a link of two actors elsewhere', () => {
-  test('outlives the node that made it', async () => {
+describe('a link between two actors, of which at least one is on another node,', () => {
+  test('keeps working after the node that called `link` has stopped', async () => {
     const { a, b, c } = await startThree();
     const [one, two] = [await spawnOn(c, a, brittle), await spawnOn(c, b, alive)];
     await c.node.cluster.actors.link(one, two);
@@ -254,7 +254,7 @@ describe('a link of two actors elsewhere', () => {
   });
 });
 
-test("the caller's timeout for a link also applies to the request to the peer", async () => {
+test('the `timeoutMs` of `link` also applies to the request that is sent to the peer', async () => {
   const { here, there } = await startPair();
   const [far, near] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
   const ask = vi.spyOn(here.actors.associationTo(there.id, far.uid), 'ask');
@@ -262,7 +262,7 @@ test("the caller's timeout for a link also applies to the request to the peer", 
   expect(ask.mock.calls).toEqual([[0, ['linked', far.number, near], { timeoutMs: 60_000 }]]);
 });
 
-test('a link to an actor of an earlier run does not bind to one of the current run', async () => {
+test('`link` to an actor from before a restart of its node fails with `node_down`, although a new actor has the same number', async () => {
   const { here, there } = await startPair();
   const before = await spawnOn(here, there, alive);
   const own = await spawnOn(here, here, alive);
@@ -280,32 +280,35 @@ test('a link to an actor of an earlier run does not bind to one of the current r
   expect(linksOf(here)).toEqual([[0, 0, 0]]);
 });
 
-describe('a link that cannot be made', () => {
+describe('a link between actors that cannot be created', () => {
   test.each([
     ['the first', { there: 1, here: 100 }],
     ['the second', { there: 100, here: 1 }],
-  ])('because the node of %s has too many monitors leaves nothing behind', async (_, max) => {
-    const there = await startEnd('there', { limits: { maxMonitors: max.there } });
-    const here = await startEnd('here', {
-      seeds: [there.id],
-      limits: { maxMonitors: max.here },
-    });
-    await here.node.journal.waitForUp(there.id, 2_000);
-    const [a, b] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
-    const [first, second] = [await spawnOn(here, there, echo), await spawnOn(here, here, echo)];
-    const { actors } = here.node.cluster;
-    await actors.link(first, second);
-    expect(await failureOf(actors.link(a, b))).toMatchObject({ reason: 'full' });
-    await settled(here, there);
-    expect(linksOf(here, there)).toEqual([
-      [1, 1, 1],
-      [1, 1, 1],
-    ]);
-    await a.stop();
-    expect(await b.ask({ type: 'ask' })).toBe('alive');
-  });
+  ])(
+    'because the node of %s actor has too many monitors leaves no link or monitor behind',
+    async (_, max) => {
+      const there = await startEnd('there', { limits: { maxMonitors: max.there } });
+      const here = await startEnd('here', {
+        seeds: [there.id],
+        limits: { maxMonitors: max.here },
+      });
+      await here.node.journal.waitForUp(there.id, 2_000);
+      const [a, b] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
+      const [first, second] = [await spawnOn(here, there, echo), await spawnOn(here, here, echo)];
+      const { actors } = here.node.cluster;
+      await actors.link(first, second);
+      expect(await failureOf(actors.link(a, b))).toMatchObject({ reason: 'full' });
+      await settled(here, there);
+      expect(linksOf(here, there)).toEqual([
+        [1, 1, 1],
+        [1, 1, 1],
+      ]);
+      await a.stop();
+      expect(await b.ask({ type: 'ask' })).toBe('alive');
+    },
+  );
 
-  test('because one peer has requested too many leaves room for the others', async () => {
+  test('because one peer has reached `maxMonitors` does not prevent links that other peers request', async () => {
     const { a, b, c } = await startThree({ limits: { maxMonitors: 2 } });
     const own = await spawnOn(a, a, alive);
     const ofB = [];
@@ -347,7 +350,7 @@ describe('a link that cannot be made', () => {
     ['the first', (far: Ref, near: Ref) => [near, far] as const],
     ['the second', (far: Ref, near: Ref) => [far, near] as const],
   ])(
-    'because the node of %s cannot monitor the other actor leaves nothing behind',
+    'because the node of %s actor cannot monitor the other actor leaves no link or monitor behind',
     async (_, pair) => {
       const { here, there, far, near } = await startNarrow('another');
       const linked = here.node.cluster.actors.link(...pair(far, near));
@@ -361,7 +364,7 @@ describe('a link that cannot be made', () => {
     },
   );
 
-  test('is rolled back by the nodes themselves', async () => {
+  test('is rolled back by the nodes of the two actors, without a request from the caller', async () => {
     const { here, there, far, near } = await startNarrow('another');
     const own = here.actors.node.loopback;
     expect(await own.ask(0, ['link', near.number, far])).toBe('full');
@@ -376,7 +379,7 @@ describe('a link that cannot be made', () => {
     ]);
   });
 
-  test('on one side is removed on the other', async () => {
+  test('on one of the two nodes is also removed on the other node', async () => {
     const { here, there, far, near } = await startNarrow('far');
     // The node mistakes the existing monitor for the monitor of the link.
     await here.node.cluster.actors.link(far, near);
@@ -389,7 +392,7 @@ describe('a link that cannot be made', () => {
     for (const ref of [far, near]) expect(await ref.ask({ type: 'ask' })).toBe('alive');
   });
 
-  test('before the signal is aborted is not made later either', async () => {
+  test('because its signal is aborted fails with `cancelled`, and does not appear later', async () => {
     const { here, there } = await startPair();
     const [a, b] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
     const { actors } = here.node.cluster;
@@ -431,7 +434,7 @@ describe('a link that cannot be made', () => {
     ['first', (far: Ref, near: Ref) => [far, near] as const],
     ['second', (far: Ref, near: Ref) => [near, far] as const],
   ])(
-    'in time is not made later either, though the queue is full for the node of the %s',
+    'within `timeoutMs` does not appear later, even if a full queue delays the rollback on the node of the %s actor',
     async (_, pair) => {
       const { here, there } = await startPair();
       const [far, near] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
@@ -444,7 +447,8 @@ describe('a link that cannot be made', () => {
       const full = vi.spyOn(association.outbox, 'open').mockReturnValue(null);
       expect(await failure).toMatchObject({ reason: 'timeout' });
       await expect.poll(() => association.pending.size === 0).toBe(true);
-      // The end of the earlier link could be taken for the end of this link.
+      // A new link is refused, because the queued rollback of the earlier link could remove it by
+      // mistake.
       const again = here.node.cluster.actors.link(...pair(far, near));
       expect(await failureOf(again)).toMatchObject({ reason: 'overloaded' });
       await settled(here, here);
@@ -460,7 +464,7 @@ describe('a link that cannot be made', () => {
     },
   );
 
-  test('since the other node has gone meanwhile leaves the actor here alone', async () => {
+  test('because the other node stops during the call leaves the local actor running', async () => {
     const { here, there } = await startPair();
     const [far, near] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
     const { held } = hold(here, there);
@@ -498,17 +502,20 @@ test.each([
   ['linked', [1, 'somebody']],
   ['unlink', [{}, 7]],
   ['unlinked', [1]],
-])('%s with fields such as %j fails, and does no harm', async (verb, fields) => {
-  const { here, there } = await startPair();
-  const ref = await spawnOn(here, there, echo);
-  const association = here.actors.associationTo(there.id, ref.uid);
-  expect(await failureOf(association.ask(0, [verb, ...fields]))).toMatchObject({
-    reason: 'failed',
-  });
-  expect(await ref.ask('x')).toBe('x');
-});
+])(
+  'a `%s` request from a peer with the invalid fields %j fails, and actors keep answering',
+  async (verb, fields) => {
+    const { here, there } = await startPair();
+    const ref = await spawnOn(here, there, echo);
+    const association = here.actors.associationTo(there.id, ref.uid);
+    expect(await failureOf(association.ask(0, [verb, ...fields]))).toMatchObject({
+      reason: 'failed',
+    });
+    expect(await ref.ask('x')).toBe('x');
+  },
+);
 
-test('the service of a node cannot be linked, and keeps running', async () => {
+test('a request to link the internal service actor of a node (number 0) fails, and the service keeps running', async () => {
   const { here, there } = await startPair();
   const ref = await spawnOn(here, there, brittle);
   const other = await spawnOn(here, there, echo);

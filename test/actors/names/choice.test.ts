@@ -6,7 +6,7 @@ const member = (number: number) => ({ id: `a@10.0.0.${number % 3}:4369/0a1b2c3d/
 const MEMBERS = Array.from({ length: 10 }, (_, i) => member(i + 1));
 const KEYS = Array.from({ length: 10_000 }, (_, i) => `user-${i}`);
 
-test('a key always maps to the same, fixed member', () => {
+test('`memberFor` maps known keys to fixed group members, so that all releases agree', () => {
   const numbers = ['', 'a', 'b', 'user-1', 'user-2', 'žluťoučký'].map((key) =>
     MEMBERS.findIndex(({ id }) => id === memberFor(key, MEMBERS)?.id),
   );
@@ -14,7 +14,7 @@ test('a key always maps to the same, fixed member', () => {
   expect(numbers).toEqual([3, 9, 7, 8, 3, 2]);
 });
 
-test('keys are spread evenly', () => {
+test('`memberFor` spreads 10,000 keys evenly over ten members', () => {
   const counts = new Map<string, number>();
   for (const key of KEYS) {
     const id = memberFor(key, MEMBERS)?.id ?? 'nobody';

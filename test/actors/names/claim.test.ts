@@ -29,17 +29,17 @@ const arbitraryClaim = fc
   )
   .map((parts) => claim(...parts));
 
-describe('of two claims', () => {
+describe('when two actors claim the same name', () => {
   test.each([
     ['the older', claim(B, V, 9, 1), claim(A, U, 1, 2)],
     ['at the same time the one of the smaller node', claim(A, V, 9, 1), claim(B, U, 1, 1)],
     ['on one node the one of the smaller uid', claim(A, U, 9, 1), claim(A, V, 1, 1)],
     ['in one life the one of the smaller number', claim(A, U, 1, 1), claim(A, U, 2, 1)],
-  ])('%s precedes', (_, first, second) => {
+  ])('the winning claim is: %s', (_, first, second) => {
     expect([precedes(first, second), precedes(second, first)]).toEqual([true, false]);
   });
 
-  test('exactly one precedes, unless they are of the same actor at the same time', () => {
+  test('exactly one claim wins, unless both have the same actor and timestamp', () => {
     fc.assert(
       fc.property(arbitraryClaim, arbitraryClaim, (a, b) => {
         const isSame = a.ref.equals(b.ref) && a.stamp === b.stamp;
@@ -50,7 +50,7 @@ describe('of two claims', () => {
 });
 
 describe('the table of names', () => {
-  test('gives a name to the claim that precedes all others, in whatever order they came', () => {
+  test('gives a name to the claim with the highest precedence, whatever the order of arrival', () => {
     const lists = fc.uniqueArray(arbitraryClaim, {
       minLength: 1,
       size: 'max',
@@ -91,8 +91,8 @@ describe('the table of names', () => {
   });
 });
 
-describe('stamps', () => {
-  test('follow the clock, and still increase when it does not', () => {
+describe('the timestamps of the hybrid logical clock', () => {
+  test('follow the wall clock, and still increase when it stands still or goes back', () => {
     const stamps = new HybridClock();
     expect([stamps.next(1_000.7), stamps.next(1_000.9), stamps.next(500)]).toEqual([
       1_000, 1_001, 1_002,

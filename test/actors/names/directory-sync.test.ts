@@ -64,7 +64,7 @@ function pair(maxMessageBytes = 1_000_000) {
   };
 }
 
-test('the peer converges after any sequence of changes, losses and full queues', () => {
+test("the peer's copy of the name directory converges after any sequence of changes, lost messages and full queues", () => {
   const names = ['a', 'b', 'c'];
   const deeds = fc.array(
     fc.oneof(
@@ -119,7 +119,7 @@ test('an entry that was added and removed while the queue was full is not sent',
   expect(side.told).toEqual(['+stays', '-stays', '+new']);
 });
 
-test('the peer never holds more entries than existed at once, so that it has room for all', () => {
+test('queued directory changes send removals first, so that the peer never exceeds its limit on names', () => {
   const { side, put, remove, flush } = pair();
   for (const name of ['a', 'b']) put(entryOf(name, 1));
   flush();
@@ -134,7 +134,7 @@ test('the peer never holds more entries than existed at once, so that it has roo
   expect(side.told).toEqual(['-a', '+c', '+b']);
 });
 
-test('a long list is split into messages below the limit, and below 16 KiB', () => {
+test('a long list of directory entries is split into messages below both `maxMessageBytes` and 16 KiB', () => {
   for (const [maxMessageBytes, atMost] of [
     [1_000_000, 16_384],
     [2_000, 1_000],

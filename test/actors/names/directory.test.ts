@@ -56,7 +56,7 @@ test('a peer that resends all its names may replace up to `maxNames` of them', (
   directory.stopped();
 });
 
-test('no name is dropped because the part of the list that contains it was lost', () => {
+test('when a peer resends its names, missing names are dropped only if every part of the list has arrived', () => {
   const { directory, association } = setUp({ maxNames: 3 });
   const tell = (name: string, number: number) =>
     directory.sends.entries(
@@ -76,7 +76,7 @@ test('no name is dropped because the part of the list that contains it was lost'
   directory.stopped();
 });
 
-test('a node whose names were refused is asked for all of them once there is room', () => {
+test('a peer whose names exceeded `maxNamesInAll` is asked to resend them once there is room', () => {
   const { time, directory, association, meet, missed } = setUp({ maxNamesInAll: 2 });
   const later = meet('c');
   const tell = (from: Association, names: readonly string[]) =>
@@ -110,7 +110,7 @@ test('a directory that stops while the outbox for a node is full leaves no timer
   expect([directory.names.all().size, clock.pending]).toEqual([0, 0]);
 });
 
-test('a registering node receives the name before the reply, even after a full queue', () => {
+test('a peer that registers a name receives the directory entry before the reply, even if its queue was full earlier', () => {
   const { directory, association, queue } = setUp();
   const register = (name: string, ask: number) =>
     directory.asks.register(

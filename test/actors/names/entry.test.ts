@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isActorName, keyOf, readChange } from '../../../src/actors/names/entry.ts';
 
-test('a change from another node is decoded', () => {
+test("`readChange` decodes a peer's change of a name or group membership, and ignores extra fields", () => {
   expect(readChange(['name', true, 'x', 7, 1_000])).toEqual({
     ...{ entry: { kind: 'name', name: 'x', number: 7, stamp: 1_000 }, isPresent: true },
   });
@@ -24,17 +24,17 @@ test.each([
   ['a negative number', ['member', true, 'x', -7, 0]],
   ['no stamp', ['name', true, 'x', 7]],
   ['a stamp beyond all', ['name', true, 'x', 7, Number.POSITIVE_INFINITY]],
-])('%s is not decoded as a change', (_, wire) => {
+])('`readChange` returns null for a malformed directory change (%s)', (_, wire) => {
   expect(readChange(wire)).toBeNull();
 });
 
-test('a name has 1 to 255 bytes of UTF-8', () => {
+test('an actor name is valid only if it has 1 to 255 bytes of well-formed UTF-8', () => {
   const names = ['', 'x', 'x'.repeat(255), 'x'.repeat(256), 'ž'.repeat(127), 'ž'.repeat(128)];
   expect(names.map(isActorName)).toEqual([false, true, true, false, true, false]);
   expect([undefined, 5, '\ud800'].map(isActorName)).toEqual([false, false, false]);
 });
 
-test('a node has one entry per name; an actor has one entry per group', () => {
+test('the key of a directory entry includes the actor for a group membership, but not for a name', () => {
   const entry = { kind: 'name', name: 'x', number: 1, stamp: 1 } as const;
   expect(keyOf(entry)).toBe(keyOf({ ...entry, number: 2, stamp: 2 }));
   expect(keyOf(entry)).not.toBe(keyOf({ ...entry, kind: 'local' }));

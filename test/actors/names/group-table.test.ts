@@ -36,7 +36,7 @@ test('a group without members is removed', () => {
   expect([table.size, table.members('g')]).toEqual([0, []]);
 });
 
-test('the list of members is the same object until it changes, and is frozen', () => {
+test('the member list of a group is frozen, and is the same object until the members change', () => {
   const table = tableOf(0);
   const before = table.members('g');
   expect(table.members('g')).toBe(before);

@@ -44,29 +44,32 @@ function listOf(state: unknown): readonly unknown[] {
   return Array.isArray(list) ? list : [];
 }
 
-test.each(PLACES)('%s, children in a state are references that work', async (_, start) => {
-  const { here, there } = await start();
-  const ref = await spawnOn(here, there, todos);
-  const seen: unknown[] = [];
-  const subscription = ref.snapshots$.subscribe((state) => seen.push(listOf(state).length));
-  onTestFinished(() => subscription.unsubscribe());
-  await expect.poll(() => seen).toEqual([0]);
-  for (const text of ['buy milk', 'drink milk']) {
-    ref.send({ type: 'add', text });
-    await expect.poll(() => seen.length).toBe(text === 'buy milk' ? 2 : 3);
-  }
-  expect(seen).toEqual([0, 1, 2]);
-  const [first, second] = listOf(await ref.snapshot());
-  if (!(first instanceof Ref && second instanceof Ref)) throw new Error('no references');
-  expect(await second.ask({ type: 'read' })).toBe('drink milk');
-  first.send({ type: 'done' });
-  await expect(first.ask({ type: 'read' })).rejects.toMatchObject({ reason: 'no_actor' });
-  // The ended child is still in the context.
-  expect(listOf(await ref.snapshot())).toEqual([first, second]);
-});
+test.each(PLACES)(
+  'child actors in the snapshot of an actor %s arrive as references that can be asked',
+  async (_, start) => {
+    const { here, there } = await start();
+    const ref = await spawnOn(here, there, todos);
+    const seen: unknown[] = [];
+    const subscription = ref.snapshots$.subscribe((state) => seen.push(listOf(state).length));
+    onTestFinished(() => subscription.unsubscribe());
+    await expect.poll(() => seen).toEqual([0]);
+    for (const text of ['buy milk', 'drink milk']) {
+      ref.send({ type: 'add', text });
+      await expect.poll(() => seen.length).toBe(text === 'buy milk' ? 2 : 3);
+    }
+    expect(seen).toEqual([0, 1, 2]);
+    const [first, second] = listOf(await ref.snapshot());
+    if (!(first instanceof Ref && second instanceof Ref)) throw new Error('no references');
+    expect(await second.ask({ type: 'read' })).toBe('drink milk');
+    first.send({ type: 'done' });
+    await expect(first.ask({ type: 'read' })).rejects.toMatchObject({ reason: 'no_actor' });
+    // The ended child is still in the context.
+    expect(listOf(await ref.snapshot())).toEqual([first, second]);
+  },
+);
 
 test.each(PLACES)(
-  '%s, a state arrives though the node has reached `maxActors`',
+  'the snapshot of an actor %s still arrives at `maxActors`, but the references to its children report `no_actor`',
   async (_, start) => {
     const { here, there } = await start({ limits: { maxActors: 1 } });
     const ref = await spawnOn(here, there, todos);

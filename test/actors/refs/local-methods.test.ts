@@ -29,7 +29,7 @@ const start = async () => {
   return spawnOn(here, there, job);
 };
 
-describe('a reference', () => {
+describe('a reference to a remote actor', () => {
   test.each<readonly [string, (ref: AnyActorRef) => unknown, RegExp]>([
     ['waitFor', (ref) => waitFor(ref, () => true), /firstValueFrom/],
     ['toPromise', (ref) => toPromise(ref), /lastValueFrom/],
@@ -40,16 +40,19 @@ describe('a reference', () => {
     ['on', (ref) => ref.on('moved', () => {}), /send/],
     ['getSnapshot', (ref) => ref.getSnapshot(), /ref\.snapshot\(\)/],
     ['getPersistedSnapshot', (ref) => ref.getPersistedSnapshot(), /ref\.snapshot\(\)/],
-  ])('refuses %s at once, and says what to use', async (_, call, advice) => {
-    const ref = await start();
-    const error = await Promise.resolve()
-      .then(() => call(ref))
-      .catch((thrown: unknown) => thrown);
-    expect(error).toBeInstanceOf(RemoteStateError);
-    expect(error).toMatchObject({ code: 'REMOTE_STATE', message: expect.stringMatching(advice) });
-  });
+  ])(
+    'fails with RemoteStateError when used with %s, and the message names the alternative',
+    async (_, call, advice) => {
+      const ref = await start();
+      const error = await Promise.resolve()
+        .then(() => call(ref))
+        .catch((thrown: unknown) => thrown);
+      expect(error).toBeInstanceOf(RemoteStateError);
+      expect(error).toMatchObject({ code: 'REMOTE_STATE', message: expect.stringMatching(advice) });
+    },
+  );
 
-  test('supports the alternatives that the errors suggest', async () => {
+  test('supports `firstValueFrom` and `lastValueFrom` on `snapshots$`, in place of `waitFor` and `toPromise`', async () => {
     const ref = await start();
     const gone = firstValueFrom(ref.snapshots$.pipe(filter((state) => isIn(state, 'gone'))));
     ref.send({ type: 'go' });
@@ -59,7 +62,7 @@ describe('a reference', () => {
     expect(await last).toMatchObject({ status: 'done', output: 7 });
   });
 
-  test('in a context stays a target of sendTo, also with a delay, and in a persisted snapshot', async () => {
+  test('in the context of a machine works with `sendTo`, also with a delay, and does not break `getPersistedSnapshot`', async () => {
     const ref = await start();
     const machine = createMachine({
       types: { context: {} as { readonly to: Ref } },

@@ -91,7 +91,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await ref.ask({ type: 'read' })).toBe(5_055);
   });
 
-  test('that is a transition function answers by replyTo', async () => {
+  test('that is made by `fromTransition` answers an ask through `event.replyTo`', async () => {
     const { here, there } = await start();
     const last = fromTransition((state: unknown, event: CounterEvent) => {
       if (event.type === 'read') event.replyTo.send(state);
@@ -102,7 +102,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await ref.ask({ type: 'read' })).toBe('add');
   });
 
-  test('that is a function answers with what it returns, now or later', async () => {
+  test('that is a function answers with its return value, or with the value of the promise that it returns', async () => {
     const { here, there } = await start();
     const now = await spawnOn(here, there, echo);
     const later = await spawnOn(here, there, async (message: unknown) => [message]);
@@ -155,7 +155,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(calls).toBe(2);
   });
 
-  test('answers through a reference that was itself a message', async () => {
+  test('can be asked through a reference that was passed in a message', async () => {
     const { here, there } = await start();
     const target = await spawnOn(here, there, counter, 7);
     const reader = await spawnOn(here, here, async ({ ref }: { readonly ref: Ref }) =>
@@ -239,7 +239,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(before).toMatchObject({ reason: 'cancelled', delivered: 'no' });
   });
 
-  test('has every answer after the first ignored', async () => {
+  test('that answers an ask several times has only its first answer delivered', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
       replyTo?.send('first');
@@ -294,7 +294,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await ref.ask('fine')).toBe('fine');
   });
 
-  test('accepts a string that is cut inside an emoji, anywhere in the message', async () => {
+  test('accepts strings with an unpaired surrogate, as values and as keys of a message', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     const half = 'so happy 😀'.slice(0, -1);
@@ -318,7 +318,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     const { here, there } = await start({ limits: { maxMessageBytes: 300_000 } });
     const ref = await spawnOn(here, there, echo);
     const large = new Uint8Array(299_000).fill(7);
-    // Comparing the elements takes a second.
+    // `Buffer.compare` is used because a comparison of each element would take a second.
     const answer = await ref.ask(large);
     expect(answer instanceof Uint8Array && Buffer.compare(answer, large)).toBe(0);
     expect(await failure(ref.ask(new Uint8Array(300_001)))).toMatchObject({
@@ -349,7 +349,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await other.ask('x')).toBe('x');
   });
 
-  test('may return anything, and throw anywhere, without harm to its node', async () => {
+  test('does not harm its node with a throwing `then` getter, or with a schema that throws or returns a frozen event', async () => {
     const { here, there } = await start();
     const get = () => raise(new RangeError('no promise'));
     const trap = await spawnOn(here, there, () => Object.defineProperty({}, 'then', { get }));
@@ -384,7 +384,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
       },
       { reason: 'failed' },
     ],
-  ])('that %s leaves no listener on the signal', async (_, behavior, outcome) => {
+  ])('leaves no listener on the abort signal of an ask that %s', async (_, behavior, outcome) => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, behavior);
     const { signal } = new AbortController();
@@ -424,7 +424,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(worked).toEqual(['first', 'last']);
   });
 
-  test('accepts any timeout above zero for an ask, and no other', async () => {
+  test('can be asked with any positive `timeoutMs`, while zero, negative numbers and NaN are refused', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     for (const timeoutMs of [1_000.5, 2 ** 40, Number.POSITIVE_INFINITY]) {
@@ -441,7 +441,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await ref.ask('y')).toBe('y');
   });
 
-  test('leaves nothing behind after many asks', async () => {
+  test('leaves no pending ask on either side after 10,000 asks', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     for (let round = 0; round < 20; round += 1) {
@@ -475,7 +475,7 @@ test('a node refuses asks of a peer beyond `maxPendingAsks`, until earlier ones 
 });
 
 describe('spawn', () => {
-  test('fails for a behavior that is not known there', async () => {
+  test('fails with `unknown_behavior` if the target node has not registered the behavior', async () => {
     const { here, there } = await startPair();
     const error = await failure(here.actors.spawn('nobody', { on: there.id }));
     expect(error).toBeInstanceOf(SpawnError);
@@ -522,7 +522,7 @@ describe('spawn', () => {
     expect(await failure(here.actors.spawn('x', { on }))).toMatchObject({ reason: 'node_down' });
   });
 
-  test('leaves no actor when it takes too long', async () => {
+  test('that times out stops the actor as soon as its `init` finishes', async () => {
     const { here, there } = await startPair();
     let finish = () => {};
     const ends: string[] = [];
@@ -561,14 +561,14 @@ describe('spawn', () => {
     expect(there.actors.node.table.get(kept.number)).toBeDefined();
   });
 
-  test('refuses more actors than the limit', async () => {
+  test('fails with `full` when the node has `maxActors` actors', async () => {
     const { here, there } = await startPair({ limits: { maxActors: 2 } });
     await spawnOn(here, there, echo);
     await spawnOn(here, there, counter);
     expect(await failure(spawnOn(here, there, echo))).toMatchObject({ reason: 'full' });
   });
 
-  test('counts actors that are still starting, even if their spawn has timed out', async () => {
+  test('counts actors that are still starting against `maxActors`, even if their spawn has timed out', async () => {
     const { here, there } = await startPair({ limits: { maxActors: 2 } });
     const starts: (() => void)[] = [];
     const slow = {
@@ -617,8 +617,8 @@ test('an ask that reuses the number of a pending ask is malformed', async () => 
   expect(association?.incomingAsks.open.size).toBe(3);
 });
 
-describe('when the node of an actor is gone', () => {
-  test('pending asks fail at once, and later messages are not delivered', async () => {
+describe('when a node has stopped', () => {
+  test('pending asks to its actors fail with `delivered: maybe`, and later asks with `delivered: no`', async () => {
     const { here, there } = await startPair({ leaveTimeoutMs: 100 });
     const ref = await spawnOn(here, there, silent);
     const asked = failure(ref.ask('x'));
@@ -631,7 +631,7 @@ describe('when the node of an actor is gone', () => {
     ref.send('a dead letter');
   });
 
-  test('the next run of the node is not mistaken for it', async () => {
+  test('and restarts, an old reference does not reach the new actor that has the same number', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     const { port } = there.node;
@@ -653,7 +653,7 @@ describe('when the node of an actor is gone', () => {
     expect(await failure(ref.ask('x'))).toMatchObject({ reason: 'node_down', delivered: 'no' });
   });
 
-  test('the signals of asks from a lost node are aborted', async () => {
+  test('`replyTo.signal` is aborted for the asks that it had sent to other nodes', async () => {
     const { here, there } = await startPair();
     const signals: AbortSignal[] = [];
     const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {

@@ -37,6 +37,6 @@ test.each([
   ['with a fraction', [ID, UID, 1.5]],
   ['with a number that is none', [ID, UID, Number.NaN]],
   ['with a number that cannot be counted to', [ID, UID, 2 ** 60]],
-])('a reference %s is rejected', (_, parts) => {
+])('an encoded actor reference %s is rejected by the decoder', (_, parts) => {
   expect(foreign.fromParts(parts)).toBe(undefined);
 });

@@ -29,7 +29,7 @@ const counter = setup({
   },
 });
 
-/** Counts the milliseconds of its first second. */
+/** A machine that increments `count` every millisecond, up to 1,000. */
 const ticking = setup({
   types: { context: {} as { readonly count: number } },
   actions: { add: assign({ count: ({ context }) => context.count + 1 }) },
@@ -109,7 +109,7 @@ describe.each(PLACES)('the snapshot of an actor %s', (_, start) => {
     expect(await ref.snapshot()).toEqual(open(1));
   });
 
-  test('contains the status of other logic, and its context if it has one', async () => {
+  test('contains the status, and the context if there is one, for XState logic that is not a machine', async () => {
     const { here, there } = await start();
     const last = await spawnOn(
       here,
@@ -140,7 +140,7 @@ describe.each(PLACES)('the snapshot of an actor %s', (_, start) => {
     expect(await (await spawnOn(here, there, () => 1)).snapshot()).toBeUndefined();
   });
 
-  test('fails with the path of what cannot be sent', async () => {
+  test('fails with `not_serializable` and the path of the field, if the context contains a function', async () => {
     const { here, there } = await start();
     const parent = setup({}).createMachine({ context: { format: () => '' } });
     const ref = await spawnOn(here, there, parent);
@@ -154,7 +154,7 @@ describe.each(PLACES)('the snapshot of an actor %s', (_, start) => {
     expect(heard).toEqual([]);
   });
 
-  test('fails when there is no actor, and names it', async () => {
+  test('fails with `no_actor` and names the actor, if it has stopped', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     await ref.stop();
@@ -165,7 +165,7 @@ describe.each(PLACES)('the snapshot of an actor %s', (_, start) => {
     expect(await new Listener(ref.snapshots$).end).toMatchObject(missing);
   });
 
-  test('can be cancelled', async () => {
+  test('fails with `cancelled` if the signal is aborted', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     const signal = AbortSignal.abort(new Error('enough'));
@@ -175,7 +175,7 @@ describe.each(PLACES)('the snapshot of an actor %s', (_, start) => {
   });
 });
 
-describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
+describe.each(PLACES)('the values of `snapshots$` for an actor %s', (_, start) => {
   test('begin with the current state, and follow its changes', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
@@ -209,7 +209,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
     expect(listener.heard).toEqual([open(0), open(1)]);
   });
 
-  test('follow a server', async () => {
+  test('follow the state of a server actor, and skip calls that do not change it', async () => {
     const { here, there } = await start();
     const server = {
       init: () => 0,
@@ -300,7 +300,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
     expect(await listener.end).toBeNull();
   });
 
-  test('go on when the actor is restarted', async () => {
+  test('continue after the restart policy has restarted the actor', async () => {
     const { here, there } = await start();
     const restart = { when: 'onError', minDelayMs: 1, maxDelayMs: 1 } as const;
     there.actors.behaviors.register('lasting', counter, { restart });
@@ -317,7 +317,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
     expect(listener.heard.at(-1)).toMatchObject({ status: 'done', output: 1 });
   });
 
-  test('complete when this node stops, and fail from then on', async () => {
+  test("complete when the subscriber's node stops, and later subscriptions fail with `node_down`", async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     const listener = new Listener(ref.snapshots$);
@@ -353,7 +353,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
     expect(reads).toBe(before);
   });
 
-  test('are limited in number', async () => {
+  test('go to at most `maxObservers` subscribers, and one more fails with `busy`', async () => {
     const { here, there } = await start({ limits: { maxObservers: 1 } });
     const ref = await spawnOn(here, there, counter);
     const listener = new Listener(ref.snapshots$);
@@ -364,8 +364,8 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
   });
 });
 
-describe('the snapshots of an actor on another node', () => {
-  test('fail when that node goes', async () => {
+describe('the values of `snapshots$` for an actor on another node', () => {
+  test('end with the error `node_down` when that node stops', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, counter);
     const listener = new Listener(ref.snapshots$);
@@ -375,7 +375,7 @@ describe('the snapshots of an actor on another node', () => {
     expect(await failure(ref.snapshot())).toMatchObject({ reason: 'node_down' });
   });
 
-  test('are not made for a node that is gone', async () => {
+  test("are no longer published once the subscriber's node has stopped, which frees its slot in `maxObservers`", async () => {
     const { here, there } = await startPair({ limits: { maxObservers: 1 } });
     const ref = await spawnOn(here, there, counter);
     await new Listener(ref.snapshots$).until(open(0));
@@ -403,7 +403,7 @@ describe('the snapshots of an actor on another node', () => {
     const ref = await spawned;
     const { heard, end } = new Listener(ref.snapshots$);
     await world.advance(950);
-    // A round trip for each: 100 ms.
+    // Each state takes one round trip of 100 ms.
     expect(heard.length).toBeGreaterThanOrEqual(8);
     expect(heard.length).toBeLessThanOrEqual(9);
     await world.advance(300);
@@ -414,7 +414,7 @@ describe('the snapshots of an actor on another node', () => {
     expect(await end).toBeNull();
   });
 
-  test('stop on that node even if the queue to it was full at the unsubscribe', async () => {
+  test('stop being published after `unsubscribe`, even if the queue to that node was full at that moment', async () => {
     const limits = { maxObservers: 1, maxDataQueueBytes: 100_000 };
     const { here, there } = await startPair({ limits });
     const ref = await spawnOn(here, there, counter);
@@ -433,7 +433,7 @@ describe('the snapshots of an actor on another node', () => {
     }
   });
 
-  test('soon stop for a node that has not subscribed', async () => {
+  test('soon stop being published for a subscription that the receiving node does not recognize', async () => {
     const { here, there } = await startPair({ limits: { maxObservers: 1 } });
     const ref = await spawnOn(here, there, counter);
     const association = here.actors.associationTo(there.id, ref.uid);

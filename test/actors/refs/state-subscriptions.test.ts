@@ -8,7 +8,7 @@ test.each([
   ['takes it when it is asked anew', () => Promise.resolve(true)],
   ['knows it already', () => Promise.reject(new AskError('x', 'failed', 'no'))],
 ])(
-  'a subscription continues though the first reply was lost, if the node of the actor %s',
+  'a state subscription that is resent after message loss survives the timeout of its first request, if the node of the actor %s',
   async (_, again) => {
     const { association, clock } = new NarrowPeer();
     const subscriptions = new StateSubscriptions(clock, () => false);
@@ -32,7 +32,7 @@ test.each([
   },
 );
 
-test('states that a peer sends without waiting queue one request for more, not one for each', () => {
+test('while the outbox is full, several states from a peer queue only one acknowledgement (`observe.more`)', () => {
   const peer = new NarrowPeer();
   const { association, clock } = peer;
   const subscriptions = new StateSubscriptions(clock, () => false);

@@ -1,4 +1,4 @@
-/** Asks for events that a machine drops. */
+/** Tests what happens to an ask when the machine has no transition for its event. */
 import { expect, test } from 'vitest';
 import { createActor, createMachine, fromTransition, sendTo } from 'xstate';
 import { readFailure, writeFailure } from '../../../src/actors/association/message-writing.ts';
@@ -49,65 +49,74 @@ function parent() {
   });
 }
 
-test.each(PLACES)('%s, an ask without a transition fails at once', async (_, start) => {
-  const { here, there } = await start();
-  const ref = await spawnOn(here, there, parent());
-  const reasons = { unknown: '', guarded: ', since a guard refuses it', elsewhere: '' };
-  for (const [type, why] of Object.entries(reasons)) {
-    await expect(ref.ask({ type }, { timeoutMs: 100_000 })).rejects.toMatchObject({
-      ...{ reason: 'no_transition', delivered: 'no', retryable: true },
-      cause: { message: `the machine has no transition for "${type}" in its state "idle"${why}` },
+test.each(PLACES)(
+  'an ask to a machine %s fails immediately with `no_transition` if the current state does not handle the event',
+  async (_, start) => {
+    const { here, there } = await start();
+    const ref = await spawnOn(here, there, parent());
+    const reasons = { unknown: '', guarded: ', since a guard refuses it', elsewhere: '' };
+    for (const [type, why] of Object.entries(reasons)) {
+      await expect(ref.ask({ type }, { timeoutMs: 100_000 })).rejects.toMatchObject({
+        ...{ reason: 'no_transition', delivered: 'no', retryable: true },
+        cause: { message: `the machine has no transition for "${type}" in its state "idle"${why}` },
+      });
+    }
+  },
+);
+
+test.each(PLACES)(
+  'an ask to a machine %s fails immediately with `no_transition` if the state has a forbidden transition for the event',
+  async (_, start) => {
+    const { here, there } = await start();
+    const { keep } = keeper();
+    const machine = createMachine({
+      types: { events: {} as Answerable },
+      initial: 'locked',
+      states: { locked: { on: { read: undefined, write: {} } } },
+      on: { read: { actions: keep }, write: { actions: keep } },
     });
-  }
-});
+    const ref = await spawnOn(here, there, machine);
+    for (const type of ['read', 'write']) {
+      await expect(ref.ask({ type })).rejects.toMatchObject({
+        ...{ reason: 'no_transition', delivered: 'no' },
+        cause: { message: `the machine ignores "${type}" in its state "locked"` },
+      });
+    }
+  },
+);
 
-test.each(PLACES)('%s, an ask that a state forbids fails at once', async (_, start) => {
-  const { here, there } = await start();
-  const { keep } = keeper();
-  const machine = createMachine({
-    types: { events: {} as Answerable },
-    initial: 'locked',
-    states: { locked: { on: { read: undefined, write: {} } } },
-    on: { read: { actions: keep }, write: { actions: keep } },
-  });
-  const ref = await spawnOn(here, there, machine);
-  for (const type of ['read', 'write']) {
-    await expect(ref.ask({ type })).rejects.toMatchObject({
-      ...{ reason: 'no_transition', delivered: 'no' },
-      cause: { message: `the machine ignores "${type}" in its state "locked"` },
+test.each(PLACES)(
+  'an ask to an actor %s stays pending if the actor stores or forwards its `replyTo`, and can be answered later',
+  async (_, start) => {
+    const { here, there } = await start();
+    const ref = await spawnOn(here, there, parent());
+    const asked = ['kept', 'passed'].map((type) => ref.ask({ type }));
+    ref.send({ type: 'tell' });
+    expect(await Promise.all(asked)).toEqual(['late', 'late']);
+    const { keep, tell } = keeper();
+    const logic = fromTransition((state: null, event: Answerable) => {
+      if (event.type === 'tell') tell();
+      else keep({ event });
+      return state;
+    }, null);
+    const reducer = await spawnOn(here, there, logic);
+    const kept = reducer.ask({ type: 'anything' });
+    reducer.send({ type: 'tell' });
+    expect(await kept).toBe('late');
+    const always = keeper();
+    const eager = createMachine({
+      types: { events: {} as Answerable },
+      always: { guard: ({ event }) => event.type === 'any', actions: always.keep },
+      on: { tell: { actions: always.tell } },
     });
-  }
-});
+    const eventless = await spawnOn(here, there, eager);
+    const seen = eventless.ask({ type: 'any' });
+    eventless.send({ type: 'tell' });
+    expect(await seen).toBe('late');
+  },
+);
 
-test.each(PLACES)('%s, an ask that is kept or forwarded stays pending', async (_, start) => {
-  const { here, there } = await start();
-  const ref = await spawnOn(here, there, parent());
-  const asked = ['kept', 'passed'].map((type) => ref.ask({ type }));
-  ref.send({ type: 'tell' });
-  expect(await Promise.all(asked)).toEqual(['late', 'late']);
-  const { keep, tell } = keeper();
-  const logic = fromTransition((state: null, event: Answerable) => {
-    if (event.type === 'tell') tell();
-    else keep({ event });
-    return state;
-  }, null);
-  const reducer = await spawnOn(here, there, logic);
-  const kept = reducer.ask({ type: 'anything' });
-  reducer.send({ type: 'tell' });
-  expect(await kept).toBe('late');
-  const always = keeper();
-  const eager = createMachine({
-    types: { events: {} as Answerable },
-    always: { guard: ({ event }) => event.type === 'any', actions: always.keep },
-    on: { tell: { actions: always.tell } },
-  });
-  const eventless = await spawnOn(here, there, eager);
-  const seen = eventless.ask({ type: 'any' });
-  eventless.send({ type: 'tell' });
-  expect(await seen).toBe('late');
-});
-
-test('an exposed machine that has not started keeps the ask', async () => {
+test('an ask to an exposed machine that has not started yet is answered after the start', async () => {
   const here = await startEnd('here');
   const machine = createMachine({
     types: { events: {} as Answerable },
@@ -126,7 +135,7 @@ test('an exposed machine that has not started keeps the ask', async () => {
   expect(await asked).toBe('read');
 });
 
-test('an older node reads the reason as busy', () => {
+test('the failure `no_transition` is encoded so that a node of an older release reads it as `busy`', () => {
   const error = new TypeError('no transition');
   const wire = writeFailure('no_transition', 'no', error);
   expect(wire.slice(0, 3)).toEqual(['busy', 'no', error]);

@@ -56,7 +56,7 @@ describe('the options of a behavior', () => {
       { schema: { '~standard': { version: 2, validate: () => ({ value: 1 }) } } },
       'schema must implement Standard Schema v1 (https://standardschema.dev)',
     ],
-  ])('%j are refused', (options, reason) => {
+  ])('are refused with InvalidBehaviorError if they are %j', (options, reason) => {
     const error = refusal(options);
     expect(error).toBeInstanceOf(InvalidBehaviorError);
     expect(error).toMatchObject({ code: 'INVALID_BEHAVIOR', behavior: 'counter', reason });
@@ -68,10 +68,13 @@ test.each([
   [null, 'null'],
   ['counter', '"counter"'],
   [{ init: () => 0, handleCall: () => [0, 0] }, 'a value of type object'],
-])('a behavior must be logic, a function or a server: not %j', (behavior, text) => {
-  const error = refusal({}, behavior);
-  expect(error).toBeInstanceOf(InvalidBehaviorError);
-  const rule =
-    'a behavior is XState logic, a function, or a server with init, handleCall and handleCast';
-  expect(error).toMatchObject({ behavior: 'counter', reason: `${rule}; this is ${text}` });
-});
+])(
+  'registering %j as a behavior fails, because it is not XState logic, a function or a server',
+  (behavior, text) => {
+    const error = refusal({}, behavior);
+    expect(error).toBeInstanceOf(InvalidBehaviorError);
+    const rule =
+      'a behavior is XState logic, a function, or a server with init, handleCall and handleCast';
+    expect(error).toMatchObject({ behavior: 'counter', reason: `${rule}; this is ${text}` });
+  },
+);

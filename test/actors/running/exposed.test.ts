@@ -58,37 +58,40 @@ function startFamily() {
   return { parent, child };
 }
 
-describe.each(PLACES)('an exposed actor, seen by an actor %s', (_, start) => {
-  test('takes events, and answers', async () => {
-    const { here, there } = await start();
-    const actor = startTally();
-    const ref = here.node.cluster.actors.expose(actor);
-    const other = await spawnOn(here, there, async ({ to }: { readonly to: Ref }) => {
-      to.send({ type: 'add', by: 2 });
-      to.send({ type: 'add', by: 3 });
-      return to.ask({ type: 'read' });
+describe.each(PLACES)(
+  'an XState actor that is published with `expose`, and used by an actor %s,',
+  (_, start) => {
+    test('receives events and answers asks', async () => {
+      const { here, there } = await start();
+      const actor = startTally();
+      const ref = here.node.cluster.actors.expose(actor);
+      const other = await spawnOn(here, there, async ({ to }: { readonly to: Ref }) => {
+        to.send({ type: 'add', by: 2 });
+        to.send({ type: 'add', by: 3 });
+        return to.ask({ type: 'read' });
+      });
+      expect(await other.ask({ to: ref })).toBe(5);
+      expect(actor.getSnapshot().context.sum).toBe(5);
     });
-    expect(await other.ask({ to: ref })).toBe(5);
-    expect(actor.getSnapshot().context.sum).toBe(5);
-  });
 
-  test('may be a child', async () => {
-    const { here, there } = await start();
-    const { parent, child } = startFamily();
-    const ref = here.node.cluster.actors.expose(child);
-    const other = await spawnOn(here, there, async ({ to }: { readonly to: Ref }) =>
-      to.ask({ type: 'read' }),
-    );
-    expect(await other.ask({ to: ref })).toBe(0);
-    const down = downOf(here, ref);
-    await settled(here, here);
-    parent.send({ type: 'off' });
-    expect((await down).reason).toBe('stopped');
-  });
-});
+    test('may be the invoked child of a machine, and is reported as `stopped` when its parent stops it', async () => {
+      const { here, there } = await start();
+      const { parent, child } = startFamily();
+      const ref = here.node.cluster.actors.expose(child);
+      const other = await spawnOn(here, there, async ({ to }: { readonly to: Ref }) =>
+        to.ask({ type: 'read' }),
+      );
+      expect(await other.ask({ to: ref })).toBe(0);
+      const down = downOf(here, ref);
+      await settled(here, here);
+      parent.send({ type: 'off' });
+      expect((await down).reason).toBe('stopped');
+    });
+  },
+);
 
-describe('the end of an exposed actor', () => {
-  test('is reported to its monitors', async () => {
+describe('when an XState actor that is published with `expose` ends', () => {
+  test('its monitors receive the reason', async () => {
     const { here, there } = await startPair();
     const { actors } = here.node.cluster;
     const done = startTally();
@@ -111,7 +114,7 @@ describe('the end of an exposed actor', () => {
     expect(here.actors.node.incomingMonitors.size).toBe(0);
   });
 
-  test('by an error that nobody listens to is still reported by XState', async () => {
+  test('with an error that has no error listener, XState still throws it as an uncaught exception', async () => {
     const here = await startEnd('here');
     const { actors } = here.node.cluster;
     const heard = createActor(brittle);
@@ -124,7 +127,7 @@ describe('the end of an exposed actor', () => {
     expect(await reported).toMatchObject([{ message: 'unheard' }]);
   });
 
-  test('by an error that nobody but this cluster listens to is reported, too', async () => {
+  test('with an error that only `snapshots$` subscribers listen to, XState still throws it as an uncaught exception', async () => {
     const here = await startEnd('here');
     const { actors } = here.node.cluster;
     const heard = createActor(brittle).start();
@@ -146,7 +149,7 @@ describe('the end of an exposed actor', () => {
     ]);
   });
 
-  test('by an error is reported even while its states are being observed', async () => {
+  test('with an error while the node observes its state, XState still throws it as an uncaught exception', async () => {
     const actor = createActor(brittle).start();
     const owner = { ended: () => {}, deadLetter: () => {}, threw: () => {} };
     new ExposedActor(actor, owner).observe(() => {});
@@ -155,7 +158,7 @@ describe('the end of an exposed actor', () => {
     expect(await reported).toMatchObject([{ message: 'unheard' }]);
   });
 
-  test('fails the asks that it has not answered', async () => {
+  test('its unanswered asks fail with `stopped`', async () => {
     const { here, there } = await startPair();
     const mute = createActor(
       setup({}).createMachine({ on: { ask: { actions: () => {} } } }),
@@ -170,7 +173,7 @@ describe('the end of an exposed actor', () => {
     expect(await asked).toBe('stopped');
   });
 
-  test('that was never started reaches its monitors', { tags: 'slow' }, async () => {
+  test('without ever having started, its monitors report `stopped`', { tags: 'slow' }, async () => {
     const { here, there } = await startPair();
     const [first, second] = [createActor(tally), createActor(tally)];
     const refs = [first, second].map((actor) => here.actors.expose(actor));
@@ -182,7 +185,7 @@ describe('the end of an exposed actor', () => {
     expect(await downs[1]).toMatchObject({ reason: 'stopped' });
   });
 
-  test('before `expose` gives a reference that reports `no_actor`', async () => {
+  test('before `expose` is called, a monitor on its reference reports `no_actor`', async () => {
     const here = await startEnd('here');
     const actor = startTally();
     actor.stop();
@@ -219,7 +222,7 @@ describe('expose', () => {
     expect(here.node.cluster.getLocalNodeInfo().processCount).toBe(0);
   });
 
-  test('does not take the slots of actors that are still starting', async () => {
+  test('throws ActorLimitError when actors that are still starting have used up `maxActors`', async () => {
     const here = await startEnd('here', { limits: { maxActors: 1 } });
     const { actors } = here.node.cluster;
     let begin = () => {};
@@ -260,7 +263,7 @@ describe('expose', () => {
 });
 
 describe('stopping', () => {
-  test('an exposed root by its reference stops it', async () => {
+  test('an exposed root actor with `ref.stop()` stops the XState actor', async () => {
     const { here, there } = await startPair();
     const actor = startTally();
     const ref = here.node.cluster.actors.expose(actor);
@@ -281,7 +284,7 @@ describe('stopping', () => {
     expect(await ref.ask({ type: 'read' })).toBe(0);
   });
 
-  test('by a link stops a root, as failed', async () => {
+  test('an exposed root actor through the failure of a linked actor is reported as LINKED_ACTOR_DOWN', async () => {
     const { here, there } = await startPair();
     const actor = startTally();
     const { actors } = here.node.cluster;
@@ -307,7 +310,7 @@ describe('stopping', () => {
 });
 
 describe('conceal', () => {
-  test('revokes the reference, while the actor keeps running', async () => {
+  test('revokes the reference of an exposed actor, while the actor keeps running', async () => {
     const { here, there } = await startPair();
     const actor = startTally();
     const { actors } = here.node.cluster;
@@ -346,7 +349,7 @@ test('concealing an observed actor removes all subscriptions to it', async () =>
   }
 });
 
-test('an actor in a message is refused, and the reason names expose; after that it arrives', async () => {
+test('a message that contains an XState actor is refused with advice to use `expose`, and is accepted while the actor is exposed', async () => {
   const { here, there } = await startPair();
   const actor = startTally();
   const other = await spawnOn(here, there, ({ to }: { readonly to: Ref }) =>

@@ -15,13 +15,16 @@ const POLICY: RestartPolicy = {
   maxDelayMs: 500,
 };
 
-/** The last time is the time of the end. */
+/**
+ * Applies the policy to an actor that fails at the last of `times`. The other times are its earlier
+ * restarts.
+ */
 function judged(policy: Partial<RestartPolicy>, times: readonly number[], random01 = 0) {
   const past = times.slice(0, -1);
   return judgeEnd({ ...POLICY, ...policy }, past, 'error', times.at(-1) ?? 0, random01);
 }
 
-describe('an actor that ended', () => {
+describe('a supervised actor that has ended', () => {
   test.each([
     ['never', 'error', 'end'],
     ['never', 'normal', 'end'],
@@ -31,9 +34,12 @@ describe('an actor that ended', () => {
     ['always', 'error', 'restart'],
     ['always', 'normal', 'restart'],
     ['always', 'stopped', 'end'],
-  ] as const)('with the policy %s for the reason %s: %s', (when, reason, does) => {
-    expect(judgeEnd({ ...POLICY, when }, [], reason, 0, 0).does).toBe(does);
-  });
+  ] as const)(
+    'under the restart policy `%s`, with the exit reason `%s`, gets the decision `%s`',
+    (when, reason, does) => {
+      expect(judgeEnd({ ...POLICY, when }, [], reason, 0, 0).does).toBe(does);
+    },
+  );
 
   test.each([
     [0, 0, 100],
@@ -62,7 +68,7 @@ describe('an actor that ended', () => {
     expect(judged({}, [0, 4_000, 8_000, 9_999])).toEqual({ does: 'give_up' });
   });
 
-  test('has only its restarts within `withinMs` counted', () => {
+  test('has only the restarts of the last `withinMs` counted toward its limit and its backoff', () => {
     expect(judged({}, [0, 4_000, 8_000, 10_000])).toEqual({
       does: 'restart',
       delayMs: 100,
@@ -76,7 +82,7 @@ describe('an actor that ended', () => {
   });
 });
 
-describe('a policy', () => {
+describe('a restart policy', () => {
   test('is valid with the defaults, and at its limits', () => {
     expect(restartProblem(RESTART_DEFAULTS)).toBeNull();
     expect(RESTART_DEFAULTS).toEqual({
@@ -103,7 +109,7 @@ describe('a policy', () => {
     [{ minDelayMs: Number.NaN }, 'minDelayMs must be an integer from 1 to 3600000'],
     [{ maxDelayMs: 3_600_001 }, 'maxDelayMs must be an integer from 1 to 3600000'],
     [{ minDelayMs: 501 }, 'maxDelayMs must not be below minDelayMs'],
-  ])('%j is refused', (wrong, problem) => {
+  ])('with the out-of-range value %j is refused', (wrong, problem) => {
     expect(restartProblem({ ...POLICY, ...wrong })).toBe(problem);
   });
 });

@@ -5,7 +5,7 @@ import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { NarrowPeer } from '../narrow-peer.ts';
 
 test.each([0, -1, 1.5, Number.NaN, 2 ** 60, '7'])(
-  'a spawn fails if the reply has the actor number %s',
+  'a spawn fails if the peer replies with the invalid actor number %s',
   async (number) => {
     const { association } = new NarrowPeer();
     vi.spyOn(association, 'ask').mockResolvedValue(['started', number]);

@@ -1,4 +1,7 @@
-/** The bounds of the notices about lost publishers. The campaign `topics` covers whole clusters. */
+/**
+ * Tests the limits on the notices with which a node tells its peers that it has lost a publisher of
+ * topic messages. The campaign `topics` covers whole clusters.
+ */
 import { expect, test } from 'vitest';
 import type { Association } from '../../../src/actors/association/association.ts';
 import { LostPublishers } from '../../../src/actors/topics/lost-publishers.ts';
@@ -36,7 +39,7 @@ function nodeWithPeer() {
   return { clock, gaps, outbox, part, receive };
 }
 
-test('a full outbox keeps 256 notices, and one more stands for all older ones', () => {
+test('while the outbox is full, the latest 256 notices of lost publishers are kept, and one generic notice replaces the older ones', () => {
   const { clock, outbox, part } = nodeWithPeer();
   outbox.isFull = true;
   for (let run = 0; run < 1_000; run += 1) part.report(`run ${run}`, 1);
@@ -51,7 +54,7 @@ test('a full outbox keeps 256 notices, and one more stands for all older ones', 
   expect(clock.pending).toBe(0);
 });
 
-test('a notice causes a gap with the id of its sender, unless its messages are covered', () => {
+test("a notice of a lost publisher emits the sender's id on `gaps$`, unless an earlier notice had at least the same message count", () => {
   const { gaps, receive } = nodeWithPeer();
   for (const count of [2, 2, 1]) receive('script', count);
   expect(gaps).toEqual([PEER]);
@@ -66,8 +69,11 @@ test.for([
   ['an overlong uid', 'x'.repeat(65), 1],
   ['a uid that is not a string', 7, 1],
   ['a count that is not a number', 'script', '1'],
-] as const)('a notice about %s causes no gap', ([, uid, count]) => {
-  const { gaps, receive } = nodeWithPeer();
-  receive(uid, count);
-  expect(gaps).toEqual([]);
-});
+] as const)(
+  'a notice of a lost publisher emits nothing on `gaps$` if it names %s',
+  ([, uid, count]) => {
+    const { gaps, receive } = nodeWithPeer();
+    receive(uid, count);
+    expect(gaps).toEqual([]);
+  },
+);

@@ -16,7 +16,7 @@ function refusal(input: unknown): string {
   return 'accepted';
 }
 
-it('fills in every default', () => {
+it('`parseConfig` fills in the default of every omitted option', () => {
   const expected = {
     nodeName: 'app1',
     host: '0.0.0.0',
@@ -62,18 +62,21 @@ it.each([
   [true, { threshold: 8, acceptablePauseMs: 3_000, minStdDevMs: 100 }],
   [false, null],
   [{ threshold: 12 }, { threshold: 12, acceptablePauseMs: 3_000, minStdDevMs: 100 }],
-])('takes %j for phiAccrual', (phiAccrual, expected) => {
-  expect(parseConfig({ nodeName: 'app1', phiAccrual }).phiAccrual).toEqual(expected);
-});
+])(
+  '`parseConfig` expands `phiAccrual: %j` to the settings of the failure detector',
+  (phiAccrual, expected) => {
+    expect(parseConfig({ nodeName: 'app1', phiAccrual }).phiAccrual).toEqual(expected);
+  },
+);
 
 it.each(['yes', 8, { threshold: 0 }, { threshold: 17 }, { treshold: 8 }, { minStdDevMs: -1 }])(
-  'refuses %j for phiAccrual',
+  '`parseConfig` refuses the invalid value `phiAccrual: %j`',
   (phiAccrual) => {
     expect(refusal({ nodeName: 'app1', phiAccrual })).toMatch(/^phiAccrual/);
   },
 );
 
-it('treats undefined as missing, in every option', () => {
+it('`parseConfig` treats an option that is `undefined` as omitted', () => {
   const config: ClusterConfig = {
     nodeName: 'app1',
     host: undefined,
@@ -97,7 +100,7 @@ it('treats undefined as missing, in every option', () => {
   expect(withOption({ limits: { maxNodes: undefined } }).limits).toStrictEqual(LIMITS);
 });
 
-it('keeps what is given', () => {
+it('`parseConfig` returns valid options unchanged', () => {
   const logger = { debug() {}, info() {}, warn() {}, error() {} };
   const inspect = () => {};
   const given = {
@@ -118,12 +121,12 @@ it('keeps what is given', () => {
   expect(parseConfig({ ...given, host: '10.0.0.1' })).toMatchObject({ ...given, host: '10.0.0.1' });
 });
 
-it('accepts equal values for the shortest and the longest delay', () => {
+it('`reconnectBaseDelayMs` may equal `reconnectMaxDelayMs`', () => {
   const delays = { reconnectBaseDelayMs: 50, reconnectMaxDelayMs: 50 };
   expect(withOption(delays)).toMatchObject(delays);
 });
 
-it('changes single limits and leaves the others', () => {
+it('the option `limits` overrides only the limits that it names', () => {
   const limits = { maxNodes: 10, downRetentionMs: 30 * 86_400_000 };
   expect(withOption({ limits }).limits).toStrictEqual({ ...LIMITS, ...limits });
 });
@@ -133,11 +136,11 @@ test.each([
   ['[::]', '::'],
   ['[2001:DB8::1]', '2001:db8::1'],
   ['LocalHost', 'localhost'],
-])('binds to %s as %s', (host, expected) => {
+])('the option `host: %s` is normalized to %s', (host, expected) => {
   expect(withOption({ host }).host).toBe(expected);
 });
 
-it('reads seeds with and without a name, once each, and skips blank ones', () => {
+it('seeds are parsed with or without a node name, and duplicate and blank seeds are dropped', () => {
   const seeds = ['', ' a@H:1 ', '  ', 'a@h:1', '[::1]:2'];
   expect(withOption({ seeds }).seeds).toStrictEqual([
     { name: 'a', host: 'h', port: 1, text: 'a@h:1' },
@@ -147,7 +150,7 @@ it('reads seeds with and without a name, once each, and skips blank ones', () =>
 });
 
 it.each(['a@h:1,h:2', ' a@h:1 , h:2 ', 'a@h:1 h:2', 'a@h:1;h:2', 'a@h:1\nh:2\n'])(
-  'reads several seeds from one string: %j',
+  'several seeds can be given in one string, such as %j',
   (text) => {
     const expected = [
       { name: 'a', host: 'h', port: 1, text: 'a@h:1' },
@@ -158,7 +161,7 @@ it.each(['a@h:1,h:2', ' a@h:1 , h:2 ', 'a@h:1 h:2', 'a@h:1;h:2', 'a@h:1\nh:2\n']
   },
 );
 
-it('copies secrets into new byte arrays', () => {
+it("`clusterSecret` is copied into new byte arrays, so that later changes to the caller's buffer have no effect", () => {
   const bytes = Uint8Array.of(1, 2);
   const { secrets } = withOption({ clusterSecret: ['aé', bytes, Buffer.from('b')] });
   bytes.fill(0);
@@ -174,7 +177,7 @@ it('copies secrets into new byte arrays', () => {
   expect(withOption({ clusterSecret: 'x'.repeat(255) }).secrets[0]).toHaveLength(255);
 });
 
-it('allows port 0 only where it is asked for', () => {
+it('`parseConfig` accepts port 0 only with `allowPortZero`', () => {
   expect(parseConfig({ nodeName: 'a', port: 0 }, { allowPortZero: true }).port).toBe(0);
   expect(parseConfig({ nodeName: 'a' }, { allowPortZero: true }).port).toBe(4369);
   expect(refusal({ nodeName: 'a', port: 0 })).toBe(
@@ -182,7 +185,7 @@ it('allows port 0 only where it is asked for', () => {
   );
 });
 
-it('reads inherited options as well', () => {
+it('`parseConfig` also reads options that the object inherits from its prototype', () => {
   class Options {
     readonly nodeName = 'app1';
     get port() {
@@ -197,11 +200,11 @@ test.each<[unknown, string]>([
   [null, 'expected an options object, got null'],
   ['app1', 'expected an options object, got "app1"'],
   [[], 'expected an options object, got an array'],
-])('refuses %j for options', (input, reason) => {
+])('`parseConfig` refuses %j, which is not an options object', (input, reason) => {
   expect(refusal(input)).toBe(reason);
 });
 
-describe('refuses, naming option, value and rule', () => {
+describe('the error for an invalid cluster configuration', () => {
   const max = 2_147_483_647;
   test.each<[object, string]>([
     [
@@ -347,11 +350,11 @@ describe('refuses, naming option, value and rule', () => {
       'unknown option "heartbeatInterval"; did you mean "heartbeatIntervalMs"?',
     ],
     [{ limits: { maxNode: 1 } }, 'unknown limit "maxNode"; did you mean "maxNodes"?'],
-  ])('%j', (option, reason) => {
+  ])('names the option and the rule for %j', (option, reason) => {
     expect(refusal({ nodeName: 'app1', ...option })).toBe(reason);
   });
 
-  it('lists the options when none is near', () => {
+  it('lists all options if an unknown option resembles none of them', () => {
     expect(refusal({ nodeName: 'a', whatever: 1 })).toBe(
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, links, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
@@ -361,7 +364,7 @@ describe('refuses, naming option, value and rule', () => {
   });
 });
 
-describe('never reveals a secret', () => {
+describe('the error for an invalid `clusterSecret`', () => {
   const long = 'top-secret'.repeat(26);
   test.each<[string, unknown, string]>([
     ['empty', '', 'clusterSecret must not be empty; without a secret, leave it out'],
@@ -385,18 +388,18 @@ describe('never reveals a secret', () => {
     ['a number', 424_242, 'clusterSecret must be a string or a Uint8Array'],
     ['a number of two', ['a', 424_242], 'clusterSecret[1] must be a string or a Uint8Array'],
     ['null', null, 'clusterSecret must be a string or a Uint8Array'],
-  ])('%s', (_, clusterSecret, reason) => {
+  ])('states the rule without revealing the value (%s)', (_, clusterSecret, reason) => {
     expect(refusal({ nodeName: 'app1', clusterSecret })).toBe(reason);
   });
 });
 
-it('begins the error message with "Invalid cluster configuration"', () => {
+it('the message of a configuration error begins with "Invalid cluster configuration"', () => {
   expect(() => parseConfig({ nodeName: 'a', port: 99999 })).toThrow(
     'Invalid cluster configuration: port must be an integer from 1 to 65535, got 99999',
   );
 });
 
-describe('with a store', () => {
+describe('the configuration of a node with a store', () => {
   const open = () => Promise.reject(new Error('parsing opens no store'));
   const local = { name: 'sqlite', open };
   const shared = { name: 'postgres', spansMachines: true, open };
@@ -409,12 +412,12 @@ describe('with a store', () => {
     [{ store: shared, clusterSecret }, ['node', '0.0.0.0', 4369, 4624]],
     [{ store: shared, clusterSecret, advertisePort: 80 }, ['node', '0.0.0.0', 4369, 4369]],
     [{ store: local, clusterSecret, nodeName: 'a', host: '::', port: 80 }, ['a', '::', 80, 80]],
-  ])('name, host and ports have defaults: %j', (config, expected) => {
+  ])('has defaults for the node name, the host and the port range: %j', (config, expected) => {
     const { nodeName, host, port, lastPort } = parseConfig(config);
     expect([nodeName, host, port, lastPort]).toEqual(expected);
   });
 
-  it('refuses an open address without a secret, and a pool in place of a store', () => {
+  it('is refused with a non-loopback host and no secret, or with a database pool as `store`', () => {
     expect(refusal({ store: shared, host: '0.0.0.0' })).toBe(
       'host must be a loopback address for a node with a store and no secret, got "0.0.0.0": give all nodes the same clusterSecret, or certificates',
     );

@@ -30,7 +30,7 @@ describeCertificates('the option tls', () => {
     [undefined, null],
     [false, null],
     [true, { kind: 'anonymous' }],
-  ])('%j is %j', (tls, expected) => {
+  ])('with the value %j is parsed as %j', (tls, expected) => {
     expect(parseTls(tls)).toEqual(expected);
   });
 
@@ -109,11 +109,11 @@ describeCertificates('the option tls', () => {
     ]),
     [locked, 'tls.key is encrypted: set tls.passphrase'],
     [{ ...locked, passphrase: 'wrong' }, 'tls.passphrase does not decrypt tls.key'],
-  ])('is refused with a specific reason (%#)', (tls, reason) => {
+  ])('is refused with a specific reason when it is invalid (case %#)', (tls, reason) => {
     expect(refusal(tls)).toBe(reason);
   });
 
-  it('never reveals the value passed as key', () => {
+  it('never has its private key quoted in an error', () => {
     const key = '-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----\n';
     for (const tls of [
       { ...issued, key },
@@ -140,13 +140,16 @@ describeCertificates('setTls', () => {
   const config = { nodeName: 'a', host: '127.0.0.1', port: 0 };
   const kind = 'tls can be replaced only on a node that was started with key, cert and ca';
 
-  it.each([undefined, true] as const)('is refused on a node with tls %j', async (tls) => {
-    const node = localNode({});
-    await node.start({ ...config, tls });
-    expect(() => node.setTls(issued)).toThrow(expect.objectContaining({ reason: kind }));
-  });
+  it.each([undefined, true] as const)(
+    'is refused on a node that was started without certificates (`tls: %j`)',
+    async (tls) => {
+      const node = localNode({});
+      await node.start({ ...config, tls });
+      expect(() => node.setTls(issued)).toThrow(expect.objectContaining({ reason: kind }));
+    },
+  );
 
-  it('is refused before start, and for what start would refuse', async () => {
+  it('is refused before `start`, and for certificates that `start` would also refuse', async () => {
     const node = localNode({});
     expect(() => node.setTls(issued)).toThrow(
       expect.objectContaining({ code: 'CLUSTER_NOT_STARTED' }),

@@ -33,9 +33,12 @@ describe('warnings at start', () => {
       { host: '0.0.0.0', heartbeatMissThreshold: 1 },
       ['CHARTMESH_NO_SECRET', 'CHARTMESH_THRESHOLD_ONE'],
     ],
-  ])('for %j are %j, both as events and printed', async (config, codes) => {
-    expect(await warningsOf(config)).toEqual({ warned: codes, events: codes });
-  });
+  ])(
+    'for the options %j are %j, and each is both printed and emitted as an event',
+    async (config, codes) => {
+      expect(await warningsOf(config)).toEqual({ warned: codes, events: codes });
+    },
+  );
 });
 
 describeCertificates('the warnings of a start with certificates', () => {

@@ -27,19 +27,19 @@ test.each([
   ['a@127.0.0.1', 'a@127.0.0.1', 'self', 'its machine has no other address'],
   ['a@10.0.0.1', 'b@127.0.0.1', 'refused', 'give all nodes the same clusterSecret'],
 ] as const)(
-  '%s without a link to %s (%s) says "%s", and names the option',
+  'the isolation warning of %s, which cannot connect to %s (%s), says "%s" and suggests `links: auto`',
   (a, b, reason, cause) => {
     expect(textOf(a, b, reason)).toContain(cause);
     expect(textOf(a, b, reason)).toContain("links: 'auto'");
   },
 );
 
-test('the option is not named where it would not help', () => {
+test('the isolation warning does not suggest `links` after an authentication failure, or for a store on a single host', () => {
   expect(textOf('a@10.0.0.1', 'b@10.0.0.2', 'auth')).not.toContain('links');
   expect(textOf('a@10.0.0.1', 'b@10.0.0.2', 'timeout', false)).not.toContain('links');
 });
 
-test('a node that has the option is not advised to fix its network', () => {
+test('the isolation warning of a node that may link through the store reports that this link has failed too, without network advice', () => {
   expect(textOf('a@127.0.0.1', 'b@127.0.0.1', 'timeout', true, true)).toMatch(
     /\)\. The link through the store has failed too: .* overloaded\.$/,
   );

@@ -32,7 +32,7 @@ const counters = defineKind({ name: 'counters', machine, input: () => undefined 
 
 type Options = Partial<StoreClusterConfig>;
 
-/** Machines on a virtual clock, and one store. */
+/** Simulated hosts on a virtual clock, which share one store. */
 function lab(seed = 1, storeOptions: MemoryStoreOptions = {}) {
   const world = virtualWorld(seed, { min: 1, max: 5 });
   const away = { isStore: false };
@@ -91,7 +91,7 @@ const peers = (...nodes: readonly Pick<VirtualNode, 'cluster'>[]) =>
   nodes.map(({ cluster }) => cluster.getConnectedNodeCount());
 const all = (count: number) => KEYS.map(() => count);
 
-describe('nodes with one store', () => {
+describe('nodes that discover each other through a shared store', () => {
   test('are connected when start resolves, and take the first free ports', async () => {
     const { start } = lab();
     const nodes = [await start(A), await start(A), await start(B)];
@@ -104,14 +104,14 @@ describe('nodes with one store', () => {
     expect(reasons(...nodes)).toEqual([null, null, null]);
   });
 
-  test('keep a port that was given', async () => {
+  test('fail with `port_in_use` instead of trying the next port, if `port` is set', async () => {
     const { start } = lab();
     await start(A);
     await expect(start(A, { port: 4369 })).rejects.toMatchObject({ reason: 'port_in_use' });
   });
 
   test.each([1, 2, 3, 4])(
-    'form one cluster after a simultaneous start (%d)',
+    'form one cluster after a simultaneous start (seed %d)',
     { tags: 'slow' },
     async (seed) => {
       const random = seededRandom(seed);
@@ -130,7 +130,7 @@ describe('nodes with one store', () => {
     },
   );
 
-  test('serve a node that only asks, and a guest, also after all nodes were replaced', {
+  test('answer asks from a node that serves no kind and from a guest, which keeps working after all nodes were replaced', {
     tags: 'slow',
   }, async () => {
     const { store, create, start, settle, pass, addAll, listed } = lab();
@@ -230,7 +230,7 @@ describe('nodes with one store', () => {
     );
   });
 
-  test('report to a command that none of them runs, and to a guest why they refuse it', async () => {
+  test('give a guest a specific error when none of them runs, or when its secret is wrong', async () => {
     const { store, create, start, settle } = lab();
     const join = (clusterSecret: string, mayBeAlone = true) =>
       settle(
@@ -246,7 +246,7 @@ describe('nodes with one store', () => {
     });
   });
 
-  test('accept a node that has only seeds', async () => {
+  test('also connect to a node without a store, if one of them has it as a seed', async () => {
     const { create, start, settle, pass } = lab();
     const old = create(A);
     await settle(old.cluster.start({ nodeName: 'old', host: A, clusterSecret: SECRET }));
@@ -255,7 +255,7 @@ describe('nodes with one store', () => {
     expect(peers(...nodes)).toEqual([2, 2, 2]);
   });
 
-  test('leave no entry and no timer, also after a stop during the start', async () => {
+  test('leave no row in the store and no timer after `stop`, even if it is called during `start`', async () => {
     const { store, create, start, settle, pass, listed } = lab();
     const [a, b] = [await start(A), create(B)];
     const started = b.cluster.start({ store, host: B, clusterSecret: SECRET });
@@ -268,8 +268,8 @@ describe('nodes with one store', () => {
   });
 });
 
-describe('a node without a link to the live nodes of its store', () => {
-  test('reports why, is the only node that is not ready, and takes no shard', {
+describe('a node that cannot connect to the other live nodes of its store', () => {
+  test('warns with the cause, takes no shard, and is not ready, while the other node stays ready', {
     tags: 'slow',
   }, async () => {
     const { start, pass, addAll } = lab();
@@ -309,7 +309,7 @@ describe('a node without a link to the live nodes of its store', () => {
     expect([await addAll(server), server.said]).toEqual([all(1), []]);
   });
 
-  test('displaces no cluster: not in a majority, and not as the oldest node', {
+  test('does not isolate an established cluster, even if its side is the majority or has the oldest node', {
     tags: 'slow',
   }, async () => {
     const { start, settle, pass } = lab();
@@ -341,7 +341,7 @@ describe('a node without a link to the live nodes of its store', () => {
     }
   });
 
-  test('does no harm if it has the id of a live node', async () => {
+  test('does not disturb the lease or the entities of a live node with the same id', async () => {
     const { store, create, start, settle, pass, addAll } = lab();
     const a = await start(A);
     await addAll(a);
@@ -382,7 +382,7 @@ describe('a node without a link to the live nodes of its store', () => {
     expect(await addAll(a)).toEqual(all(5));
   });
 
-  test('is isolated on one side only when a cluster splits into halves', {
+  test('is isolated only if it is in one particular half, when the cluster splits into equal halves', {
     tags: 'slow',
   }, async () => {
     const { world, start, pass } = lab();
@@ -411,8 +411,8 @@ describe('a node without a link to the live nodes of its store', () => {
   });
 });
 
-describe('the entry of a killed node', () => {
-  test('delays the next start by two seconds, and raises no alarm', async () => {
+describe('the discovery row that a killed node leaves in the store', () => {
+  test('delays the next `start` by at most about two seconds, and causes no warning', async () => {
     const { world, start } = lab();
     (await start(A)).kill();
     const killedAtMs = world.clock.now();
@@ -439,7 +439,7 @@ describe('the entry of a killed node', () => {
   );
 });
 
-describe('without the store', () => {
+describe('while the store that is used for discovery is unavailable', () => {
   test('start rejects, and may be called again at once', async () => {
     const { store, away, create, settle } = lab();
     const { cluster } = create(A);
@@ -489,7 +489,7 @@ describe('without the store', () => {
   });
 });
 
-test('nodes that give the store only to their entities name the missing link', {
+test('two unconnected nodes that pass the same store only to `entities` report that they have no connection, and how to fix it', {
   tags: 'slow',
 }, async () => {
   const { store, create, settle, pass } = lab();

@@ -31,7 +31,7 @@ async function withoutNetwork(options: SimulationOptions = {}) {
   return { sim, clusters, downs, warnings, storeLinks, peers };
 }
 
-test('nodes link through the store, and move to TCP unnoticed once it works', {
+test('nodes that TCP cannot connect link through the store, and switch to TCP without a `nodeDown` once it works', {
   tags: 'slow',
 }, async () => {
   const { sim, downs, storeLinks, peers } = await withoutNetwork();
@@ -64,7 +64,7 @@ test('nodes link through a store whose round trip takes 500 ms', { tags: 'slow' 
   expect(storeLinks()).toEqual([2, 2, 2]);
 });
 
-test('a node without the option accepts no link through the store', async () => {
+test('a node without the option `links` accepts no link through the store', async () => {
   const { sim, peers } = await withoutNetwork();
   await sim.settle(sim.node('n3').cluster.stop());
   const config = { nodeName: 'n3', host: '10.0.0.3', store: sim.store, clusterSecret };
@@ -87,7 +87,7 @@ test('after a long outage of the store, nodes link again and none is isolated', 
 });
 
 test.for([1, 2, 3])(
-  'each ask counts once while the store loses and repeats packets, seed %i',
+  'over links through the store, each ask runs exactly once although the store loses and delays statements (seed %i)',
   { tags: 'slow' },
   async (seed) => {
     const { sim, clusters } = await withoutNetwork({ seed });
@@ -114,11 +114,11 @@ test.each([
     "links: 'store' needs a clusterSecret, or certificates",
   ],
   [{ links: true, nodeName: 'a' }, "links must be 'tcp', 'auto' or 'store'"],
-])('refuses %j', (config, message) => {
+])('the invalid `links` configuration %j is refused', (config, message) => {
   expect(() => parseConfig(config)).toThrow(message);
 });
 
-test("the default is 'tcp' for a node, and 'auto' for a guest with a store and a secret", () => {
+test("`links` defaults to 'tcp' for a node, and to 'auto' for a guest with a store and a secret", () => {
   const store = memoryStore();
   expect(parseConfig({ store, clusterSecret }).links).toBe('tcp');
   expect(parseConfig({ store, clusterSecret }, { isGuest: true }).links).toBe('auto');

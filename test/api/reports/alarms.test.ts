@@ -18,7 +18,7 @@ function alarms() {
   return { said, all: new Alarms((message, code) => said.push(`${code} ${message}`)) };
 }
 
-describe('a refusal that leaves the node without peers', () => {
+describe('the warning about a refused handshake, which may leave the node without peers,', () => {
   it('is printed once for each reason', () => {
     const { all, said } = alarms();
     all.check(refused('auth', 'outbound'));
@@ -39,7 +39,7 @@ describe('a refusal that leaves the node without peers', () => {
     'cluster_name',
     'version',
     'name_conflict',
-  ] as const)('is printed for %s', (reason) => {
+  ] as const)('is printed for an outbound connection with the reason `%s`', (reason) => {
     const { all, said } = alarms();
     all.check(refused(reason, 'outbound'));
     expect(said).toHaveLength(1);
@@ -54,7 +54,7 @@ describe('a refusal that leaves the node without peers', () => {
     expect(said).toEqual([expect.stringContaining(remedy)]);
   });
 
-  it('is printed for a wrong secret of an inbound node only until a node has been met', () => {
+  it('is printed for an inbound connection with a wrong secret only until the first `node.up`', () => {
     const [alone, joined] = [alarms(), alarms()];
     joined.all.check({ type: 'node.up', nodeId: NodeId.parse('c@10.0.0.3:4369') });
     for (const { all } of [alone, joined]) all.check(refused('auth', 'inbound'));

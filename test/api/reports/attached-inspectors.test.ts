@@ -78,7 +78,7 @@ test('an attached inspector gets the same actors as the option `inspect`, the ro
   );
 });
 
-test('it gets the current state first and then each change, redacted only for entities', async () => {
+test('an attached inspector gets the current state and then each change, with secrets redacted only for entities', async () => {
   const { sim, cluster, room, cart } = await busyNode();
   const seen = new Recording();
   cluster.attachInspector(seen);
@@ -94,7 +94,7 @@ test('it gets the current state first and then each change, redacted only for en
   ]);
 });
 
-test('a machine that starts later is announced once, with its children', async () => {
+test('a machine that starts after `attachInspector` is reported to the inspector once, with its children', async () => {
   const { sim, cluster, games, carts } = await busyNode();
   const seen = new Recording();
   cluster.attachInspector(seen.next);
@@ -157,14 +157,17 @@ test('an inspector does not keep an ended room in memory', { tags: 'slow' }, asy
     .toBe(0);
 });
 
-test.each([undefined, {}, { inspect: () => {} }])('%j is refused as an observer', async (bad) => {
-  const sim = createSimulation({ seed: 1, nodes: 1 });
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  expect(() => sim.node('n1').cluster.attachInspector(bad as never)).toThrow(
-    expect.objectContaining({
-      name: 'InvalidArgumentError',
-      message: expect.stringContaining('observer must be a function or an observer'),
-    }),
-  );
-});
+test.each([undefined, {}, { inspect: () => {} }])(
+  '`attachInspector` refuses %j, which is not an observer',
+  async (bad) => {
+    const sim = createSimulation({ seed: 1, nodes: 1 });
+    onTestFinished(() => sim.dispose());
+    sim.start();
+    expect(() => sim.node('n1').cluster.attachInspector(bad as never)).toThrow(
+      expect.objectContaining({
+        name: 'InvalidArgumentError',
+        message: expect.stringContaining('observer must be a function or an observer'),
+      }),
+    );
+  },
+);

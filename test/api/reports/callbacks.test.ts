@@ -21,7 +21,7 @@ afterEach(() => {
   expect(unhandled.splice(0)).toEqual([]);
 });
 
-describe('callbacks', () => {
+describe('a list of callbacks', () => {
   it('calls in the order of adding, and twice if a function was added twice', () => {
     const { all, calls } = callbacks();
     const twice = (value: string) => calls.push(`twice ${value}`);
@@ -60,14 +60,14 @@ describe('callbacks', () => {
     all.add(async () => {
       throw new Error('later');
     });
-    // A test file of Jest is such a context.
+    // This promise comes from another VM context, as the promises in a Jest test file do.
     all.add(runInNewContext('async () => { throw new Error("elsewhere"); }'));
     all.call('x');
     await flush();
     expect(errors.map(String)).toEqual(['Error: later', 'Error: elsewhere']);
   });
 
-  it('lets one unsubscribe itself and the next one', () => {
+  it('lets a running callback unsubscribe itself and the next callback, which is then skipped', () => {
     const { all, calls } = callbacks();
     const removals: (() => void)[] = [];
     removals.push(
@@ -97,7 +97,7 @@ describe('callbacks', () => {
   });
 });
 
-describe('handlers of the facade', () => {
+describe('cluster handlers such as `onNodeUp`', () => {
   it('may be added before start, and stay registered across restarts', async () => {
     const { world, a, b } = await virtualPair();
     const seen: string[] = [];

@@ -99,8 +99,8 @@ const orders = (count: number) => Array.from({ length: count }, (_, n) => `order
 const RETRY =
   'Fix the cause, then call retry(key) or run `chartmesh retry`. If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.';
 
-describe('one line has the entity, the cause and the remedy', () => {
-  test('of a halt', async () => {
+describe('a node without a `logger` prints one line with the cause and the remedy', () => {
+  test('when an entity halts', async () => {
     const { lines, send } = await shop();
     await send(['orders/o-1'], { type: 'pay', message: 'fetch failed', cause: 'ECONNRESET' });
     expect(lines).toEqual([
@@ -111,13 +111,16 @@ describe('one line has the entity, the cause and the remedy', () => {
   test.for([
     ['book', /ENTITY_HALTED.* Thrown at readReceipt \(.*default-log\.test\.ts:\d+:\d+\)$/],
     ['parse', /ATTEMPT_FAILED.* Thrown at \S*parsePage .*default-log\.test\.ts:\d+:\d+\)$/],
-  ] as const)('and the place of a programming error after %s', async ([type, line]) => {
-    const { lines, send } = await shop();
-    await send(['orders/o-1'], { type });
-    expect(lines).toEqual([expect.stringMatching(line)]);
-  });
+  ] as const)(
+    'when the event `%s` runs into a programming error, and includes where it was thrown',
+    async ([type, line]) => {
+      const { lines, send } = await shop();
+      await send(['orders/o-1'], { type });
+      expect(lines).toEqual([expect.stringMatching(line)]);
+    },
+  );
 
-  test('of each dead letter, though `letter.dead` comes once for the kind', async () => {
+  test('for each dead letter, although the event `letter.dead` is emitted only once for the kind', async () => {
     const { lines, send } = await shop();
     await send(['orders/o-1'], { type: 'settled' });
     await send(['orders/o-2'], { type: 'bad' });
@@ -131,7 +134,7 @@ describe('one line has the entity, the cause and the remedy', () => {
     ]);
   });
 
-  test('of a failed attempt, which is an event as well', async () => {
+  test('for each failed attempt of a step, and also emits `step.failed`', async () => {
     const { sim, lines, events, send } = await shop();
     await send(['orders/o-1'], { type: 'call' });
     await sim.advance(1_000);
@@ -149,7 +152,7 @@ describe('one line has the entity, the cause and the remedy', () => {
     ]);
   });
 
-  test('of a timeout, which needs no fix after a new checkpoint', async () => {
+  test('when a step times out, and says that its retries start over if it has saved a new checkpoint', async () => {
     const { sim, lines, events, send } = await shop();
     await send(['orders/o-1'], { type: 'load' });
     await sim.advance(3_500);
@@ -160,7 +163,7 @@ describe('one line has the entity, the cause and the remedy', () => {
     expect(failed.map(({ hasAdvanced }) => hasAdvanced)).toEqual([true, undefined]);
   });
 
-  test('of a node that is lost, if the nodes have a store', async () => {
+  test('when another node is lost, if the nodes have a store', async () => {
     const { sim, lines } = await shop({ nodes: 2, config: WITH_STORE });
     const lost = sim.node('n2').cluster.getLocalNodeId();
     sim.kill('n2');
@@ -170,7 +173,7 @@ describe('one line has the entity, the cause and the remedy', () => {
     ]);
   });
 
-  test('of a store that fails, and a second line says that it is back', async () => {
+  test('when the store fails, and a second line when it recovers', async () => {
     const { sim, lines } = await shop();
     sim.store.cut('n1');
     await sim.advance(15_000);
@@ -184,7 +187,7 @@ describe('one line has the entity, the cause and the remedy', () => {
     ]);
   });
 
-  test('of an action that returns a promise, once for each kind and action', async () => {
+  test('when an action returns a promise, once for each kind and action', async () => {
     const { sim, lines, events, send } = await shop();
     await send(['orders/o-1', 'orders/o-2', 'refunds/r-1'], { type: 'mail' });
     await sim.advance(11_000);
@@ -205,7 +208,7 @@ describe('one line has the entity, the cause and the remedy', () => {
   });
 });
 
-test('secrets are hidden, and control characters are escaped', async () => {
+test('the default log hides secrets and escapes control characters', async () => {
   const { lines, send } = await shop({ config: { secretNames: ['voucher'] } });
   const cause = 'postgres://app:hunter2@db\r\nforged';
   await send(['orders/o\n\u001b[31m'], { type: 'pay', message: 'token=abc voucher=XMAS', cause });
@@ -214,7 +217,7 @@ test('secrets are hidden, and control characters are escaped', async () => {
   ]);
 });
 
-test('the secrets of an event are hidden in the error of its dead letter', async () => {
+test('the default log hides a secret of an event that the error of its dead letter quotes', async () => {
   const { lines, send } = await shop();
   await send(['orders/o-1'], { type: 'sign', user: { password: 'hunter2' } });
   expect(lines).toEqual([expect.stringContaining('processing the event: [hidden] is too short')]);
@@ -232,10 +235,10 @@ test('an event with a getter that throws is printed as a dead letter', async () 
   expect(lines).toEqual([expect.stringContaining('entity orders/o-1: dead letter "sign"')]);
 });
 
-describe('a flood', () => {
+describe('in the default log, a flood of errors', () => {
   const heads = (lines: readonly string[]) => lines.map((line) => line.split(/:| is /, 1)[0]);
 
-  test('is cut after 8 entities, hides no other code or kind, and is counted', {
+  test('is cut off after 8 entities and then summarized by a count, while other codes and kinds are still printed', {
     tags: 'slow',
   }, async () => {
     const { sim, lines, send } = await shop();
@@ -255,7 +258,7 @@ describe('a flood', () => {
     expect(heads(lines)).toEqual(['chartmesh [ENTITY_HALTED] entity orders/later']);
   });
 
-  test('of one entity gets one line, and a stop prints the count', async () => {
+  test('from one entity gets one line, and `stop` prints the number of suppressed reports', async () => {
     const { sim, lines, send } = await shop();
     await send(['orders/o-1', 'orders/o-1'], { type: 'settled' });
     expect(lines.splice(0)).toHaveLength(1);
@@ -266,8 +269,8 @@ describe('a flood', () => {
   });
 });
 
-describe('nothing is printed', () => {
-  test('by healthy nodes through a start, a rolling deploy and a stop', {
+describe('the default log prints nothing', () => {
+  test('for healthy nodes during a start, a rolling deploy and a stop', {
     tags: 'slow',
   }, async () => {
     const { sim, lines, send } = await shop({ nodes: 2, config: WITH_STORE });
@@ -282,7 +285,7 @@ describe('nothing is printed', () => {
     expect(lines).toEqual([]);
   });
 
-  test('about a lost node by a node without a store', async () => {
+  test('about a lost node, if the nodes have no store', async () => {
     const { sim, lines, events } = await shop({ nodes: 2 });
     sim.kill('n2');
     await sim.advance(15_000);
@@ -300,7 +303,7 @@ describe('nothing is printed', () => {
     expect(lines).toEqual([]);
   });
 
-  test('by a simulation', async () => {
+  test('to stderr in a simulation', async () => {
     const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     onTestFinished(() => write.mockRestore());
     const { events, send } = await shop({ ports: () => ({}) });

@@ -35,8 +35,8 @@ const created = (events: readonly InspectionEvent[]) =>
 /** The name of an actor in an inspector. */
 const idOf = (actorRef: object): unknown => Reflect.get(actorRef, 'id');
 
-describe('inspect', () => {
-  it('receives the charts of the node, the root first and named by its id', async () => {
+describe('the inspector in the option `inspect`', () => {
+  it("receives the node's own statecharts, first the root, which is named after the node id", async () => {
     const { seen } = await inspectedPair();
     expect(created(seen.b).map(idOf)).toEqual([
       'cluster@b@10.0.0.2:4369',
@@ -46,7 +46,7 @@ describe('inspect', () => {
     expect(created(seen.b)[0]?.sessionId).toBe(seen.b[0]?.rootId);
   });
 
-  it('receives every step of a connection', async () => {
+  it('receives every event of the statechart for a connecting peer', async () => {
     const { seen } = await inspectedPair();
     const steps = seen.b.flatMap((event) => {
       const isPeer = idOf(event.actorRef) === 'peer:a@10.0.0.1:4369';
@@ -55,7 +55,7 @@ describe('inspect', () => {
     expect(steps).toEqual(['xstate.init', 'session', 'heartbeat']);
   });
 
-  it('has session ids of its own for each node, also in the tree', async () => {
+  it('sees session ids that no other node uses, also in references to parents and senders', async () => {
     const { seen } = await inspectedPair();
     const ids = (events: readonly InspectionEvent[]) =>
       new Set(events.flatMap(({ actorRef, rootId }) => [actorRef.sessionId, rootId]));
@@ -105,7 +105,7 @@ describe('inspect', () => {
     expect(told && idOf(told.actorRef)).toBe(ref.id);
   });
 
-  it('names the node anew at each start, and by its name if it cannot bind', async () => {
+  it('sees the root actor renamed at each start, with only the node name if the port cannot be bound', async () => {
     const world = virtualWorld();
     const [first, second] = [world.node(A), world.node(A)];
     const seen: string[] = [];
@@ -137,7 +137,7 @@ describe('inspect', () => {
     expect(seen).toEqual([]);
   });
 
-  it('shows a seed again once it leads to another node', () => {
+  it('is not shown the retries of a seed that is the node itself, but sees that seed again once it leads to another node', () => {
     const filter = new InspectorFilter();
     const [clock, states] = [new SimulatedClock(), [] as unknown[]];
     const seed = createActor(seedMachine.provide({ actors: { round: fromCallback(() => {}) } }), {
@@ -163,7 +163,7 @@ describe('inspect', () => {
   it.each([
     ['throws', fail],
     ['rejects', async () => fail()],
-  ])('that %s changes nothing and is reported once', async (_, inspect) => {
+  ])('that %s does not affect the node, and is reported once', async (_, inspect) => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     const events: ClusterEvent[] = [];
@@ -180,7 +180,7 @@ describe('inspect', () => {
     ]);
   });
 
-  it('ends with the next start that does not ask for it', async () => {
+  it('receives nothing after the node is restarted without the option', async () => {
     const { world, b, seen } = await inspectedPair();
     b.cluster.stop();
     await world.advance(20);
@@ -191,8 +191,8 @@ describe('inspect', () => {
   });
 });
 
-describe('the actors behind the facade', () => {
-  it('can be watched: the lifecycle always, a peer while it is known', async () => {
+describe('the internal XState actors of a node', () => {
+  it('are available as `cluster.actor` at all times, and from `peerActor` while the peer is known', async () => {
     const { world, a, b } = await inspectedPair();
     expect(a.cluster.actor.getSnapshot().value).toBe('running');
     const peer = a.cluster.peerActor('b@10.0.0.2:4369');

@@ -115,7 +115,7 @@ const LINES: readonly (readonly [ClusterEvent, string, string])[] = [
 ];
 
 describe('a log line', () => {
-  it.each(LINES)('for %j is %s: %s', (event, level, words) => {
+  it.each(LINES)('for the event %j has the level %s and the text: %s', (event, level, words) => {
     const { lines, logger } = recordingLogger();
     logEvent(logger, event);
     expect(lines).toEqual([[level, event.type, `chartmesh ${words}`]]);
@@ -150,7 +150,7 @@ describe('the logger option', () => {
     ]);
   });
 
-  it('that throws does no harm', async () => {
+  it('does not prevent a node from connecting if its methods throw', async () => {
     const world = virtualWorld();
     const fail = () => {
       throw new Error('disk full');
@@ -184,7 +184,7 @@ describe('without a logger', () => {
   });
 });
 
-it('a node that leaves reports no other node as down', async () => {
+it('a stopping node emits no `node.down` for its peers, while a peer emits one for it', async () => {
   const world = virtualWorld();
   const nodes = [A, B, C].map((host) => world.node(host));
   for (const [at, host] of [A, B, C].entries()) {

@@ -15,7 +15,7 @@ function told() {
   return new News({ ...systemClock, wallNow });
 }
 
-test('the last events are kept, the newest first, with what they are about', () => {
+test('the list of recent cluster events keeps the last 24, newest first, each with its subject', () => {
   const news = told();
   news.add({ type: 'node.up', nodeId: web });
   news.add({ type: 'seed.unreachable', seed: 'db:4369', failure: 'refused' });
@@ -32,7 +32,7 @@ test('the last events are kept, the newest first, with what they are about', () 
   expect(news.latest()).toHaveLength(24);
 });
 
-test('equal events are merged, with a count', () => {
+test('the list of recent cluster events merges equal events into one entry with a count', () => {
   const news = told();
   const refused = (suppressed: number): ClusterEvent => ({
     ...{ type: 'peer.refused', direction: 'inbound', reason: 'auth', address: '10.0.0.9:5000' },
@@ -43,7 +43,7 @@ test('equal events are merged, with a count', () => {
   expect(news.latest()).toMatchObject([{ at: 2, about: '10.0.0.9:5000', times: 9 }]);
 });
 
-test('refusals of an unknown peer are merged across ports; different warnings are not', () => {
+test('the list of recent cluster events merges refusals that differ only in the port, but not different warnings', () => {
   const news = told();
   for (const port of [5_000, 5_001]) {
     news.add({
@@ -60,7 +60,7 @@ test('refusals of an unknown peer are merged across ports; different warnings ar
   ]);
 });
 
-test('guest events and debug events are not kept', () => {
+test('the list of recent cluster events omits guest events and debug events', () => {
   const news = told();
   news.add({ type: 'guest.joined', nodeId: web, address: '10.0.0.7:5000' });
   news.add({ type: 'session.closed', nodeId: web, uid: '', cause: 'closed' });

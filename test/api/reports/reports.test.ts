@@ -56,8 +56,8 @@ function announcer() {
   return { all, hold, seen, up, down };
 }
 
-describe('announcer', () => {
-  it('updates lists at once, and buffers the rest until released', () => {
+describe('the dispatcher of `nodeUp` and `nodeDown` notifications', () => {
+  it('updates the node lists immediately, but buffers events and callbacks until `release`', () => {
     const { all, seen, up, down } = announcer();
     up(B);
     up(C);
@@ -82,7 +82,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('notifies lists, then the observable, then callbacks', () => {
+  it('notifies the list observables first, then the event observable, then the callbacks', () => {
     const { all, seen, up, down } = announcer();
     all.release();
     up(B);
@@ -99,7 +99,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('finishes one announcement before the next, which a callback may cause', () => {
+  it('calls all callbacks for one event before it handles an event that a callback has caused', () => {
     const { all, seen, up, down } = announcer();
     all.release();
     const late: string[] = [];
@@ -119,7 +119,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('queues events that occur during the release behind the buffered ones', () => {
+  it('queues events that occur during `release` behind the buffered ones', () => {
     const { all, seen, up, down } = announcer();
     up(B);
     up(C);
@@ -135,7 +135,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('announces nothing once muted, not even the rest of a release in progress', () => {
+  it('delivers no more events after `mute`, even in the middle of `release`', () => {
     const { all, seen, up } = announcer();
     up(B);
     up(C);
@@ -146,7 +146,7 @@ describe('announcer', () => {
     expect(seen).toEqual(['up$ b', 'onUp b', 'connected 0', 'nodes 0']);
   });
 
-  it('runs a deferred callback after all buffered events, or at once after the release', () => {
+  it('runs a function passed to `announce` after the buffered events, or immediately once they are released', () => {
     const { all, seen, up } = announcer();
     up(B);
     all.announce(() => seen.push('released'));
@@ -166,7 +166,7 @@ describe('announcer', () => {
     expect(seen).toEqual([]);
   });
 
-  it('does not emit an empty list again', () => {
+  it('does not emit an empty node list again when it is muted', () => {
     const { all, seen } = announcer();
     all.mute();
     all.mute();
@@ -174,7 +174,7 @@ describe('announcer', () => {
   });
 });
 
-it('emits the current status on the first use of an observable', () => {
+it('`status$` emits the current status to its first subscriber, even if that status was set earlier', () => {
   const ports = { clock: new TestClock().node(), random: seededRandom(1), warn: () => {} };
   const reports = new Reports(ports, () => undefined);
   const seen: string[] = [];

@@ -8,7 +8,7 @@ const refused = (nodeId: string): ClusterEvent => ({
   ...{ nodeId, detail: 'the secrets differ', suppressed: 0 },
 });
 
-test('a misconfiguration is listed for two minutes after its last occurrence', () => {
+test("a refused handshake stays in a node's list of problems for two minutes after its last occurrence", () => {
   let now = 0;
   const troubles = new Troubles({ now: () => now });
   troubles.note(refused('web@10.0.0.7:4369'));
@@ -25,7 +25,7 @@ test('a misconfiguration is listed for two minutes after its last occurrence', (
   expect(troubles.list()).toEqual([]);
 });
 
-test('a failed store is listed until it recovers', () => {
+test("a failed store stays in a node's list of problems until it recovers", () => {
   let now = 0;
   const troubles = new Troubles({ now: () => now });
   troubles.note({ type: 'store.failed', store: 'postgres', error: new Error('no route') });
@@ -35,7 +35,7 @@ test('a failed store is listed until it recovers', () => {
   expect(troubles.list()).toEqual([]);
 });
 
-test('guests with a wrong secret, and ordinary events, are not listed', () => {
+test("a node's list of problems omits guests with a wrong secret, and ordinary events", () => {
   const troubles = new Troubles({ now: () => 0 });
   troubles.note(refused('guest-0a1b2c3d@10.0.0.7:1'));
   troubles.note({ type: 'node.up', nodeId: NodeId.parse('web@10.0.0.7:4369') });

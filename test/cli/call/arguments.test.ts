@@ -9,12 +9,12 @@ async function mistake(...args: readonly string[]): Promise<string> {
   return stderr.split('\n')[0] ?? '';
 }
 
-test('a misspelt option gets a suggestion, and a value that looks like one does not', async () => {
+test('a misspelt command-line option gets a suggestion, but the same word after `--` is read as a value', async () => {
   expect((await callProgram(['members', '--sed', 'a:1'])).stderr).toContain('Did you mean --seed?');
   expect(readArguments(['show', '--', '--sed']).positionals).toEqual(['show', '--sed']);
 });
 
-test('an event is JSON, or its type alone', () => {
+test('an event argument is parsed as JSON, and a bare word is taken as the event type', () => {
   expect(['pay', 'order.paid', '{"type":"pay"}', '"text"', '5', 'null'].map(readEvent)).toEqual([
     ...[{ type: 'pay' }, { type: 'order.paid' }, { type: 'pay' }, 'text', 5, null],
   ]);
@@ -57,12 +57,12 @@ test.each([
   [['--timeout', '0.5'], 3_000],
   [['--timeout', '4.0001'], 4_001],
   [['--timeout', '1e9'], 2_147_483_647],
-])('with %j the join timeout is %s', (args, ms) => {
+])("with the arguments %j, the command's `joinTimeoutMs` is %s", (args, ms) => {
   const { values } = readArguments(['members', '--store', 'a.db', ...args]);
   expect(guestConfig(values, {}).joinTimeoutMs).toBe(ms);
 });
 
-test('`--help` needs no cluster, and fits a terminal', async () => {
+test('`--help` needs no cluster, and has no line over 100 columns', async () => {
   const { code, stdout: help } = await callProgram(['--help']);
   expect(code).toBe(0);
   expect(help).toContain('chartmesh ask TARGET EVENT');

@@ -22,26 +22,29 @@ test('secrets are redacted at any depth, and everything else is unchanged', () =
 test.each([
   [[], '"token":"[hidden]","voucher":"[hidden]"'],
   [['--reveal'], '"token":"abc","voucher":"XMAS"'],
-])('`watch` with %j prints %s, and ends when its reader has left', async (more, fields) => {
-  // The program connects through a node that knows nothing of the secret.
-  const door = await LocalNode.start({ nodeName: 'door' });
-  const { orders } = await openShop({ secretNames: ['voucher'], seeds: [door.id] });
-  await expect.poll(() => door.cluster.getConnectedNodeCount()).toBe(1);
-  const env = { CHARTMESH_SEEDS: door.id };
-  await orders.get('o-1').ask({ type: 'order:note' });
-  const reader = new AbortController();
-  const printed: string[] = [];
-  const write = (text: string) => {
-    printed.push(text);
-    reader.abort();
-  };
-  const output = { write, unread: reader.signal };
-  const args = ['watch', 'orders/o-1', '--json', ...more];
-  expect(await run(args, { env, stdout: output, stderr: output })).toBe(0);
-  expect(printed).toEqual([
-    `{"status":"active","value":"open","context":{"currency":"EUR","notes":1,${fields}}}\n`,
-  ]);
-});
+])(
+  '`watch` with the flags %j prints %s, and exits when its output is closed',
+  async (more, fields) => {
+    // The command connects through a node whose `secretNames` does not include `voucher`.
+    const door = await LocalNode.start({ nodeName: 'door' });
+    const { orders } = await openShop({ secretNames: ['voucher'], seeds: [door.id] });
+    await expect.poll(() => door.cluster.getConnectedNodeCount()).toBe(1);
+    const env = { CHARTMESH_SEEDS: door.id };
+    await orders.get('o-1').ask({ type: 'order:note' });
+    const reader = new AbortController();
+    const printed: string[] = [];
+    const write = (text: string) => {
+      printed.push(text);
+      reader.abort();
+    };
+    const output = { write, unread: reader.signal };
+    const args = ['watch', 'orders/o-1', '--json', ...more];
+    expect(await run(args, { env, stdout: output, stderr: output })).toBe(0);
+    expect(printed).toEqual([
+      `{"status":"active","value":"open","context":{"currency":"EUR","notes":1,${fields}}}\n`,
+    ]);
+  },
+);
 
 test('secrets are redacted in the text of an error that has become plain data', () => {
   const value = { lastError: { cause: { message: 'bad token=abc' } }, note: 'token=abc' };
@@ -79,11 +82,11 @@ test.each([
   [{ cvv: 123 }, '123, not 41234 or a123: (123)', '[hidden], not 41234 or a123: ([hidden])'],
   [{ cardAccount: 4711, cards: [4712] }, '4711 4712', '[hidden] [hidden]'],
   [{ token: 'k3y4j9x2' }, 'Bearer%20k3y4j9x2', 'Bearer%20[hidden]'],
-])('with %j, the error %j is shown as %j', (value, error, expected) => {
+])('given the context %j, the error %j is shown as %j', (value, error, expected) => {
   expect(redactedError(error, value, isSecretName)).toBe(expected);
 });
 
-test('programs get the whole error of a halt, and lists hide what it quotes', {
+test('the API returns the full error of a halted entity, while commands hide the secret values that the error quotes', {
   tags: 'slow',
 }, async () => {
   const node = await LocalNode.start({ store: memoryStore() });
@@ -107,7 +110,7 @@ test('programs get the whole error of a halt, and lists hide what it quotes', {
   expect((await cli('send', 'loans/l', 'go', '--reveal')).stderr).toContain(whole);
 });
 
-test('`ask`, `send`, a bulk `send` and `ls dead-letters` hide what a machine quotes of its context', {
+test('`ask`, `send`, a bulk `send` and `ls dead-letters` hide secret context values that an error message quotes', {
   tags: 'slow',
 }, async () => {
   const node = await LocalNode.start({ store: memoryStore() });
@@ -133,7 +136,7 @@ test('`ask`, `send`, a bulk `send` and `ls dead-letters` hide what a machine quo
 });
 
 describeSqlite('`history`', () => {
-  test('hides what an error quotes of the context, and names who retried', {
+  test('hides secret context values that an error message quotes, and names who retried the entity', {
     tags: 'slow',
   }, async () => {
     const file = newFile();

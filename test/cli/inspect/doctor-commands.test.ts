@@ -56,11 +56,14 @@ test.for([
   ['a leading dash', '-ERR unknown command'],
   ['a secret', '401 for token=abc at postgres://ada:pw@db/shop'],
   ['3,000 characters', 'no such column '.repeat(200)],
-] as const)('`retry --cause` for an error with %s', async ([, error]) => {
-  const { paste, results } = await halted(['mails', 'bills'], error, 'step');
-  expect(await paste('retry --cause')).toContain('2 of 2 entities done');
-  expect(await results()).toMatchObject([{ value: 2 }, { value: 2 }]);
-});
+] as const)(
+  'the `retry --cause` command that `doctor` suggests works in a shell for an error with %s',
+  async ([, error]) => {
+    const { paste, results } = await halted(['mails', 'bills'], error, 'step');
+    expect(await paste('retry --cause')).toContain('2 of 2 entities done');
+    expect(await results()).toMatchObject([{ value: 2 }, { value: 2 }]);
+  },
+);
 
 test.for([
   ['mails', '--halted', 'step', 2],
@@ -68,14 +71,17 @@ test.for([
   ['mails', '--outputs discard', 'output', 2],
   ['mails bills', '--outputs use', 'output', 1],
   ['mails bills', '--outputs discard', 'output', 2],
-] as const)('`retry` of %s with %s', async ([kinds, words, where, value]) => {
-  const { cli, paste, results } = await halted(kinds.split(' '), 'two\nlines', where);
-  expect((await cli('doctor')).stdout.includes('--outputs')).toBe(where === 'output');
-  await paste(words);
-  expect(await results()).toEqual(kinds.split(' ').map(() => ({ outcome: 'done', value })));
-});
+] as const)(
+  'for halted jobs of %s, the `retry` command with %s that `doctor` suggests finishes them',
+  async ([kinds, words, where, value]) => {
+    const { cli, paste, results } = await halted(kinds.split(' '), 'two\nlines', where);
+    expect((await cli('doctor')).stdout.includes('--outputs')).toBe(where === 'output');
+    await paste(words);
+    expect(await results()).toEqual(kinds.split(' ').map(() => ({ outcome: 'done', value })));
+  },
+);
 
-test('`ls entities` for the halts that are not grouped', async () => {
+test('the `ls entities` command that `doctor` suggests lists the halted entities beyond its error groups', async () => {
   const { cluster, paste } = await started();
   const machine = sequence<{ text: string }>()
     .step('load', ({ input }) => Promise.reject(new Error(input.text)), { retries: 0 })
@@ -85,7 +91,7 @@ test('`ls entities` for the halts that are not grouped', async () => {
   expect(await paste('ls entities')).toContain('uuu');
 });
 
-test('`show`, `ls dead-letters`, and `resume` of a limit and a schedule', async () => {
+test('the commands that `doctor` suggests for a failing step, a dead letter, a paused limit and a paused schedule work in a shell', async () => {
   const { cluster, cli, paste } = await started();
   const options = {
     limit: limit('mail', { concurrency: 1 }),
@@ -109,7 +115,7 @@ test('`show`, `ls dead-letters`, and `resume` of a limit and a schedule', async 
   await expect.poll(async () => (await cli('doctor')).stdout).not.toContain('paused');
 });
 
-test('`retry --restart` for work that hangs', async () => {
+test('the `retry --restart` command that `doctor` suggests restarts a hanging invocation', async () => {
   const { cluster, paste } = await started();
   let calls = 0;
   const src = fromPromise(() => new Promise((resolve) => ++calls > 1 && resolve(1)));
@@ -126,7 +132,7 @@ test('`retry --restart` for work that hangs', async () => {
   expect(calls).toBe(2);
 });
 
-test('`backfill` for a feed that a node lacks', async () => {
+test('the `backfill` command that `doctor` suggests fills a feed that one node did not declare', async () => {
   const a = await started();
   const kind = { name: 'carts', machine: createMachine({}) };
   const old = entities(a.cluster, defineKind(kind));
@@ -136,7 +142,7 @@ test('`backfill` for a feed that a node lacks', async () => {
   expect(await b.paste('backfill', () => old.stop())).toBe('1 entry added\n');
 });
 
-test('`drop-feed` for a feed that nobody consumes', async () => {
+test('the `drop-feed` command that `doctor` suggests removes a feed that nobody consumes', async () => {
   const { cluster, paste } = await started();
   const kind = { name: 'carts', machine: createMachine({}) };
   const old = entities(cluster, defineKind({ ...kind, feeds: ['tax'] }));

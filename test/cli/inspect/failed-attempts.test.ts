@@ -26,7 +26,7 @@ async function doctorAfterTwoFailures(retries: number) {
   return (...flags: string[]) => callProgram(['doctor', ...flags], { CHARTMESH_SEEDS: id });
 }
 
-test('doctor names the step and its latest error, and fails only with --strict', async () => {
+test('`doctor` names a step with failed attempts and its latest error, and exits with 1 only with `--strict`', async () => {
   const doctor = await doctorAfterTwoFailures(1);
   const { code, stdout } = await doctor();
   expect(stdout.replace(/\d+ s\b/g, 'N s').split('\n', 2)).toEqual([

@@ -9,13 +9,13 @@ const found = (...nodes: { id: string; release: string; aheadMs: number; errorMs
     .flatMap((each) => nodeFinding(each) ?? [])
     .map(({ mistake, at, cause }) => [mistake, at, cause]);
 
-test('a slow answer is not a wrong clock', () => {
+test("`doctor` does not report clock skew that the latency of the node's reply can explain", () => {
   const slow = { id: 'a@h:1', release: '1.0.0', aheadMs: 2_500, errorMs: 2_500 };
   expect(found(slow)).toEqual([]);
   expect(found({ ...slow, aheadMs: 5_000 })).toHaveLength(1);
 });
 
-test('clocks may be two seconds apart', () => {
+test('`doctor` reports clock skew between hosts only above two seconds', () => {
   const a = { id: 'a@h:1', release: '1.0.0', aheadMs: -1_000 };
   const b = { id: 'b@h:1', release: '1.0.0', aheadMs: 900 };
   expect(found(a, b)).toEqual([]);
@@ -27,7 +27,7 @@ test('clocks may be two seconds apart', () => {
   ]);
 });
 
-test('all nodes should run the same release', () => {
+test('`doctor` reports nodes that run different releases', () => {
   const a = { id: 'a@h:1', release: '1.1.0', aheadMs: 0 };
   const b = { id: 'b@h:1', release: '1.0.0', aheadMs: 0 };
   expect(found(a, b)).toEqual([['release', '1.0.0 and 1.1.0', 'a@h:1 has 1.1.0, b@h:1 has 1.0.0']]);

@@ -18,7 +18,7 @@ async function waitingNode() {
   return { cluster, id: `a@127.0.0.1:${port}` };
 }
 
-test('`members` and `doctor` say that a node waits, and their guests do not count', async () => {
+test('`members` and `doctor` report a node that is held by `waitForNodes`, and their own connections do not count as nodes', async () => {
   const { cluster, id } = await waitingNode();
   const members = await callProgram(['members', '--seed', id]);
   expect(members.stdout).toMatch(/^node +status +actors +uptime +waiting\n.* has 1 of 2 nodes\n$/);
@@ -28,14 +28,17 @@ test('`members` and `doctor` say that a node waits, and their guests do not coun
   expect([code, cluster.getStatus()]).toEqual([0, 'starting']);
 });
 
-test.for(['a guest', 'the node itself'])('a console on %s says that a node waits', async (on) => {
-  const { cluster, id } = await waitingNode();
-  const host = on === 'a guest' ? await createGuest({ seeds: id }) : cluster;
-  onTestFinished(() => host.stop());
-  const { view } = consoleOf(host);
-  expect(JSON.stringify(await view('overview'))).toContain(`a ${WAITING}`);
-  expect(JSON.stringify(await view('cluster'))).toContain(id);
-});
+test.for(['a guest', 'the node itself'])(
+  'a console that runs on %s reports a node that is held by `waitForNodes`',
+  async (on) => {
+    const { cluster, id } = await waitingNode();
+    const host = on === 'a guest' ? await createGuest({ seeds: id }) : cluster;
+    onTestFinished(() => host.stop());
+    const { view } = consoleOf(host);
+    expect(JSON.stringify(await view('overview'))).toContain(`a ${WAITING}`);
+    expect(JSON.stringify(await view('cluster'))).toContain(id);
+  },
+);
 
 test('`doctor` reports seeds that lead to separate clusters, and exits with 0', async () => {
   const a = await LocalNode.start({ nodeName: 'a' });

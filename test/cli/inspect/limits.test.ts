@@ -22,7 +22,7 @@ async function mailer(guestsMayManage = true) {
   return { news, sent, cli };
 }
 
-test('a paused limit starts nothing, is shown by `ls` and `doctor`, and resumes', async () => {
+test('after `pause`, a limit starts no step and is shown as paused by `ls limits` and `doctor`, until `resume`', async () => {
   const { news, sent, cli } = await mailer();
   expect(await cli('pause', 'mail')).toMatchObject({
     code: 0,
@@ -51,7 +51,7 @@ test('a paused limit starts nothing, is shown by `ls` and `doctor`, and resumes'
   await expect.poll(() => sent).toEqual(['mail']);
 });
 
-test('`doctor` tells a long automatic pause from that of an operator', async () => {
+test('`doctor` reports a very long pause of a limit that `retryAfterMs` has caused, but not once an operator has replaced it', async () => {
   const mail = limit('mail', { concurrency: 2, pauseOnRetryAfter: true });
   const send = step(() => Promise.reject({ retryAfterMs: Date.now() }), {
     limit: mail,
@@ -73,7 +73,7 @@ test('`doctor` tells a long automatic pause from that of an operator', async () 
   expect(await found()).not.toContain('long_pause');
 });
 
-test('`pause --for` takes a time', async () => {
+test('`pause --for` pauses a limit for the given duration, and refuses an invalid one', async () => {
   const { cli } = await mailer();
   expect((await cli('pause', 'mail', '--for', '90m')).stdout).toBe(
     'the limit mail is paused for 90 min\n',
@@ -90,7 +90,7 @@ test('`pause` says which earlier pause it replaces', async () => {
   );
 });
 
-test('`pause` names the limits after a typo, and needs guestsMayManage', async () => {
+test('`pause` lists the existing limits if the name is misspelt, and needs `guestsMayManage`', async () => {
   const { cli } = await mailer(false);
   expect((await cli('pause', 'mial')).stderr).toContain(
     'no served kind uses the limit "mial"; there are "mail"',
@@ -124,7 +124,7 @@ test.each([
   expect([await jobs.count({ in: 'cancelled' }), calls]).toEqual([70, 2]);
 });
 
-test('a limit that steps choose is unknown until it is chosen, and the list says so', async () => {
+test("a limit that is computed from a step's input is unknown until a step uses it, and `ls limits`, `pause` and the console say so", async () => {
   const send = step(async () => {}, { limit: () => limit('mail', { concurrency: 2 }) });
   const machine = setup({ actors: { send } }).createMachine({ invoke: { src: 'send' } });
   const node = await LocalNode.start({ guestsMayManage: true, store: memoryStore() });

@@ -8,7 +8,9 @@ import { virtualPair } from '../../api/virtual-nodes.ts';
 
 const REFUSED = { lost: 'refused' } as const;
 
-test('a list says when a part of it is missing', { tags: 'slow' }, async () => {
+test('`ls` warns that its list may be incomplete when a node does not answer', {
+  tags: 'slow',
+}, async () => {
   const { world, a, b } = await virtualPair();
   const printed: string[] = [];
   const warnings: string[] = [];
@@ -77,7 +79,7 @@ test('ls entities does not need a count, which is slow in a large store', async 
   expect({ messages, ids }).toEqual({ messages: [], ids: ['fans/1', 'lamps/1'] });
 });
 
-test('`ls` says when a store may have more stuck entities than it has counted', () => {
+test('`ls` prints "200+" when a store may have more stuck entities than the 200 that it has counted', () => {
   const states = (count: number, stuck: number) => ({
     'order.open': { count, stuck, oldest: 0, usualMs: 1_000 },
   });

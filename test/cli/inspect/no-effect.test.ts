@@ -10,21 +10,24 @@ test.each([
   [['ask', 'orders/sent', 'pay'], 'orders/sent has finished, and takes no events'],
   [['send', 'clerk', 'ship'], 'clerk takes no event "ship" in the state open'],
   [['ls', 'entities', '--state', 'payed'], 'The states are open, charging, paid, sent.'],
-])('%j warns', async (args, warning) => {
-  const { cli, orders, stateOf, node, provider } = await openShop();
-  node.cluster.actors.behaviors.register('order', provider.machine);
-  await node.cluster.actors.register('clerk', await node.cluster.actors.spawn('order'));
-  await orders.get('open').ask({ type: 'order:note' });
-  await orders.get('sent').ask({ type: 'pay' });
-  await expect.poll(() => stateOf('sent')).toMatchObject({ value: 'paid' });
-  await orders.get('sent').ask({ type: 'ship' });
+])(
+  'the command %j, which has no effect, prints a warning, and fails only with `--strict`',
+  async (args, warning) => {
+    const { cli, orders, stateOf, node, provider } = await openShop();
+    node.cluster.actors.behaviors.register('order', provider.machine);
+    await node.cluster.actors.register('clerk', await node.cluster.actors.spawn('order'));
+    await orders.get('open').ask({ type: 'order:note' });
+    await orders.get('sent').ask({ type: 'pay' });
+    await expect.poll(() => stateOf('sent')).toMatchObject({ value: 'paid' });
+    await orders.get('sent').ask({ type: 'ship' });
 
-  const stderr = expect.stringContaining(warning);
-  expect(await cli(...args)).toMatchObject({ code: 0, stderr });
-  expect(await cli(...args, '--strict')).toMatchObject({ code: 1, stderr });
-});
+    const stderr = expect.stringContaining(warning);
+    expect(await cli(...args)).toMatchObject({ code: 0, stderr });
+    expect(await cli(...args, '--strict')).toMatchObject({ code: 1, stderr });
+  },
+);
 
-test('an event that only creates an entity warns, and one that is handled does not', async () => {
+test('`send` warns if it creates an entity whose machine does not have the event, and is silent for a handled event', async () => {
   const { cli } = await openShop();
   expect((await cli('send', 'orders/o-1', 'shipp')).stderr).toContain(
     'orders/o-1 was created, but its machine has no event "shipp"',

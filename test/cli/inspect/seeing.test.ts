@@ -67,7 +67,7 @@ test('`ls` and `doctor` report halted entities, and fail for them only with `--s
   expect((await cli('ls', '--strict')).code).toBe(1);
 });
 
-test('each problem of a kind gets a line, and a feed that keeps up gets none', () => {
+test("the report of a kind's problems has one line per problem, and none for a feed that keeps up", () => {
   const feeds = [
     { name: 'mail', waiting: 9, heldUp: 0, since: 0 },
     { name: 'search', waiting: 1, heldUp: 0, since: 599_000 },
@@ -130,7 +130,7 @@ describeSqlite('--key-prefix', () => {
   });
 });
 
-test('`show` reports an old version, which does not fail `ls --strict`', {
+test('`show` and `ls` report entities stored with an old machine version, and `ls --strict` still exits with 0', {
   tags: 'slow',
 }, async () => {
   const { cli, node, kind, orders } = await shopOn();
@@ -191,14 +191,16 @@ test('`--where` selects by indexed fields, for lists and for actions', {
   expect(await found()).toHaveLength(2);
 });
 
-test('a value matches as a string, and as a number if it spells one exactly', () => {
+test('a `--where` value is searched as a string, and also as a number if it converts to one without loss', () => {
   expect(searchesFor(['a=17', 'b=007', 'c=1234567890123456789', 'd=x=y'])).toEqual([
     { a: '17', b: '007', c: '1234567890123456789', d: 'x=y' },
     { a: 17, b: '007', c: '1234567890123456789', d: 'x=y' },
   ]);
 });
 
-test('dead letters are listed, resent and discarded', { tags: 'slow' }, async () => {
+test('`ls dead-letters`, `resend` and `discard` list, redeliver and delete dead letters', {
+  tags: 'slow',
+}, async () => {
   const { cli, node, orders } = await shopOn();
   const machine = createMachine({
     entry: [
@@ -249,7 +251,9 @@ test('`resend` warns of dead letters for a finished entity', async () => {
   });
 });
 
-test('a feed is dropped once its kind no longer declares it', { tags: 'slow' }, async () => {
+test('`drop-feed` is refused while the kind declares the feed, and removes its entries afterwards', {
+  tags: 'slow',
+}, async () => {
   const { cli, node, kind, orders } = await shopOn(memoryStore(), ['mail']);
   expect((await cli('drop-feed', 'orders', 'mail', '--yes')).stderr).toContain('still declares');
   await orders.stop();

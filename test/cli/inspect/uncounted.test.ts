@@ -1,12 +1,15 @@
 // @module-tag slow
-/** A kind whose store does not count it is never omitted silently. */
+/**
+ * If the store fails to count the entities of a kind, the commands must not omit that kind
+ * silently.
+ */
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
-test('`ls` and `doctor` name the kind, and fail', async () => {
+test('`ls` and `doctor` fail, and name the kind, if the store cannot count its entities', async () => {
   const node = await LocalNode.start({ nodeName: 'shop' });
   const store = memoryStore({ fate: (name) => (name === 'count' ? { lost: 'refused' } : null) });
   await entities(node.cluster, { name: 'lamps', machine: createMachine({}), store }).started;

@@ -1,4 +1,7 @@
-/** The commands beside an API process whose jobs have no worker. */
+/**
+ * Tests the commands in a cluster in which an API process has created jobs, but no node serves
+ * their kind.
+ */
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
@@ -34,7 +37,7 @@ async function apiWith(...kinds: readonly string[]) {
 const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
 
 describeSqlite('without a worker', () => {
-  test('`show` tells a job in the inbox from a wrong key, also without any node', async () => {
+  test('`show` distinguishes a job that waits in the inbox from an unknown key, even when no node runs', async () => {
     const { api, cli } = await apiWith('mails');
     const waits = failure(
       'mails/a waits in the inbox for a worker\nNo node serves the kind mails.',
@@ -60,7 +63,7 @@ describeSqlite('without a worker', () => {
   });
 
   test.for([false, true])(
-    'many kinds are one sorted report; another is served: %s',
+    '`ls` and `doctor` combine all unserved kinds into one sorted report (another kind is served: %s)',
     async (isServed) => {
       const { cli, serve } = await apiWith('k10', 'k2', 'k1');
       if (isServed) await serve('other');
@@ -81,7 +84,7 @@ describeSqlite('without a worker', () => {
     },
   );
 
-  test('without a node, overdue jobs of a kind that was never served pass `ls --strict`', async () => {
+  test('and with no node running, `ls --strict` reports overdue jobs of a never-served kind but exits with 0', async () => {
     const { api, cli, file } = await apiWith('mails');
     await api.cluster.stop();
     const database = await openDatabase(file);

@@ -43,7 +43,7 @@ function linesOf(changes: Partial<InstanceView>) {
   );
 }
 
-test('a finished entity does not wait for the events of the root of its machine', () => {
+test('`show` prints no "waits for" line for a finished entity, even if the root of its machine handles events', () => {
   expect(linesOf({ events: ['cancel'] })).toEqual(['waits for: cancel']);
   expect(linesOf({ events: ['cancel'], status: 'done' })).toEqual([]);
 });
@@ -51,7 +51,7 @@ test('a finished entity does not wait for the events of the root of its machine'
 test.each([
   ['reminder', 'after reminder'],
   ['60000', 'after 1 min'],
-])('the timer %s of a state that a deploy has renamed keeps its label', (delay, label) => {
+])('`show` still labels the timer `%s` after a deploy has renamed its state', (delay, label) => {
   const delays = [{ event: `xstate.after.${delay}.order.open`, due: 2_000 }];
   expect(linesOf({ delays })).toEqual([`planned: ${label}, in 2 s`]);
 });
@@ -61,7 +61,7 @@ function linesOfWork(work: readonly FollowedWork[]) {
   return viewLines({ ...shown, work, now: 0 }).slice(1);
 }
 
-test('steps of one name show their ids, also with their progress', () => {
+test('`show` adds the ids of steps that have the same name, also on their progress lines', () => {
   const tool = { ...ASKING, name: 'tool', status: 'running', entity: null };
   const work = [20, 60].map((progress, n) => ({ ...tool, id: `tool-${n}`, progress }));
   expect(linesOfWork(work)).toEqual([
@@ -72,7 +72,7 @@ test('steps of one name show their ids, also with their progress', () => {
   ]);
 });
 
-test('many awaited entities that were not read take one line', () => {
+test('`show` summarizes in one line the many awaited entities that it has not read', () => {
   const work = Array.from({ length: 1_001 }, (_, n) => ({
     ...{ ...ASKING, entity: `shows/${n}` },
     awaited: { status: n === 0 ? 'unserved' : 'skipped' } as const,

@@ -47,12 +47,12 @@ async function expectExplained(cli: (...args: string[]) => ReturnType<typeof cal
   );
 }
 
-test('`show` follows a child and a request to the halted step, through a node', async () => {
+test("`show` traces a blocked entity through its child and the child's request to the halted step", async () => {
   await expectExplained((await blockedOrder()).cli);
 });
 
 describeSqlite('while no node runs', () => {
-  test('`show` does the same from the store', async () => {
+  test('`show` reads the store to trace a blocked entity to the halted step', async () => {
     const file = newFile();
     const { node } = await blockedOrder({ store: sqliteStore(file) });
     await node.cluster.stop();

@@ -30,21 +30,31 @@ test.each([
     ['--state', 'unpaid'],
     ['a', 'b'],
   ],
-])('a list by %j follows entities into states that were empty before', async (filter, keys) => {
-  const node = await LocalNode.start({ nodeName: 'a', store: memoryStore() });
-  const orders = entities(node.cluster, defineKind({ name: 'orders', machine: order }));
-  for (const key of ['a', 'b', 'c']) await orders.create(key);
-  const { find } = TableSession.prototype;
-  const spy = vi.spyOn(TableSession.prototype, 'find');
-  onTestFinished(() => spy.mockRestore());
-  spy.mockImplementationOnce(async function (this: TableSession, query) {
-    await orders.get('b').ask({ type: 'remind' });
-    await orders.get('c').ask({ type: 'pay' });
-    return find.call(this, query);
-  });
-  const { stdout } = await callProgram(['ls', 'entities', 'orders', ...filter, '--seed', node.id]);
-  expect(keysIn(stdout)).toEqual(keys);
-});
+])(
+  '`ls entities` with the filter %j includes entities that move into a previously empty state while it runs',
+  async (filter, keys) => {
+    const node = await LocalNode.start({ nodeName: 'a', store: memoryStore() });
+    const orders = entities(node.cluster, defineKind({ name: 'orders', machine: order }));
+    for (const key of ['a', 'b', 'c']) await orders.create(key);
+    const { find } = TableSession.prototype;
+    const spy = vi.spyOn(TableSession.prototype, 'find');
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementationOnce(async function (this: TableSession, query) {
+      await orders.get('b').ask({ type: 'remind' });
+      await orders.get('c').ask({ type: 'pay' });
+      return find.call(this, query);
+    });
+    const { stdout } = await callProgram([
+      'ls',
+      'entities',
+      'orders',
+      ...filter,
+      '--seed',
+      node.id,
+    ]);
+    expect(keysIn(stdout)).toEqual(keys);
+  },
+);
 
 /** The state of an audit takes some 2,500 bytes. */
 const audit = createMachine({
@@ -67,7 +77,9 @@ async function auditsOn(store: EntityStore) {
   return node;
 }
 
-test('a filter matches a very long state by reading its record', { tags: 'slow' }, async () => {
+test('`ls entities --state` matches a state value of over 2,000 bytes by reading the record', {
+  tags: 'slow',
+}, async () => {
   const node = await auditsOn(memoryStore());
   const { stdout } = await callProgram([...LAST_PASSED, '--seed', node.id]);
   expect(keysIn(stdout)).toEqual(['b']);
@@ -87,7 +99,7 @@ test('`doctor` and `ls` say that their counts by state omit very long states', {
 });
 
 describeSqlite('while no node runs', () => {
-  test('very long states are matched by their records, and counted together', {
+  test('`ls` still matches state values of over 2,000 bytes, and counts them in one row', {
     tags: 'slow',
   }, async () => {
     const file = newFile();

@@ -4,7 +4,10 @@ import { cartKind, cartOptions } from '../../durable/feed/carts.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
-/** Two carts precede the feed. `options` change the kind together with the feed. */
+/**
+ * Creates two carts, and then adds a feed to their kind. `options` are further changes to the kind
+ * in the same deploy.
+ */
 async function shop(guestsMayManage: boolean, options = {}) {
   const node = await LocalNode.start({ store: memoryStore(), guestsMayManage });
   const old = entities(node.cluster, cartKind([]));

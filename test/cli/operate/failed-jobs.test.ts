@@ -44,38 +44,46 @@ async function failedFaxes() {
   return { cli, keys, done, ops: consoleOf(node.cluster) };
 }
 
-test('`ls` prints the errors without their secrets', SLOW, async () => {
-  const { cli } = await failedFaxes();
-  const ls = (...args: string[]) => cli('ls', 'entities', '--failed', ...args);
-  const lines = (await ls('--json')).stdout.trim().split('\n');
-  expect(lines.map((line) => JSON.parse(line))).toMatchObject([
-    { id: 'faxes/f1', halted: null, failure: 'dial: 503 on [hidden]' },
-    { id: 'faxes/f2' },
-    { id: 'faxes/f3' },
-    { id: 'faxes/f4', failure: 'bill: declined' },
-  ]);
-  expect((await ls('--cause', 'night')).stdout).not.toContain('faxes');
-  expect((await ls('--cause', '401')).stdout.match(/faxes\S+|dial.*/g)).toEqual([
-    'faxes/f3',
-    'dial: 401 on [hidden]',
-  ]);
-  expect((await ls('exams')).stderr).toContain('exams is not a sequence');
-});
+test(
+  '`ls entities --failed` prints the errors of failed jobs with secrets hidden',
+  SLOW,
+  async () => {
+    const { cli } = await failedFaxes();
+    const ls = (...args: string[]) => cli('ls', 'entities', '--failed', ...args);
+    const lines = (await ls('--json')).stdout.trim().split('\n');
+    expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+      { id: 'faxes/f1', halted: null, failure: 'dial: 503 on [hidden]' },
+      { id: 'faxes/f2' },
+      { id: 'faxes/f3' },
+      { id: 'faxes/f4', failure: 'bill: declined' },
+    ]);
+    expect((await ls('--cause', 'night')).stdout).not.toContain('faxes');
+    expect((await ls('--cause', '401')).stdout.match(/faxes\S+|dial.*/g)).toEqual([
+      'faxes/f3',
+      'dial: 401 on [hidden]',
+    ]);
+    expect((await ls('exams')).stderr).toContain('exams is not a sequence');
+  },
+);
 
-test('`retry` takes a cause or one job, and names what it refuses', SLOW, async () => {
-  const { cli, keys, done } = await failedFaxes();
-  const typo = await cli('retry', 'faxes', '--failed', '--cause', '530', '--yes');
-  expect(typo.stderr).toContain('Leave out --cause');
-  await cli('retry', 'faxes', '--failed', '--cause', '503', '--yes');
-  await expect.poll(done).toEqual(['f1', 'f2']);
-  expect((await cli('retry', 'faxes/f3')).stderr).toContain('add --failed');
-  expect(await cli('retry', 'faxes/f3', '--failed')).toMatchObject({ code: 0, stderr: '' });
-  await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
-  expect((await cli('retry', 'faxes/f3', '--failed')).stderr).toContain('neither halted nor');
-  const stdout = expect.stringMatching(/0 of 1 entity done, 1 failed\n.*atMostOnce.*reopen/);
-  expect(await cli('retry', '--failed', '--yes')).toMatchObject({ code: 1, stdout });
-  expect([keys.length, new Set(keys).size]).toEqual([7, 4]);
-});
+test(
+  '`retry --failed` retries the jobs with a given cause or a single job, and explains each refusal',
+  SLOW,
+  async () => {
+    const { cli, keys, done } = await failedFaxes();
+    const typo = await cli('retry', 'faxes', '--failed', '--cause', '530', '--yes');
+    expect(typo.stderr).toContain('Leave out --cause');
+    await cli('retry', 'faxes', '--failed', '--cause', '503', '--yes');
+    await expect.poll(done).toEqual(['f1', 'f2']);
+    expect((await cli('retry', 'faxes/f3')).stderr).toContain('add --failed');
+    expect(await cli('retry', 'faxes/f3', '--failed')).toMatchObject({ code: 0, stderr: '' });
+    await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
+    expect((await cli('retry', 'faxes/f3', '--failed')).stderr).toContain('neither halted nor');
+    const stdout = expect.stringMatching(/0 of 1 entity done, 1 failed\n.*atMostOnce.*reopen/);
+    expect(await cli('retry', '--failed', '--yes')).toMatchObject({ code: 1, stdout });
+    expect([keys.length, new Set(keys).size]).toEqual([7, 4]);
+  },
+);
 
 test('`show` ends with the command that retries a failed job', SLOW, async () => {
   const { cli, done } = await failedFaxes();
@@ -87,19 +95,25 @@ test('`show` ends with the command that retries a failed job', SLOW, async () =>
   expect([await advice('faxes/f1'), await advice('exams/e')]).toEqual([undefined, undefined]);
 });
 
-test('the finding passes --strict, and ends with the jobs', SLOW, async () => {
-  const { cli } = await failedFaxes();
-  for (const command of ['doctor', 'ls']) {
-    const { code, stdout, stderr } = await cli(command, '--strict');
-    expect(stdout + stderr).toMatch(/faxes: 4 failed; the latest, .* in dial: .*401 on \[hidden\]/);
-    expect(code).toBe(0);
-  }
-  await cli('forget', 'faxes', '--failed', '--yes');
-  await expect.poll(async () => (await cli('doctor')).stdout).not.toContain('faxes');
-});
+test(
+  '`doctor` and `ls` report failed jobs without failing `--strict`, until those jobs are deleted',
+  SLOW,
+  async () => {
+    const { cli } = await failedFaxes();
+    for (const command of ['doctor', 'ls']) {
+      const { code, stdout, stderr } = await cli(command, '--strict');
+      expect(stdout + stderr).toMatch(
+        /faxes: 4 failed; the latest, .* in dial: .*401 on \[hidden\]/,
+      );
+      expect(code).toBe(0);
+    }
+    await cli('forget', 'faxes', '--failed', '--yes');
+    await expect.poll(async () => (await cli('doctor')).stdout).not.toContain('faxes');
+  },
+);
 
 test(
-  'the finding outlasts a deploy, and omits kinds with only definite failures',
+  'the report of failed jobs survives a restart, and omits kinds whose steps allow only definite failures',
   SLOW,
   async () => {
     const store = memoryStore();
@@ -129,29 +143,37 @@ test.for(['--halted', '--status=done', '--state=done', '--restart', '--event=can
   },
 );
 
-test('the console groups the jobs by cause, and retries a group or one', SLOW, async () => {
-  const { ops, done } = await failedFaxes();
-  const problems = async () => (await ops.view<MachineView>('machine', FAILED)).problems;
-  await expect
-    .poll(async () => (await problems()).map(({ title }) => title))
-    .toEqual([
-      '2 faxes failed in dial: 503 on [hidden]',
-      '1 instance of faxes failed in dial: 401 on [hidden]',
-      '1 instance of faxes failed in bill: declined',
+test(
+  'the console groups failed jobs by cause, and can retry a group or a single job',
+  SLOW,
+  async () => {
+    const { ops, done } = await failedFaxes();
+    const problems = async () => (await ops.view<MachineView>('machine', FAILED)).problems;
+    await expect
+      .poll(async () => (await problems()).map(({ title }) => title))
+      .toEqual([
+        '2 faxes failed in dial: 503 on [hidden]',
+        '1 instance of faxes failed in dial: 401 on [hidden]',
+        '1 instance of faxes failed in bill: declined',
+      ]);
+    expect((await ops.view<Overview>('overview')).problems).toMatchObject([
+      {
+        title: '4 faxes failed',
+        detail: expect.stringContaining('401 on [hidden]'),
+        place: FAILED,
+      },
     ]);
-  expect((await ops.view<Overview>('overview')).problems).toMatchObject([
-    { title: '4 faxes failed', detail: expect.stringContaining('401 on [hidden]'), place: FAILED },
-  ]);
-  const place = (await problems())[0]?.place ?? {};
-  const body = { ...(await ops.api<Batch>('keys', place)), failed: true };
-  expect(await ops.api('retry-many-failed', place, { body })).toMatchObject({ done: 2 });
-  const job = (key: string) => ({ machine: FAILED.machine, key });
-  expect((await ops.view<InstanceView>('instance', job('f3'))).failure).toBe(
-    'dial: 401 on [hidden]',
-  );
-  expect(await ops.api('retry-failed', job('f3'), { body })).toEqual({});
-  expect(JSON.stringify(await ops.api('retry-failed', job('f4'), { body }))).toContain(
-    'atMostOnce',
-  );
-  await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
-});
+    const place = (await problems())[0]?.place ?? {};
+    const body = { ...(await ops.api<Batch>('keys', place)), failed: true };
+    expect(await ops.api('retry-many-failed', place, { body })).toMatchObject({ done: 2 });
+    const job = (key: string) => ({ machine: FAILED.machine, key });
+    expect((await ops.view<InstanceView>('instance', job('f3'))).failure).toBe(
+      'dial: 401 on [hidden]',
+    );
+    expect(await ops.api('retry-failed', job('f3'), { body })).toEqual({});
+    expect(JSON.stringify(await ops.api('retry-failed', job('f4'), { body }))).toContain(
+      'atMostOnce',
+    );
+    await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
+  },
+);

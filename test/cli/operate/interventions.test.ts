@@ -7,7 +7,7 @@ import { typed } from '../shop.ts';
 
 const CAUSE = '503\ufffd[31m for token=[hidden]';
 
-test('`resolve --output` ends a halted step, and the histories say who did', async () => {
+test('`resolve --output` ends a halted step, and `history` names the operator who resolved it', async () => {
   const { cli, orders, booking } = await blockedOrder();
   const output = '{"id":7,"token":"abc"}';
   const called = await cli('resolve', 'carriers', 'a', 'book', '--output', output, '--yes');
@@ -28,7 +28,7 @@ test('`resolve --output` ends a halted step, and the histories say who did', asy
   );
 });
 
-test('`resolve` changes nothing without a yes, or for an unknown step or entity', async () => {
+test('`resolve` changes nothing without confirmation, or for an unknown step or entity', async () => {
   const { cli, env, booking } = await blockedOrder();
   const args = ['resolve', 'carriers/a', 'book', '--error', 'no such booking'];
   expect(await cli(...args)).toMatchObject({ code: 2 });
@@ -56,7 +56,7 @@ test('`resolve` changes nothing without a yes, or for an unknown step or entity'
   expect(await booking()).toMatchObject({ value: 'refused' });
 });
 
-test('`resolve` refuses a misspelt step before it asks', async () => {
+test('`resolve` refuses a misspelt step before it asks for confirmation', async () => {
   const { env } = await blockedOrder();
   const args = ['resolve', 'carriers/a', 'boot', '--output', 'null'];
   const { code, stderr } = await callProgram(args, env, typed('y\n', true));
@@ -69,19 +69,22 @@ test('`resolve` refuses a misspelt step before it asks', async () => {
 test.each([
   [['--output', '1'], 'an output'],
   [['--error', 'no such booking'], 'an error'],
-])('after `resolve` with %j, a second operator learns who came first', async (outcome, how) => {
-  const { cli, env } = await blockedOrder();
-  await cli('resolve', 'carriers/a', 'book', ...outcome, '--yes');
-  for (const args of [
-    ['resolve', 'carriers/a', 'book', '--output', '2'],
-    ['retry', 'carriers/a'],
-  ]) {
-    const { stderr } = await callProgram(args, { ...env, USER: 'bob' });
-    expect(steady(stderr)).toContain(
-      `chartmesh: earlier, the step book was resolved with ${how} by chartmesh:ada at TIME`,
-    );
-  }
-});
+])(
+  "after `resolve` with %j, a second operator's `resolve` or `retry` says who has already resolved the step",
+  async (outcome, how) => {
+    const { cli, env } = await blockedOrder();
+    await cli('resolve', 'carriers/a', 'book', ...outcome, '--yes');
+    for (const args of [
+      ['resolve', 'carriers/a', 'book', '--output', '2'],
+      ['retry', 'carriers/a'],
+    ]) {
+      const { stderr } = await callProgram(args, { ...env, USER: 'bob' });
+      expect(steady(stderr)).toContain(
+        `chartmesh: earlier, the step book was resolved with ${how} by chartmesh:ada at TIME`,
+      );
+    }
+  },
+);
 
 test('`resolve` and `retry --event` need guestsMayManage, and `post` does not', async () => {
   const { cli } = await blockedOrder({ guestsMayManage: false });
@@ -92,7 +95,7 @@ test('`resolve` and `retry --event` need guestsMayManage, and `post` does not', 
 });
 
 test.each([[['carriers/a']], [['carriers', '--halted', '--yes']]])(
-  '`retry %j --event` cancels a halted entity, and no other',
+  '`retry %j --event cancel` cancels a halted entity, and an entity that is not halted does not get the event',
   async (selection) => {
     const { cli, booking } = await blockedOrder();
     expect(await cli('retry', ...selection, '--event', 'unknown')).toMatchObject({ code: 1 });
@@ -112,7 +115,7 @@ test.each([[['carriers/a']], [['carriers', '--halted', '--yes']]])(
   },
 );
 
-test('`history` and `show` print the notes since the last transition', async () => {
+test('`history` and `show` print the halts and retries since the last transition', async () => {
   const { cli } = await blockedOrder();
   await cli('retry', 'carriers/a');
   const lines = async (command: string) => steady((await cli(command, 'carriers/a')).stdout);
@@ -128,7 +131,7 @@ test('`history` and `show` print the notes since the last transition', async () 
   expect(stdout.match(/"seq":\d|\n/g)).toEqual(['"seq":1', '\n', '"seq":2', '\n']);
 });
 
-test('`history` shows the email address of an author, and a secret only with --reveal', async () => {
+test('`history` shows an email address in the `by` column, but a secret there only with `--reveal`', async () => {
   const { cli, env } = await blockedOrder();
   await callProgram(['retry', 'carriers/a', '--event', 'cancel'], {
     ...env,
@@ -140,7 +143,7 @@ test('`history` shows the email address of an author, and a secret only with --r
   expect(await retried('--reveal')).toBe('     TIME  (retried)  chartmesh:ada@a.test token=t0p');
 });
 
-test('`post` stores an event for a halted entity, which runs once for one --once', async () => {
+test('`post` stores events for a halted entity, and posts with the same `--once` key run only once', async () => {
   const { cli, booking } = await blockedOrder();
   for (const once of ['n-1', 'n-1', 'n-2']) {
     expect(await cli('post', 'carriers/a', 'note', '--once', once)).toMatchObject({ code: 0 });

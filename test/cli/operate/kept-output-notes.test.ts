@@ -1,4 +1,7 @@
-/** What the commands say before and after they discard an output that a halt has kept. */
+/**
+ * If an entity halts right after a successful step, the output of that step is kept. These tests
+ * cover what the commands print before and after they discard such an output.
+ */
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
@@ -10,7 +13,8 @@ import { LocalNode } from '../../support/local-node.ts';
 async function haltedBill(name = 'charge', atMostOnce = false) {
   const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
   const world = { charges: 0, isFixed: false };
-  // A call ends after the command, which would fail if the bill halted again before its reply.
+  // The step returns only after the running command has ended, because that command would fail if
+  // the bill halted again before its reply.
   let command: ReturnType<typeof callProgram> | undefined;
   const charge = async () => {
     const receipt = `receipt-${++world.charges}`;
@@ -30,15 +34,18 @@ async function haltedBill(name = 'charge', atMostOnce = false) {
   return { world, bill, cli };
 }
 
-test.for(['bills/b', 'bills --halted --yes'])('`retry %s` reports a second call', async (args) => {
-  const { world, bill, cli } = await haltedBill();
-  const stderr = expect.stringContaining('a successful step was not used in bills/b');
-  expect(await cli(`retry ${args} --strict`)).toMatchObject({ code: 0, stderr });
-  await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
-  world.isFixed = true;
-  expect(await cli(`retry ${args}`)).not.toMatchObject({ stderr });
-  expect(world.charges).toBe(2);
-});
+test.for(['bills/b', 'bills --halted --yes'])(
+  '`retry %s` warns when it discards the kept output of a successful step and calls the step again',
+  async (args) => {
+    const { world, bill, cli } = await haltedBill();
+    const stderr = expect.stringContaining('a successful step was not used in bills/b');
+    expect(await cli(`retry ${args} --strict`)).toMatchObject({ code: 0, stderr });
+    await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
+    world.isFixed = true;
+    expect(await cli(`retry ${args}`)).not.toMatchObject({ stderr });
+    expect(world.charges).toBe(2);
+  },
+);
 
 test.for([
   ['retry bills --halted', 'Once the fix runs on every node'],
@@ -46,24 +53,27 @@ test.for([
   ['retry bills --halted', 'may call the step again, unless it has `atMostOnce`.'],
   ['resolve bills/b charge --error no', "This replaces its kept output 'receipt-1'."],
   ['repair bills/b {"input":{"zip":1}}', 'This repair discards its kept output'],
-] as const)('`%s` names the output before it asks', async ([line, text]) => {
-  const { cli } = await haltedBill();
-  expect(await cli(line)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
-});
+] as const)(
+  'before it asks for confirmation, `%s` says what may happen to the kept output of a successful step',
+  async ([line, text]) => {
+    const { cli } = await haltedBill();
+    expect(await cli(line)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
+  },
+);
 
-test('a cancelled sequence stores the kept output, without a second call', async () => {
+test("cancelling a sequence that halted after a successful step stores that step's output without calling it again", async () => {
   const { world, bill, cli } = await haltedBill();
   await cli('retry bills/b --event cancel');
   expect([await bill.result(), world.charges]).toEqual([{ outcome: 'cancelled' }, 1]);
   expect(await bill.snapshot()).toHaveProperty('context.results.charge', 'receipt-1');
 });
 
-test('`show` hides the output of a step whose name is that of a secret', async () => {
+test('`show` hides the kept output of a step with a secret-like name, such as `accessToken`', async () => {
   const { cli } = await haltedBill('accessToken');
   expect((await cli('show bills/b')).stdout).toContain("accessToken: output '[hidden]'");
 });
 
-test('the summary of a bulk retry counts the second calls', async () => {
+test('the summary of a bulk retry counts the entities that may have called a successful step again', async () => {
   const { cli } = await haltedBill();
   expect((await cli('retry bills --halted --yes')).stdout).toContain(
     'done\n  1 may have called a successful step again: bills/b\n',
@@ -83,58 +93,64 @@ test.for([
   ['{"json":"?"}', 2],
   ['{"validOutput":2}', 2],
   ['{"json":"1","cents":2}', 2],
-] as const)('`repair` with %s reports whether it repeats the step', async ([changes, calls]) => {
-  const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
-  let charges = 0;
-  // As in `haltedBill`, a call ends after the command.
-  let command: ReturnType<typeof callProgram> | undefined;
-  const charge = async () => {
-    const count = ++charges;
-    await command;
-    return count;
-  };
-  const machine = createMachine(
-    {
-      context: { json: '', cents: 1, validOutput: 0 },
-      invoke: {
-        id: 'charge',
-        src: 'charge',
-        input: ({ context }) => context.cents,
-        onDone: {
-          actions: assign({
-            cents: ({ context, event }) =>
-              event.output === context.validOutput ? 0 : JSON.parse(context.json),
-          }),
+] as const)(
+  '`repair` with the changes %s warns exactly when it repeats a successful step',
+  async ([changes, calls]) => {
+    const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
+    let charges = 0;
+    // As in `haltedBill`, a call ends after the command.
+    let command: ReturnType<typeof callProgram> | undefined;
+    const charge = async () => {
+      const count = ++charges;
+      await command;
+      return count;
+    };
+    const machine = createMachine(
+      {
+        context: { json: '', cents: 1, validOutput: 0 },
+        invoke: {
+          id: 'charge',
+          src: 'charge',
+          input: ({ context }) => context.cents,
+          onDone: {
+            actions: assign({
+              cents: ({ context, event }) =>
+                event.output === context.validOutput ? 0 : JSON.parse(context.json),
+            }),
+          },
         },
       },
-    },
-    { actors: { charge: step(charge) } },
-  );
-  const bill = await entities(node.cluster, defineKind({ name: 'bills', machine })).create('b');
-  await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
-  command = callProgram(['repair', 'bills/b', changes, '--yes', '--seed', node.id]);
-  const { code, stderr } = await command;
-  expect([code, stderr.includes('was not used in bills/b')]).toEqual([0, calls === 2]);
-  await expect.poll(() => charges).toBe(calls);
-});
+      { actors: { charge: step(charge) } },
+    );
+    const bill = await entities(node.cluster, defineKind({ name: 'bills', machine })).create('b');
+    await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
+    command = callProgram(['repair', 'bills/b', changes, '--yes', '--seed', node.id]);
+    const { code, stderr } = await command;
+    expect([code, stderr.includes('was not used in bills/b')]).toEqual([0, calls === 2]);
+    await expect.poll(() => charges).toBe(calls);
+  },
+);
 
-test.for(['bills/b', 'bills --halted --yes'])('`retry %s` takes --outputs', async (args) => {
-  const { world, bill, cli } = await haltedBill();
-  expect((await cli('show bills/b')).stdout).toContain(
-    'no second call: chartmesh retry bills/b --outputs use',
-  );
-  expect([(await cli(`retry ${args} --outputs use`)).code, world.charges]).toEqual([1, 1]);
-  world.isFixed = true;
-  const { code, stderr } = await cli(`retry ${args} --outputs discard --reset-attempts`);
-  await bill.result();
-  expect([code, stderr.includes('was not used'), world.charges]).toEqual([0, false, 2]);
-});
+test.for(['bills/b', 'bills --halted --yes'])(
+  '`retry %s` keeps the output of a successful step with `--outputs use`, and repeats the step with `--outputs discard`',
+  async (args) => {
+    const { world, bill, cli } = await haltedBill();
+    expect((await cli('show bills/b')).stdout).toContain(
+      'no second call: chartmesh retry bills/b --outputs use',
+    );
+    expect([(await cli(`retry ${args} --outputs use`)).code, world.charges]).toEqual([1, 1]);
+    world.isFixed = true;
+    const { code, stderr } = await cli(`retry ${args} --outputs discard --reset-attempts`);
+    await bill.result();
+    expect([code, stderr.includes('was not used'), world.charges]).toEqual([0, false, 2]);
+  },
+);
 
 test.for([
   ['retry bills/b --outputs keep', '--outputs must be use or discard, got "keep"'],
   ['retry bills/b --outputs use --event cancel', '--event cannot be combined with --outputs'],
   ['resolve bills/b charge --outputs use', '--outputs is for retry'],
-] as const)('`%s` is refused', async ([line, text]) => {
+] as const)('the invalid use of `--outputs` in `%s` is a usage error', async ([line, text]) => {
   const { cli } = await haltedBill();
   expect(await cli(line)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
 });

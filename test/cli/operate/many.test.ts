@@ -24,7 +24,7 @@ async function shopWith(count: number, config = {}) {
   return { ...shop, halt };
 }
 
-test('`retry` counts the entities, and does nothing without confirmation', {
+test('a bulk `retry` prints the number of selected entities, and does nothing without confirmation', {
   tags: 'slow',
 }, async () => {
   const { cli, env, halt, provider } = await shopWith(4);
@@ -52,7 +52,7 @@ test('`retry` counts the entities, and does nothing without confirmation', {
   });
 });
 
-test('a repeated `send` with the same `--once` duplicates nothing, on any page', {
+test('repeating a bulk `send` with the same `--once` key delivers no event twice, even across several pages of entities', {
   tags: 'slow',
 }, async () => {
   const { cli, stateOf } = await shopWith(205);
@@ -79,7 +79,7 @@ test('a repeated `send` with the same `--once` duplicates nothing, on any page',
   expect(new Set(states.map((state) => state?.context.notes))).toEqual(new Set([2]));
 });
 
-test('failures are counted by cause, and do not block the event for other entities', {
+test('a bulk `send` counts its failures by cause, and still delivers the event to the other entities', {
   tags: 'slow',
 }, async () => {
   const { cli, halt, orders, stateOf } = await shopWith(4);
@@ -95,7 +95,7 @@ test('failures are counted by cause, and do not block the event for other entiti
   ]);
 });
 
-test('failures that differ only in ids have one cause, as in `doctor`', async () => {
+test('a bulk `send` groups failures whose messages differ only in ids, as `doctor` does', async () => {
   const { cli, halt } = await shopWith(14);
   for (const [at, key] of keys(14).entries()) {
     await halt([key], `${at < 12 ? 503 : 401} for request r-${at}`);
@@ -109,7 +109,7 @@ test('failures that differ only in ids have one cause, as in `doctor`', async ()
   ]);
 });
 
-test('`doctor` and `send` count the errors beyond their largest groups', {
+test('`doctor` and a bulk `send` print one count for the errors that are outside their largest groups', {
   tags: 'slow',
 }, async () => {
   const { cli, halt } = await shopWith(22);
@@ -121,7 +121,9 @@ test('`doctor` and `send` count the errors beyond their largest groups', {
   expect(stdout).toContain('  12 failed: other causes (such as ');
 });
 
-test('only `send` advises a rerun with the same `--once`', { tags: 'slow' }, async () => {
+test('for a halted entity, a failed bulk `send` advises a rerun with the same `--once`, while `ask` points to `show`', {
+  tags: 'slow',
+}, async () => {
   const { cli, halt } = await shopWith(1);
   await halt(['o-0'], '503');
   const args = ['send', 'orders', 'order:note', '--halted', '--yes'];
@@ -187,7 +189,7 @@ test.each([
   [['retry', 'orders', '--state', 'open', '--yes'], '1 entity needed no retry'],
   [['retry', 'orders', '--state', 'open', '--yes'], 'or a node has failed after it had retried'],
   [['forget', 'orders/o-00', '--yes'], 'there is no entity "orders/o-00"'],
-])('%j warns', async (args, warning) => {
+])('the command %j warns that it has no effect, and exits with 0', async (args, warning) => {
   const { cli } = await shopWith(1);
   expect(await cli(...args)).toMatchObject({ code: 0, stderr: expect.stringContaining(warning) });
 });
@@ -213,7 +215,7 @@ test.each([
   [['forget', 'orders', '--halted']],
   [['retry', 'orders/o-0', '--restart']],
   [['repair', 'orders/o-0', '{"notes":7}']],
-])('%j needs `guestsMayManage`', async (args) => {
+])('the command %j fails and changes nothing without `guestsMayManage`', async (args) => {
   const { cli, halt, stateOf } = await shopWith(1, { guestsMayManage: false });
   await halt(['o-0'], '503');
   const stderr = expect.stringContaining('guestsMayManage');
@@ -221,7 +223,7 @@ test.each([
   expect(await stateOf('o-0')).toMatchObject({ halted: '503', context: { notes: 1 } });
 });
 
-test('a restart gives a step a further attempt under its key, also after its last one', {
+test('`retry --restart` gives a step another attempt with the same idempotency key, even if it has no retries left', {
   tags: 'slow',
 }, async () => {
   const { cli, node } = await openShop();
@@ -246,22 +248,25 @@ test('a restart gives a step a further attempt under its key, also after its las
 test.each([
   [[], 4],
   [['--reset-attempts'], 6],
-])('after three failed attempts, `retry` with %j makes it %i', async (flags, total) => {
-  const { cli, node } = await openShop();
-  let attempts = 0;
-  const fail = step(
-    async () => {
-      attempts += 1;
-      throw new Error(`attempt ${attempts}`);
-    },
-    { retries: 2, minDelayMs: 1, maxDelayMs: 1 },
-  );
-  const machine = setup({ actors: { fail } }).createMachine({ invoke: { src: 'fail' } });
-  const kind = defineKind({ name: 'jobs', machine });
-  const job = await entities(node.cluster, kind, { store: memoryStore() }).create('j');
-  const halted = () => expect.poll(async () => (await job.snapshot())?.halted);
-  await halted().toContain('attempt 3');
-  await cli('retry', 'jobs/j', ...flags);
-  await halted().toContain(`attempt ${total}`);
-  expect(attempts).toBe(total);
-});
+])(
+  'after three failed attempts, `retry` with the flags %j brings the total to %i attempts',
+  async (flags, total) => {
+    const { cli, node } = await openShop();
+    let attempts = 0;
+    const fail = step(
+      async () => {
+        attempts += 1;
+        throw new Error(`attempt ${attempts}`);
+      },
+      { retries: 2, minDelayMs: 1, maxDelayMs: 1 },
+    );
+    const machine = setup({ actors: { fail } }).createMachine({ invoke: { src: 'fail' } });
+    const kind = defineKind({ name: 'jobs', machine });
+    const job = await entities(node.cluster, kind, { store: memoryStore() }).create('j');
+    const halted = () => expect.poll(async () => (await job.snapshot())?.halted);
+    await halted().toContain('attempt 3');
+    await cli('retry', 'jobs/j', ...flags);
+    await halted().toContain(`attempt ${total}`);
+    expect(attempts).toBe(total);
+  },
+);

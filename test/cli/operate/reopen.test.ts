@@ -34,7 +34,7 @@ async function failedBills(guestsMayManage = true) {
 const SURE = ['--accept', 'charge', '--yes'];
 
 test.for(['bills/a', 'bills'])(
-  '`reopen %s` shows a plan, and --yes accepts no risk',
+  '`reopen %s` prints a plan, and needs both `--accept` and `--yes` before it repeats a step',
   async (target) => {
     const { reopen, charges } = await failedBills();
     const { code, stderr } = await reopen(target, '--yes');
@@ -48,7 +48,7 @@ test.for(['bills/a', 'bills'])(
   },
 );
 
-test('one entity is reopened with changes', async () => {
+test('`reopen` applies the given context changes to one entity, and a repeat says that it was already reopened', async () => {
   const { reopen, charges } = await failedBills();
   const { stdout, stderr } = await reopen('bills/a', '{"input":{"cents":6}}', ...SURE);
   expect(stderr).toContain('context.input.cents: 60 -> 6');
@@ -56,7 +56,7 @@ test('one entity is reopened with changes', async () => {
   expect((await reopen('bills/a', ...SURE)).stderr).toContain('bills/a was already reopened');
 });
 
-test('a bulk run counts repetitions separately, and names --once', async () => {
+test('a bulk `reopen` skips and counts entities that were already reopened, unless it gets a new `--once` key', async () => {
   const { reopen, charges } = await failedBills();
   expect((await reopen('bills', '--key-prefix', 'a', ...SURE)).stdout).toBe('1 of 1 entity done\n');
   const { stdout, stderr } = await reopen('bills', ...SURE);
@@ -69,14 +69,14 @@ test('a bulk run counts repetitions separately, and names --once', async () => {
   expect(charges).toHaveLength(4);
 });
 
-test('a wrong filter reopens no entity of another state', async () => {
+test('`reopen` refuses an entity that a filter selects, but that has finished in another state than `--from`', async () => {
   const { reopen, charges } = await failedBills();
   const { code, stderr } = await reopen('bills', '--state', 'done', ...SURE);
   expect(stderr).toContain('it has finished in "done", and not in "failed"');
   expect([code, charges]).toEqual([1, []]);
 });
 
-test('it needs `guestsMayManage`', async () => {
+test('`reopen` needs `guestsMayManage`', async () => {
   const { reopen, charges } = await failedBills(false);
   expect((await reopen('bills', ...SURE)).stderr).toContain('guestsMayManage');
   expect(charges).toEqual([]);
@@ -86,30 +86,39 @@ test.for([
   [['bills', '--to', 'charge'], 'name the final state by --from'],
   [['bills', '[]', '--from', 'a', '--to', 'b'], 'CHANGES is an object'],
   [['bills', '--from', 'a', '--from', 'b', '--to', 'b'], 'more than once'],
-] as const)('%j is a usage error', async ([args, text]) => {
+] as const)('`reopen` with the arguments %j is a usage error', async ([args, text]) => {
   const stderr = expect.stringContaining(text);
   expect(await callProgram(['reopen', ...args])).toMatchObject({ code: 2, stderr });
 });
 
-test.for(['bills/a', 'bills'])('`reopen %s` takes a new field for a risk', async (target) => {
-  const { reopen, charges } = await failedBills();
-  const args = [target, '{"input":{"cent":6}}'];
-  const refusal = {
-    code: 1,
-    stderr: expect.stringContaining("--accept 'charge,new:context.input.cent'"),
-  };
-  expect(await reopen(...args)).toMatchObject(refusal);
-  expect(await reopen(...args, ...SURE)).toMatchObject(refusal);
-  expect(charges).toEqual([]);
-  await reopen(...args, ...SURE, '--accept', 'new:context.input.cent');
-  expect(charges).toContain(60);
-});
+test.for(['bills/a', 'bills'])(
+  '`reopen %s` refuses a change that adds a new context field, unless `--accept` names that field',
+  async (target) => {
+    const { reopen, charges } = await failedBills();
+    const args = [target, '{"input":{"cent":6}}'];
+    const refusal = {
+      code: 1,
+      stderr: expect.stringContaining("--accept 'charge,new:context.input.cent'"),
+    };
+    expect(await reopen(...args)).toMatchObject(refusal);
+    expect(await reopen(...args, ...SURE)).toMatchObject(refusal);
+    expect(charges).toEqual([]);
+    await reopen(...args, ...SURE, '--accept', 'new:context.input.cent');
+    expect(charges).toContain(60);
+  },
+);
 
 test.for([
   ['faild', 'charge', 'no state "faild"; did you mean "failed"?'],
   ['failed', 'pay', 'no state "pay"; it has charge, '],
-] as const)('--from %s --to %s fails, and names states', async ([from, to, text]) => {
-  const { node } = await failedBills();
-  const args = ['reopen', 'bills', '--from', from, '--to', to, '--seed', node.id];
-  expect(await callProgram(args)).toMatchObject({ code: 1, stderr: expect.stringContaining(text) });
-});
+] as const)(
+  '`reopen --from %s --to %s` fails for the unknown state, and suggests existing states',
+  async ([from, to, text]) => {
+    const { node } = await failedBills();
+    const args = ['reopen', 'bills', '--from', from, '--to', to, '--seed', node.id];
+    expect(await callProgram(args)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(text),
+    });
+  },
+);

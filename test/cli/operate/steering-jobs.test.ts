@@ -33,7 +33,7 @@ async function started() {
   return { node, mails, add, sent: () => sent.toSorted(), cli, ops: consoleOf(node.cluster) };
 }
 
-test('`retry --now` runs one job, and a plain retry names the flag', async () => {
+test('`retry --now` runs a job that is in a backoff immediately, and a plain `retry` suggests that flag', async () => {
   const { cli, sent } = await started();
   expect((await cli('retry', 'mails/m1')).stderr).toMatch(/is not halted\n.*add --now/);
   const many = await cli('retry', 'mails', '--status', 'delayed', '--yes');
@@ -42,7 +42,7 @@ test('`retry --now` runs one job, and a plain retry names the flag', async () =>
   await expect.poll(sent).toEqual(['m1']);
 });
 
-test('`retry --now` of a selection spares halted jobs without --halted', async () => {
+test('a bulk `retry --now` skips halted jobs, unless `--halted` is given', async () => {
   const { cli, sent } = await started();
   const { stdout } = await cli('retry', 'mails', '--now', '--key-prefix', 'm', '--yes');
   expect(stdout).toContain('2 of 2 entities done');
@@ -73,7 +73,7 @@ test('`show` prints the trace of a finished job, without its secrets', async () 
   });
 });
 
-test('`send cancel` names the jobs that continue, and passes --strict', async () => {
+test('`send cancel` names the jobs that continue because a step has begun, and exits with 0 even with `--strict`', async () => {
   const { node, cli, add } = await started();
   await limits(node.cluster).pause('mail');
   await add('m4');
@@ -94,7 +94,7 @@ test('`send cancel` names the jobs that continue, and passes --strict', async ()
   expect(aborted.stderr + (await cli('show', 'mails/m1')).stdout).not.toContain('continue');
 });
 
-test('halted jobs are not active, and `retry --event` aborts them without a call', async () => {
+test('`--status active` skips halted jobs, and `retry --event` aborts them without calling their step', async () => {
   const { cli, mails, sent } = await started();
   await cli('send', 'mails', ABORT, '--status', 'active', '--yes');
   expect(await mails.count({ status: 'halted' })).toBe(1);
@@ -103,7 +103,7 @@ test('halted jobs are not active, and `retry --event` aborts them without a call
   expect((await cli('show', 'mails/m3')).stdout).toMatch(/1 attempt;.*from chartmesh:ada/s);
 });
 
-test('the console runs jobs now, and never resumes a halted one that way', async () => {
+test('the console\'s "run now" ends the backoff of a job, but never resumes a halted job', async () => {
   const { ops, sent } = await started();
   const runNow = (key: string) => ops.api('run-now', { ...MAILS, key }, { body: {} });
   expect([await runNow('m1'), await runNow('m1'), await runNow('m3')]).toEqual([

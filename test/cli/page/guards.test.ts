@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { cookieFor, doorAt, refusalOf } from '../../../src/cli/page/guards.ts';
 import { ask, serve } from './serving.ts';
 
-test('only a `Host` header that names this machine is accepted', async () => {
+test('the console server accepts only a `Host` header that names the local host, to prevent DNS rebinding', async () => {
   const address = await serve();
   const { port } = new URL(address);
   const statusFor = async (host: string) => (await ask(address, { headers: { host } })).status;
@@ -22,7 +22,7 @@ test('only a `Host` header that names this machine is accepted', async () => {
   ).toBe(421);
 });
 
-test('a browser may use any address of the machine, with the token', () => {
+test('a console server on 0.0.0.0 accepts any IP address in `Host` with the token, but no foreign domain name', () => {
   const door = doorAt('0.0.0.0', () => 'secret');
   const statusFor = (host: string, cookie = 'chartmesh-4380=secret') =>
     refusalOf(door, 'GET', { host, cookie })?.status;
@@ -48,14 +48,14 @@ test('no other site can read the page, show it in a frame or send forms to it', 
   expect(headers['content-security-policy']).toContain("frame-ancestors 'none'");
 });
 
-test('the browser runs no script and loads nothing that does not come from the page', async () => {
+test('the Content-Security-Policy of the console allows only its own scripts and styles', async () => {
   const policy = (await ask(await serve())).headers['content-security-policy'];
   expect(policy).toContain("default-src 'none'; script-src 'self'; style-src 'self'");
   expect(policy).not.toContain('unsafe');
 });
 
 test.each(['POST', 'PUT', 'DELETE', 'OPTIONS'])(
-  '%s is refused: the page is read-only',
+  'without `--manage`, the console server refuses %s with 405',
   async (method) => {
     expect(await ask(await serve(), { method })).toMatchObject({
       ...{ status: 405, text: 'This page is read-only: start it with --manage to act.' },
@@ -63,7 +63,7 @@ test.each(['POST', 'PUT', 'DELETE', 'OPTIONS'])(
   },
 );
 
-test('on this machine no token is needed, elsewhere each request needs it', () => {
+test('a console server on loopback needs no token, but on any other address each request needs it', () => {
   expect(doorAt('127.0.0.1', () => 'secret').token).toBeNull();
   const host = '10.0.0.5:4380';
   const door = doorAt('10.0.0.5', () => 'secret');
@@ -89,7 +89,7 @@ test('the printed URL admits a browser, and redirects to a URL without the token
   expect((await ask(here, { headers: { cookie: cookie.split(';')[0] } })).status).toBe(200);
 });
 
-test('a browser may have two pages of one machine open, each with its token', async () => {
+test('two console servers on one host use different cookie names, so that a browser can have both open', async () => {
   const pages = await Promise.all([1, 2].map(() => serve({ host: '0.0.0.0' })));
   const here = pages.map((page) => page.replace('0.0.0.0', '127.0.0.1'));
   const answers = await Promise.all(here.map((page) => ask(page)));
@@ -106,7 +106,7 @@ test('a browser may have two pages of one machine open, each with its token', as
   }
 });
 
-test('with --manage, a token is needed on this machine too, and other sites stay refused', async () => {
+test('with `--manage`, the console server needs a token even on loopback, and still refuses other origins', async () => {
   const handler = async () => new Response('acted');
   const address = await serve({ handler, isReadOnly: false });
   const { origin } = new URL(address);

@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { serve } from './serving.ts';
 
-test('a port that is in use is an error if it was requested explicitly', async () => {
+test('the console server fails with PAGE_ADDRESS if an explicitly requested port is in use', async () => {
   const other = createServer();
   const port = await new Promise<number>((resolve) => {
     other.listen(0, '127.0.0.1', () =>

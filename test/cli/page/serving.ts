@@ -22,7 +22,10 @@ export interface Answer {
   readonly text: string;
 }
 
-/** `fetch` would not send these headers. */
+/**
+ * Sends an HTTP request with `node:http`, because `fetch` does not let a caller set headers such as
+ * `Host`.
+ */
 export function ask(address: string, options: RequestOptions = {}): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const asked = request(address, { agent: false, ...options }, (response) => {

@@ -25,7 +25,7 @@ async function mailsWith(inputs: Record<string, Record<string, unknown>>, index 
   return { mails, cli, ls, found };
 }
 
-test('a value is found as it is typed, whatever its type is', async () => {
+test('`--where` with a context path matches strings, numbers, booleans, null, dates, array items and Map entries by their text', async () => {
   const { found } = await mailsWith({
     a: { team: 'bolt', size: 17, urgent: true, at: new Date(0), tags: ['x', 'y'] },
     b: { team: 'acme', size: '17', urgent: null, sizes: new Map([['s', 1]]) },
@@ -42,7 +42,7 @@ test('a value is found as it is typed, whatever its type is', async () => {
   expect(await found('context.input.size=17', '--where', 'context.input.team=acme')).toEqual(['b']);
 });
 
-test('a scan says so, and passes `--strict` even if nothing matches', async () => {
+test('`--where` on a field without an index warns about the scan, and exits with 0 under `--strict` even if nothing matches', async () => {
   const { ls } = await mailsWith({ a: { team: 'bolt' } });
   expect(await ls('--where', 'context.input.team=acme', '--strict')).toMatchObject({
     code: 0,
@@ -50,7 +50,7 @@ test('a scan says so, and passes `--strict` even if nothing matches', async () =
   });
 });
 
-test('an index takes precedence over a path of the same name, and narrows a scan', async () => {
+test('`--where` prefers an index to a context path of the same name, and can combine it with an unindexed path', async () => {
   const index = {
     'context.input.team': ({ context }: { context: { input: { team: string } } }) =>
       context.input.team.toLowerCase(),
@@ -64,7 +64,7 @@ test('an index takes precedence over a path of the same name, and narrows a scan
 });
 
 test.each(['context.input.taem', 'context.input', 'context.input.constructor.name'])(
-  'an action is refused if no entity has a value in %s',
+  '`forget --where` is refused if no entity has a value at the path %s',
   async (field) => {
     const { cli, mails } = await mailsWith({ a: { team: 'bolt' } });
     expect(await cli('forget', 'mails', '--where', `${field}=Object`, '--yes')).toMatchObject({
@@ -75,7 +75,7 @@ test.each(['context.input.taem', 'context.input', 'context.input.constructor.nam
   },
 );
 
-test('a bare field name that is no index gets the advice to use a path', async () => {
+test('`--where` with a bare field name that is not an index advises the use of a context path', async () => {
   const { ls } = await mailsWith({ a: { team: 'bolt' } });
   expect(await ls('--where', 'team=bolt')).toMatchObject({
     code: 2,
@@ -83,12 +83,12 @@ test('a bare field name that is no index gets the advice to use a path', async (
   });
 });
 
-test('a kind without entities refuses no field', async () => {
+test('`--where` accepts any context path if the kind has no entities', async () => {
   const { ls } = await mailsWith({});
   expect(await ls('--where', 'context.input.team=bolt')).toMatchObject({ code: 0 });
 });
 
-test('hidden values can be selected only with `--reveal`', async () => {
+test('`--where` can select by secret values only with `--reveal`', async () => {
   const url = 'postgres://app:hunter2@db.test/shop';
   const { found, ls } = await mailsWith({ a: { email: 'ada@example.com', url } });
   expect(await ls('--where', 'context.input.email=ada@example.com')).toMatchObject({
@@ -101,7 +101,9 @@ test('hidden values can be selected only with `--reveal`', async () => {
   expect(await found('context.input.email=ada@example.com', '--reveal')).toEqual(['a']);
 });
 
-test('an action reaches the matches after pages without any', { tags: 'slow' }, async () => {
+test('a bulk `send --where` reaches matching entities that come after whole pages without a match', {
+  tags: 'slow',
+}, async () => {
   const inputs = Array.from({ length: 1_500 }, (_, n) => [
     `m${10_000 + n}`,
     n < 1_050 ? {} : { team: n % 2 ? 'bolt' : 'acme' },

@@ -3,7 +3,7 @@ import { Changing } from '../../../src/cli/selection/changing.ts';
 
 const row = (key: string, since: number) => ({ key, node: 'a@10.0.0.1:4369', since });
 
-test('a list of constantly changing instances terminates, and has each at most twice', () => {
+test('paging through actors that keep changing state terminates, and lists each at most twice', () => {
   const changing = new Changing('actor', 10_000);
   const keys = (now: number, ...rows: readonly ReturnType<typeof row>[]) =>
     changing.pick(rows, now)?.map(({ key }) => key);
@@ -14,7 +14,7 @@ test('a list of constantly changing instances terminates, and has each at most t
   expect(keys(12_400, row('1', 12_201), row('6', 12_350))).toBeUndefined();
 });
 
-test('a list of entities runs to completion, even with clock skew', () => {
+test('paging through entities does not stop early when their timestamps lie in the future because of clock skew', () => {
   const changing = new Changing('entity', 10_000);
   expect(changing.pick([row('1', 90_000)], 10_100)).toHaveLength(1);
   expect(changing.pick([row('2', 95_000)], 20_000)).toHaveLength(1);

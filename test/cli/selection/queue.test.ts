@@ -62,12 +62,12 @@ async function queue() {
 test.for<[string[], string]>([
   [['--status', 'waiting'], '--status takes one of active, done, halted, queued, running, delayed'],
   [['--status', 'queued', '--halted'], '--status queued cannot be combined with --halted'],
-])('%j is refused', async ([args, text]) => {
+])('`ls entities` refuses the arguments %j', async ([args, text]) => {
   expect((await callProgram(['ls', 'entities', ...args])).stderr).toContain(text);
 });
 
 describeSqlite('a queue', () => {
-  test('--status lists jobs, and erases only the queued ones', async () => {
+  test('is filtered by `--status`, so that `forget --status queued` erases only the queued jobs', async () => {
     const { cli, listed } = await queue();
     expect(await listed('--status', 'running')).toEqual(['a']);
     expect(await listed('--status', 'halted')).toEqual(['torn']);
@@ -77,7 +77,7 @@ describeSqlite('a queue', () => {
     expect(await listed()).toEqual(['torn', 'a']);
   });
 
-  test('--status queued says that it lacks the jobs in the inbox', async () => {
+  test('with new jobs in the inbox makes `--status queued` warn that those jobs are not selected', async () => {
     const { cluster, cli } = await queue();
     const few = entities(
       cluster,
@@ -98,7 +98,7 @@ describeSqlite('a queue', () => {
     }
   });
 
-  test('a bulk action spares a job that has started since its page was read', async () => {
+  test('has a job skipped by a bulk action on queued jobs, if that job has started since it was listed', async () => {
     const { cluster } = await queue();
     const bulk = new Bulk(new Set(['scans/a', 'scans/c']), (text) => text);
     const acted: string[] = [];
@@ -116,7 +116,7 @@ describeSqlite('a queue', () => {
     expect([acted, bulk.counts.unmatched]).toEqual([['c'], 1]);
   });
 
-  test('the inventory has its counts, the status of each row, and a blocked creation', async () => {
+  test('is shown by the inventory with counts by status, the status of each job, and a creation that waits behind a halted job', async () => {
     const { store, scans } = await queue();
     await scans.create('torn', {}, { wait: false, ifExists: 'replaceFinished' });
     const guest = await createGuest({ store });
@@ -144,18 +144,21 @@ describeSqlite('a queue', () => {
     [['scans', '--halted'], true],
     [['scans/torn', '--purge'], false],
     [['scans', '--status', 'queued'], false],
-  ])('forget says whether a waiting creation will run: %j', async ([args, willRun]) => {
-    const { scans, cli } = await queue();
-    await scans.create('torn', {}, { wait: false, ifExists: 'replaceFinished' });
-    const { code, stderr } = await cli('forget', ...args, '--yes', '--strict');
-    expect([
-      code,
-      stderr.includes('1 halted entity has a waiting creation, which will run'),
-    ]).toEqual([0, willRun]);
-    await expect
-      .poll(() => scans.count({ status: 'queued', keyPrefix: 'torn' }))
-      .toBe(Number(willRun));
-  });
+  ])(
+    'with a creation waiting behind a halted job: `forget` with %j says whether that creation will run',
+    async ([args, willRun]) => {
+      const { scans, cli } = await queue();
+      await scans.create('torn', {}, { wait: false, ifExists: 'replaceFinished' });
+      const { code, stderr } = await cli('forget', ...args, '--yes', '--strict');
+      expect([
+        code,
+        stderr.includes('1 halted entity has a waiting creation, which will run'),
+      ]).toEqual([0, willRun]);
+      await expect
+        .poll(() => scans.count({ status: 'queued', keyPrefix: 'torn' }))
+        .toBe(Number(willRun));
+    },
+  );
 
   test.for<[string[], boolean]>([
     [['resolve', 'scans/torn', 'scan', '--error', 'no'], true],
@@ -164,7 +167,7 @@ describeSqlite('a queue', () => {
     [['resolve', 'scans/torn', 'scan', '--output', 'null'], false],
     [['retry', 'scans', '--halted'], false],
   ])(
-    'giving a job up names its waiting creation before any question: %j',
+    'with a creation waiting behind a halted job: %j warns of a new run only if it gives the job up',
     async ([args, isNamed]) => {
       const { scans, cli } = await queue();
       await scans.create('torn', {}, { wait: false, ifExists: 'replaceFinished' });
@@ -179,14 +182,17 @@ describeSqlite('a queue', () => {
     ['resolve scans/torn scan --output null', true],
     ['repair scans/torn {"end":1}', true],
     ['retry scans/a', false],
-  ])('`%s` says whether it may drop a waiting creation', async ([line, isNamed]) => {
-    const { scans, cli } = await queue();
-    await scans.create('torn', { fails: true }, { wait: false, ifExists: 'replaceFinished' });
-    const { stderr } = await cli(...line.split(' '));
-    expect(stderr.includes('a waiting creation, which may be dropped')).toBe(isNamed);
-  });
+  ])(
+    'with a creation waiting behind a halted job: `%s` warns if it may drop that creation',
+    async ([line, isNamed]) => {
+      const { scans, cli } = await queue();
+      await scans.create('torn', { fails: true }, { wait: false, ifExists: 'replaceFinished' });
+      const { stderr } = await cli(...line.split(' '));
+      expect(stderr.includes('a waiting creation, which may be dropped')).toBe(isNamed);
+    },
+  );
 
-  test('a retry searches only 1,000 messages for waiting creations, unlike forget', async () => {
+  test('with 1,050 waiting creations: `retry` counts only the first 1,000, while `forget` counts all', async () => {
     const { cluster, cli } = await queue();
     const failing = sequence()
       .step('send', () => Promise.reject(new Error('bounced')), { retries: 0 })
@@ -204,7 +210,7 @@ describeSqlite('a queue', () => {
     expect((await noteOf('forget'))?.[0]).toBe('1,050 halted entities');
   }, 60_000);
 
-  test('a repeated resolve does not advise starting over', async () => {
+  test('with a job that `resolve` has finished: a second `resolve` points to `show` instead of advising a restart', async () => {
     const { scans, cli } = await queue();
     const resolve = () => scans.resolve('torn', 'scan', { output: undefined });
     await resolve();
@@ -216,15 +222,18 @@ describeSqlite('a queue', () => {
   test.for([
     ['--failed', 'with --halted in place of --failed'],
     ['--cause=504', 'select failed jobs with --failed'],
-  ] as const)('an empty selection by %s names the other category', async ([flag, hint]) => {
-    const { cli } = await queue();
-    expect(await cli('retry', 'scans', flag)).toMatchObject({
-      code: 0,
-      stderr: expect.stringContaining(hint),
-    });
-  });
+  ] as const)(
+    'in which `retry %s` selects nothing gets a hint about the difference between failed and halted jobs',
+    async ([flag, hint]) => {
+      const { cli } = await queue();
+      expect(await cli('retry', 'scans', flag)).toMatchObject({
+        code: 0,
+        stderr: expect.stringContaining(hint),
+      });
+    },
+  );
 
-  test('ls shows its waiting work without a worker, and without any node', async () => {
+  test('is still shown by `ls` when it has no worker, and when no node runs', async () => {
     const { cluster, scans, cli, listed, stopWorker } = await queue();
     await stopWorker();
     await scans.create('d', {}, { wait: false });
@@ -245,7 +254,7 @@ describeSqlite('a queue', () => {
   });
 
   test.for(['another node', 'no node'])(
-    'with %s and no worker, --store resumes and pauses a limit',
+    'without a worker, and with %s running, has its limit paused and resumed through `--store`',
     async (left) => {
       const { cluster, store, cli, stopWorker } = await queue();
       await stopWorker();
@@ -278,7 +287,7 @@ describeSqlite('a queue', () => {
     },
   );
 
-  test('without a worker, a guest adds and counts jobs, but cannot pause them', async () => {
+  test('without a worker lets a guest add and count jobs, but not pause their limit', async () => {
     const { store, stopWorker } = await queue();
     await stopWorker();
     const guest = await createGuest({ store });

@@ -59,7 +59,7 @@ test.each([
   expect(await listed(...args, '--where', 'year=2026')).toEqual(keys);
 });
 
-test('a name that selects several states is reported with their full names', async () => {
+test('`--state` with a name that matches several states warns with their full names', async () => {
   const { node } = await claimsOn(memoryStore());
   const list = (state: string) =>
     callProgram(['ls', 'entities', '--seed', node.id, '--strict', '--state', state]);
@@ -68,7 +68,7 @@ test('a name that selects several states is reported with their full names', asy
   expect(await list('claim.failed')).toMatchObject({ code: 0, stderr: '' });
 });
 
-test('an empty state with its own `id` is not treated as unknown', async () => {
+test('`--state` does not warn about a state that has a custom `id` and no entities', async () => {
   const { node, claims } = await claimsOn(memoryStore());
   await claims.forget('review');
   const args = ['ls', 'entities', '--seed', node.id, '--state', 'review'];
@@ -80,7 +80,7 @@ test.each([
   [['--older', '1w', '--older=0s'], '--older is given more than once'],
   [['--cause', '401', '--cause', '503'], '--cause is given more than once'],
   [['--cause', ''], '--cause is empty'],
-])('`forget` with %j is refused', async (filters, message) => {
+])('`forget` refuses the repeated or empty filter in %j', async (filters, message) => {
   const { cli, stateOf } = await shopWithHalts(['503']);
   const stderr = expect.stringContaining(message);
   expect(await cli('forget', 'orders', ...filters, '--yes')).toMatchObject({ code: 2, stderr });
@@ -95,7 +95,7 @@ test('`ls` with a repeated filter warns, and keeps its exit code', async () => {
   });
 });
 
-test('the parts of a cause match only in order', async () => {
+test('the parts of a `--cause` pattern around "…" match only in their given order', async () => {
   const { cli, stateOf } = await shopWithHalts([
     'charge 18 failed',
     'mail failed after charge 17 ',
@@ -105,7 +105,7 @@ test('the parts of a cause match only in order', async () => {
   expect(await stateOf('o-1')).toBeDefined();
 });
 
-test('a restart of hanging work retries no halted entity in that state', async () => {
+test('a bulk `retry --restart --state` skips halted entities in that state, unless `--halted` is given', async () => {
   const { cli, orders, provider, stateOf } = await shopWithHalts(['declined']);
   provider.hangs = true;
   await orders.get('hung').ask({ type: 'pay' });
@@ -117,7 +117,7 @@ test('a restart of hanging work retries no halted entity in that state', async (
   expect((await cli(...args, '--halted')).stdout).toBe('1 of 1 entity done\n');
 });
 
-test('a command for all kinds fails when the nodes of a counted kind have gone', async () => {
+test('a bulk command for all kinds fails if the only node of a selected kind stops during the prompt', async () => {
   const { env, node } = await shopWithHalts(['503']);
   const yes = typed('y\n', true, () => node.cluster.stop());
   expect(await callProgram(['retry', '--halted'], env, yes)).toMatchObject({
@@ -127,7 +127,7 @@ test('a command for all kinds fails when the nodes of a counted kind have gone',
   });
 });
 
-test('`ls` and `doctor` learn of an unserved kind from the other kinds of its store', async () => {
+test('`ls` and `doctor` report a stored kind that no node serves, if a node serves another kind of the same store', async () => {
   const { node, claims } = await claimsOn(memoryStore());
   for (const name of ['bills', 'carts']) {
     await entities(node.cluster, defineKind({ name, machine })).started;
@@ -153,7 +153,7 @@ test('`doctor` reports messages for a misspelt kind', async () => {
   });
 });
 
-test('transitions that wait for a feed count as messages of their kind, served or not', {
+test('`doctor` reports an unserved kind of which only unconsumed feed entries remain, but not while it is served', {
   tags: 'slow',
 }, async () => {
   const { node } = await claimsOn(memoryStore());
@@ -209,12 +209,15 @@ test.each([
   [['retry', '', '--halted'], 'ENTITY|KIND'],
   [['retry', ''], 'ENTITY|KIND'],
   [['copy', 'shop.db', ''], 'URL'],
-])('the empty argument in %j does not mean all, or a default', async (args, name) => {
-  expect(await callProgram([...args, '--yes'], { CHARTMESH_STORE: 'shop.db' })).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining(`chartmesh: ${name} is empty\n`),
-  });
-});
+])(
+  'the empty argument in %j is refused, and is not taken to mean all or a default',
+  async (args, name) => {
+    expect(await callProgram([...args, '--yes'], { CHARTMESH_STORE: 'shop.db' })).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`chartmesh: ${name} is empty\n`),
+    });
+  },
+);
 
 describeSqlite('with `--store`', () => {
   test('an outer state is not mistaken for the machine id while no node runs', {

@@ -20,7 +20,7 @@ async function commandFor(name: string) {
 }
 
 describeSqlite('a migration that does damage', () => {
-  test('`migrate` names the lost values first, and with `--strict` writes nothing', async () => {
+  test('`migrate` warns about context values that would be lost, and with `--strict` writes nothing', async () => {
     const cli = await commandFor('misspelt');
     expect(await cli('migrate', '--strict')).toMatchObject({
       code: 1,
@@ -36,7 +36,7 @@ describeSqlite('a migration that does damage', () => {
     });
   });
 
-  test('`check` fails for a stranded entity', async () => {
+  test('`check` fails if an entity would wait forever for an invocation that never starts', async () => {
     const cli = await commandFor('stranded');
     expect(await cli('check')).toMatchObject({
       code: 1,
@@ -47,7 +47,7 @@ describeSqlite('a migration that does damage', () => {
   });
 
   test.for(['check', 'migrate'])(
-    '`%s --strict` passes a new delay beside a new index',
+    '`%s --strict` exits with 0, and only notes it, if stored entities miss a new delay in a deploy that also adds an index',
     async (command) => {
       const cli = await commandFor('indexed');
       expect(await cli(command, '--strict')).toMatchObject({
@@ -57,7 +57,7 @@ describeSqlite('a migration that does damage', () => {
     },
   );
 
-  test('other work that does not start fails only `--strict`', async () => {
+  test('`check` fails only with `--strict` if an invocation would not start but an event can still move the entity on', async () => {
     const cli = await commandFor('movable');
     expect((await cli('check')).code).toBe(0);
     expect(await cli('check', '--strict')).toMatchObject({

@@ -11,7 +11,7 @@ async function labelOf(text: string): Promise<string> {
   return `${store.name} ${label}`;
 }
 
-test('accepts a SQLite file in its usual spellings', async () => {
+test('`--store` accepts a SQLite file as an absolute, relative, quoted or ~ path, or as a file: or sqlite: URL', async () => {
   const file = newFile();
   writeFileSync(file, '');
   vi.stubEnv('HOME', dirname(file));
@@ -27,11 +27,11 @@ test.each([
   ['postgres://ann:hunter2@localhost:5433/shop', 'postgres://localhost:5433/shop'],
   ['postgresql://ann:hunter%232@localhost/shop?schema=orders', 'postgres://localhost/shop'],
   ['postgres://ann@/shop?host=/run/postgresql&password=hunter2', 'postgres://localhost/shop'],
-])('accepts %s, and describes it without the password', async (text, label) => {
+])('`--store` accepts the URL %s, and labels it without the password', async (text, label) => {
   expect(await labelOf(text)).toBe(`postgres ${label}`);
 });
 
-test('names the cause if a URL has two hosts', async () => {
+test('`--store` refuses a PostgreSQL URL with several hosts, and says so', async () => {
   await expect(openStore('postgres://one:5432,two:5432/shop')).rejects.toThrow('several hosts');
 });
 
@@ -44,7 +44,7 @@ test.each([
   'postgres://ann:hunter2/x@localhost/shop',
   ':memory:',
   '',
-])('refuses %j, without echoing a password', async (text) => {
+])('`--store` refuses %j, without echoing a password', async (text) => {
   const refused = expect(openStore(text)).rejects;
   await refused.toMatchObject({
     code: 'WRONG_USAGE',
@@ -57,6 +57,9 @@ test.each([
   [[], { CHARTMESH_STORE: 'a.db', CHARTMESH_SEEDS: 'a:1' }, { seeds: 'a:1' }],
   [['--store', 'b.db'], { CHARTMESH_STORE: 'a.db', CHARTMESH_SEEDS: 'a:1' }, { store: 'b.db' }],
   [['--seed', 'b:1'], { CHARTMESH_STORE: 'a.db' }, { seeds: ['b:1'] }],
-])('an option takes precedence over environment variables: %j with %j', (args, env, way) => {
-  expect(readWayIn(readArguments(args).values, env)).toEqual(way);
-});
+])(
+  '`--store` and `--seed` override the environment, where CHARTMESH_SEEDS overrides CHARTMESH_STORE: %j with %j',
+  (args, env, way) => {
+    expect(readWayIn(readArguments(args).values, env)).toEqual(way);
+  },
+);

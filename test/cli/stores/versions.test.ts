@@ -31,14 +31,16 @@ async function storedRooms(): Promise<string> {
 }
 
 describeSqlite('with a file of SQLite', () => {
-  test('`check` does not doubt the name of a cron job without runs', { tags: 'slow' }, async () => {
+  test('`check` says that it is normal for a scheduled kind to have no entities before its first run', {
+    tags: 'slow',
+  }, async () => {
     const args = ['check', pathOf('../sweep-kind.mjs'), '--store', await storedRooms()];
     expect((await callProgram(args)).stdout).toContain(
       '"default", which is normal before its first scheduled run\n',
     );
   });
 
-  test('`check` prints sentences, fails for an incompatibility, and does not change the file', {
+  test('`check` prints each finding with its remedy, fails for an incompatible entity, and does not change the file', {
     tags: 'slow',
   }, async () => {
     const file = await storedRooms();
@@ -92,7 +94,7 @@ describeSqlite('with a file of SQLite', () => {
     expect((await lines('check'))[0]).toMatchObject({ outdated: 1 });
   });
 
-  test('`check` fails for warnings and for a kind without entities only on request', {
+  test('`check` fails for warnings only with `--strict`, and for a kind without entities only with `--require-entities`', {
     tags: 'slow',
   }, async () => {
     const file = await storedRooms();
@@ -119,7 +121,9 @@ describeSqlite('with a file of SQLite', () => {
     ]);
   });
 
-  test('`--kind` leaves out the kinds of other databases', { tags: 'slow' }, async () => {
+  test('`check --kind` checks only the named kind, and suggests a name if it is misspelt', {
+    tags: 'slow',
+  }, async () => {
     const file = await storedRooms();
     const database = await openDatabase(file);
     onTestFinished(() => void database.close());
@@ -134,7 +138,7 @@ describeSqlite('with a file of SQLite', () => {
     });
   });
 
-  test('`doctor` does not blame a port when the store lists no node', async () => {
+  test('`doctor` says that the store lists no node, instead of reporting a connection problem', async () => {
     const { code, stdout } = await callProgram(['doctor', '--store', await storedRooms()]);
     expect(code).toBe(3);
     expect(stdout).toContain('the nodes of the sqlite store: none is listed there\n');
@@ -152,27 +156,30 @@ describeSqlite('with a file of SQLite', () => {
     expect(stdout).not.toContain('so far');
   });
 
-  test('`check` of many kinds ends with those that have failed', async () => {
+  test('`check` of many kinds ends with a line that names the kinds that have failed', async () => {
     const env = { CHARTMESH_STORE: await storedRooms() };
     const { code, stdout } = await callProgram(['check', pathOf('../many-kinds.mjs')], env);
     expect([code, stdout.split('\n').at(-2)]).toEqual([1, 'failed for 1 of 6 kinds: rooms']);
   });
 
-  test.each(['check', 'migrate'])('`%s` fails for the name of another cluster', async (command) => {
-    const env = { CHARTMESH_STORE: await storedRooms() };
-    const { code, stdout } = await callProgram([command, MODULE, '--cluster-name', 'inn'], env);
-    expect(stdout.split('\n')).toEqual([
-      'rooms, version 2: none is stored for the cluster "inn", but some are for "default"; pass the right --cluster-name',
-      'tables, version 1: none is stored for the cluster "inn"; see the name of the kind, and --cluster-name',
-      '',
-    ]);
-    expect(code).toBe(1);
-    const json = await callProgram([command, MODULE, '--cluster-name', 'inn', '--json'], env);
-    expect(json.stdout.split('\n', 2).map((line) => JSON.parse(line))).toMatchObject([
-      { kind: 'rooms', ok: false, otherClusters: ['default'] },
-      { kind: 'tables', ok: true },
-    ]);
-  });
+  test.each(['check', 'migrate'])(
+    '`%s` fails if the entities are stored under another cluster name than `--cluster-name`',
+    async (command) => {
+      const env = { CHARTMESH_STORE: await storedRooms() };
+      const { code, stdout } = await callProgram([command, MODULE, '--cluster-name', 'inn'], env);
+      expect(stdout.split('\n')).toEqual([
+        'rooms, version 2: none is stored for the cluster "inn", but some are for "default"; pass the right --cluster-name',
+        'tables, version 1: none is stored for the cluster "inn"; see the name of the kind, and --cluster-name',
+        '',
+      ]);
+      expect(code).toBe(1);
+      const json = await callProgram([command, MODULE, '--cluster-name', 'inn', '--json'], env);
+      expect(json.stdout.split('\n', 2).map((line) => JSON.parse(line))).toMatchObject([
+        { kind: 'rooms', ok: false, otherClusters: ['default'] },
+        { kind: 'tables', ok: true },
+      ]);
+    },
+  );
 
   test.each([
     'export default { kinds: [rooms] }',

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { failureText } from '../../../src/cli/terminal/failures.ts';
 import { EntityError } from '../../../src/errors/durable.ts';
 
-test('the command for a halted entity has its key as a single shell word', () => {
+test('the `show` command that an error suggests for a halted entity quotes the key as a single shell word', () => {
   const error = new EntityError("orders/it's; echo", 'halted', 'no');
   expect(failureText(error, false)).toContain("chartmesh show 'orders/it'\\''s; echo'\n");
 });
 
-test('a timeout without a cause does not refer to a cause', () => {
+test('the message for a timeout without a cause suggests `doctor` or a longer `--timeout`', () => {
   expect(failureText(new EntityError('orders/o-1', 'timeout', 'maybe'), false)).toContain(
     '\nRun `chartmesh doctor`, or raise --timeout.',
   );
@@ -19,7 +19,10 @@ test.each([
     'Update the nodes of this kind',
   ],
   ['the store is away', 'Start a node that calls entities()'],
-])('a kind that is not served because %s has its own remedy', (text, remedy) => {
-  const error = new EntityError('orders/o-1', 'not_served', 'no', { cause: new Error(text) });
-  expect(failureText(error, false)).toContain(remedy);
-});
+])(
+  'the error `not_served` with the cause "%s" gets a remedy that fits that cause',
+  (text, remedy) => {
+    const error = new EntityError('orders/o-1', 'not_served', 'no', { cause: new Error(text) });
+    expect(failureText(error, false)).toContain(remedy);
+  },
+);

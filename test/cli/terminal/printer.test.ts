@@ -15,12 +15,12 @@ const long = 'x'.repeat(90);
 const list = (printer: Printer) =>
   printer.list([{ name: long, size: 7 }], { name: ({ name }) => name, size: ({ size }) => size });
 
-test('a terminal gets tables that fit, and a pipe gets everything', () => {
+test('a table is truncated to the width of a terminal, but printed in full to a pipe', () => {
   expect(printed(list)).toBe(`name${' '.repeat(88)}size\n${long}  7\n`);
   expect(printed(list, { columns: 20 })).toBe(`name            size\n${'x'.repeat(13)}…  7\n`);
 });
 
-test('further rows continue the table', () => {
+test('later pages of a list continue the table without repeating its header', () => {
   const rows = (printer: Printer) => {
     for (const page of [['a'], ['long'], []]) {
       printer.list(page, { name: (name) => name, size: ({ length }) => length });
@@ -29,18 +29,18 @@ test('further rows continue the table', () => {
   expect(printed(rows)).toBe('name  size\na     1\nlong  4\n');
 });
 
-test('a change is one line, truncated to the width of a terminal', () => {
+test('a state change is printed on one line, truncated to the width of a terminal', () => {
   const change = (printer: Printer) => printer.change({ value: 'open', context: { long } });
   expect(printed(change)).toBe(`{ value: 'open', context: { long: '${long}' } }\n`);
   expect(printed(change, { columns: 24 })).toBe("{ value: 'open', contex…\n");
 });
 
-test('a name cannot inject terminal control sequences', () => {
+test('control characters in a table cell are replaced, so that they cannot act on the terminal', () => {
   const evil = (printer: Printer) => printer.list(['a\u001b[2J\nb'], { name: (name) => name });
   expect(printed(evil)).toBe('name\na\ufffd[2J\ufffdb\n');
 });
 
-test('values that JSON lacks are printed as their nearest equivalent', () => {
+test('`--json` prints values that JSON lacks, such as BigInt, Map and Error, as their nearest equivalent', () => {
   const value = {
     ...{ big: 5n, not: Number.NaN, bytes: new Uint8Array([1, 2]), at: new Date(0) },
     ...{ map: new Map([['a', new Set([1])]]), error: new RangeError('far') },
@@ -52,7 +52,7 @@ test('values that JSON lacks are printed as their nearest equivalent', () => {
   expect(jsonText(undefined)).toBe('null');
 });
 
-test('a duration uses the largest unit that fits twice', () => {
+test('a duration is printed in the largest unit of which it has at least two, and is parsed from forms such as 1.5h', () => {
   const times = [900, 119_000, 120_000, 7_200_000, 172_800_000].map(durationText);
   expect(times).toEqual(['0 s', '119 s', '2 min', '2 h', '2 d']);
   const read = ['30s', '1.5h', '2 d'].map((text) => readDuration('older', text));

@@ -27,7 +27,7 @@ async function start() {
   return node;
 }
 
-test('`show` has the last report of a step without secrets, and the timeout of a request', {
+test('`show` prints the last progress report of a step with secrets hidden, and the timeout of a pending `askEntity`', {
   tags: 'slow',
 }, async () => {
   const node = await start();
@@ -40,7 +40,7 @@ test('`show` has the last report of a step without secrets, and the timeout of a
   ]);
 });
 
-test('the console has the last report of a step, without secrets', {
+test('the console shows the last progress report of a step, with secrets hidden', {
   tags: 'slow',
 }, async () => {
   const node = await start();

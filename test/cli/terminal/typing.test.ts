@@ -1,4 +1,4 @@
-/** What people type, and what their shells and editors make of it. */
+/** Tests the input of commands as users type it, and as shells and editors encode it. */
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,13 +25,16 @@ test.each([
   ['a byte order mark', `\ufeff${PAY}\r\n`],
   ['UTF-16', utf16(PAY)],
   ['UTF-16 with the high byte first', utf16(PAY).swap16()],
-])('an event with %s comes from a file, or from standard input', async (_, content) => {
-  const file = fileWith(content);
-  for (const argument of [`@${file}`, `'@${file}'`, '-']) {
-    const text = await textFor(argument, { stdin: typed(content) });
-    expect(readEvent(text)).toEqual({ type: 'pay', for: 'Zoë' });
-  }
-});
+])(
+  'an event that is encoded with %s can be read from a file or from standard input',
+  async (_, content) => {
+    const file = fileWith(content);
+    for (const argument of [`@${file}`, `'@${file}'`, '-']) {
+      const text = await textFor(argument, { stdin: typed(content) });
+      expect(readEvent(text)).toEqual({ type: 'pay', for: 'Zoë' });
+    }
+  },
+);
 
 test('an event in a legacy encoding is refused', async () => {
   const content = Buffer.from(PAY, 'latin1');
@@ -47,7 +50,7 @@ test.each([
   ['{"type":"pay","all":tru}', 'line 1, column 24'],
   ['{"type":"pay"', 'line 1, column 14'],
   ['{"type":"pay"} {}', 'line 1, column 16'],
-])('the mistake in %j is at %s', (text, place) => {
+])('the JSON syntax error in the event %j is reported at %s', (text, place) => {
   expect(() => readEvent(text)).toThrow(new RegExp(`The error is at ${place}$`));
 });
 
@@ -62,13 +65,13 @@ test('the quotes and backslashes that Windows shells pass on are stripped', asyn
   );
 });
 
-test('a type alone may have colons, slashes and any letters', () => {
+test('a bare event type may contain colons, slashes and non-ASCII letters, but must not look like a JSON file name', () => {
   const types = ['order:paid', 'cart/add', 'prüfen'];
   expect(types.map(readEvent)).toEqual(types.map((type) => ({ type })));
   expect(() => readEvent('events/pay.json')).toThrow('is not valid JSON');
 });
 
-test('a number that would be rounded is refused', () => {
+test('an event is refused if it contains an integer that JavaScript would round', () => {
   expect(() => readEvent('{"type":"set","id":1234567890123456789}')).toThrow(
     'the event has the number 1234567890123456789, which JavaScript would round to 1234567890123456800',
   );
@@ -82,7 +85,7 @@ test('a number that would be rounded is refused', () => {
   ]);
 });
 
-test('a duration may have several units', () => {
+test('a duration argument may combine several units, as in 1h30m', () => {
   const times = ['10m', '1h30m', '1h 30min', '1w', '250ms', '', '10', '1h30', '3 months', '-1h'];
   expect(times.map(durationIn)).toEqual([
     600_000,
@@ -99,7 +102,7 @@ test('a duration may have several units', () => {
   expect(['2m', '0.5'].map(readSeconds)).toEqual([120_000, 500]);
 });
 
-test('a delay that is late says by how much', () => {
+test('an overdue timer is printed with the time by which it is overdue', () => {
   const texts = [15_000, 9_500, 3_000].map((due) => dueText(due, 10_000));
   expect(texts).toEqual(['in 5 s', 'in 0 s', '7 s overdue']);
 });
@@ -110,7 +113,7 @@ test.each([
   ['a line break that the node has kept', `${SECRET}\n`, `${SECRET}\n`],
   ['a byte order mark', `\ufeff${SECRET}\r\n`, SECRET],
   ['UTF-16', utf16(`${SECRET}\r\n`), SECRET],
-])('a secret file may have %s', async (_, content, clusterSecret) => {
+])('`--secret-file` accepts a file with %s', async (_, content, clusterSecret) => {
   const node = await LocalNode.start({ nodeName: 'shop', clusterSecret });
   const args = ['--seed', node.id, '--secret-file', fileWith(content)];
   expect(await callProgram(['members', ...args])).toMatchObject({ code: 0, stderr: '' });
@@ -132,7 +135,7 @@ test('a narrow terminal truncates other columns, and never a key', () => {
   expect(text.split('\n')[1]).toBe(`${row.key}  eeeeeeeee…`);
 });
 
-test('a key or an error cannot inject lines into the log', async () => {
+test("line breaks in an entity's key or error are escaped, so that they cannot forge log lines", async () => {
   const texts: string[] = [];
   const log = (_: unknown, text: string) => void texts.push(text);
   const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: log };
@@ -146,7 +149,7 @@ test('a key or an error cannot inject lines into the log', async () => {
     ]);
 });
 
-test('SECURITY.md states what the secret of a guest allows', () => {
+test('SECURITY.md states that a guest holds the same secret as a member of the cluster', () => {
   expect(readFileSync('SECURITY.md', 'utf8')).toContain('secret of a guest is that of a member');
 });
 
@@ -154,11 +157,16 @@ test.each([
   ['{"a":'.repeat(500_000), 'is nested deeper than the 64 levels of a message'],
   [`[${'0,'.repeat(1_000_000)}0]`, 'has more than the 65536 values of a message'],
   ['a:'.repeat(200_000).concat('!'), 'is not valid JSON'],
-])('a file that no message can hold is refused before it is parsed (%#)', (text, problem) => {
-  expect(() => readEvent(text)).toThrow(problem);
-});
+])(
+  'a huge event file that is too deep, has too many values or is not JSON is refused with the reason (case %#)',
+  (text, problem) => {
+    expect(() => readEvent(text)).toThrow(problem);
+  },
+);
 
-test('a long string with escapes and brackets is read', { tags: 'slow' }, () => {
+test('an event with a string of millions of quotes, brackets and backslashes is parsed correctly', {
+  tags: 'slow',
+}, () => {
   const note = '"[\\'.repeat(2_000_000);
   expect(readEvent(JSON.stringify({ type: 'note', note }))).toEqual({ type: 'note', note });
 });

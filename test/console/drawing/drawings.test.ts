@@ -10,7 +10,7 @@ import { clusterMachine } from '../../../src/machines/cluster.ts';
 const cart = chartOf(setup({}).createMachine({ initial: 'open', states: { open: {} } }));
 const host = { ready: async () => ({}), failed: () => {}, now: () => 0 };
 
-test('without the layout library only the charts of the nodes are drawn', async () => {
+test('without elkjs, the console draws only the pre-rendered charts of chartmesh itself, and advises installing it', async () => {
   const drawings = new Drawings(
     { ...host, ready: async () => JSON.parse(readFileSync(CHARTS_PATH, 'utf8')) },
     () => Promise.reject(new MissingPackageError('elkjs', {})),
@@ -27,7 +27,7 @@ test.each([
   ['error', new Error('java.lang.IllegalStateException')],
   ['timeout', new DOMException('The operation was aborted', 'AbortError')],
 ])(
-  'a layout that ends in an %s is logged, and repeated only after ten minutes',
+  'a chart layout that fails (%s) is logged, and is retried only after ten minutes',
   async (failure, error) => {
     const logged: unknown[] = [];
     let now = 0;
@@ -46,7 +46,7 @@ test.each([
   },
 );
 
-test('a package that is installed later is used at once', async () => {
+test('charts are drawn as soon as elkjs is installed, without a restart', async () => {
   let isInstalled = false;
   const drawings = new Drawings(host, async (work) => {
     if (!isInstalled) throw new MissingPackageError('elkjs', {});

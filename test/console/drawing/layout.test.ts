@@ -7,7 +7,7 @@ import { linesOf } from '../../../src/console/drawing/lines.ts';
 import { chartOf } from '../../../src/inventory/chart.ts';
 import { inGate } from '../../support/gate.ts';
 
-test('a short line ends at its label, below the state that it leaves', {
+test('with `isShort`, a backward transition is drawn as a stub that ends at its label, below its source state', {
   tags: 'slow',
 }, async () => {
   const light = createMachine({
@@ -27,7 +27,9 @@ test('a short line ends at its label, below the state that it leaves', {
   expect(back?.points.at(-1)?.[1]).toBe(labelTop);
 });
 
-test('a transition on the root starts at a box around all states', { tags: 'slow' }, async () => {
+test('a transition of the root state is drawn from a box around all states', {
+  tags: 'slow',
+}, async () => {
   const order = createMachine({
     ...{ id: 'order', initial: 'open', on: { cancel: '.cancelled' } },
     states: { open: {}, cancelled: {} },
@@ -41,20 +43,23 @@ test.each([
   [6, 1],
   [15, 4],
   [16, 1],
-])('a chart of %i lines gets %i layouts', async (lines, expected) => {
-  const stages = Array.from({ length: lines }, (_, n) => [n, { on: { next: `${n + 1}` } }]);
-  const states = { ...Object.fromEntries(stages), [lines]: {} };
-  let layouts = 0;
-  const counted = async <T>(graph: T) => {
-    layouts += 1;
-    return graph;
-  };
-  await bestLayout({ layout: counted }, chartOf(createMachine({ initial: '0', states })), 'wide');
-  expect(layouts).toBe(expected);
-});
+])(
+  'for a chart with %i transition lines, `bestLayout` tries %i layouts',
+  async (lines, expected) => {
+    const stages = Array.from({ length: lines }, (_, n) => [n, { on: { next: `${n + 1}` } }]);
+    const states = { ...Object.fromEntries(stages), [lines]: {} };
+    let layouts = 0;
+    const counted = async <T>(graph: T) => {
+      layouts += 1;
+      return graph;
+    };
+    await bestLayout({ layout: counted }, chartOf(createMachine({ initial: '0', states })), 'wide');
+    expect(layouts).toBe(expected);
+  },
+);
 
 test.for(['wide', 'narrow'] as const)(
-  'generated charts are drawn %s, with every state and line',
+  'the %s layout of randomly generated charts contains every state and every transition line',
   { tags: 'slow', timeout: 300_000 },
   async (width) => {
     const charts = Array.from({ length: 60 }, (_, seed) => chartOf(generatedChart(seed)));

@@ -28,7 +28,7 @@ const order = setup({ guards: { isRich: () => true } }).createMachine({
   },
 });
 
-test('edges between two states share one line, and self-loops get none', () => {
+test('all transitions from one state to another are drawn as one line, and self-transitions get no line', () => {
   const lines = linesOf(chartOf(order)).map(({ id, labels }) => [
     id,
     labels.map(({ text }) => text),
@@ -40,14 +40,14 @@ test('edges between two states share one line, and self-loops get none', () => {
   ]);
 });
 
-test('a line knows its edges and its delays, which count down for an instance', () => {
+test('a drawn line lists its transitions, and the label of a delayed transition carries its timer event', () => {
   const chart = chartOf(order);
   const line = linesOf(chart).find(({ to }) => to === 'order.lost');
   expect(line?.edges.map((edge) => chart.edges[edge]?.label)).toEqual(['pay', 'after 1 min']);
   expect(line?.labels.map(({ delay }) => delay)).toEqual([null, 'xstate.after.60000.order.open']);
 });
 
-test('long labels wrap', () => {
+test('a long transition label wraps at spaces, but never inside a word', () => {
   expect(wrapped('authorizeCard failed [canRetry]', 130)).toEqual([
     ...['authorizeCard failed', '[canRetry]'],
   ]);

@@ -24,7 +24,7 @@ test.each(OWN_MACHINES)(
   },
 );
 
-test('no drawing is left over', () => {
+test('own-charts.json contains drawings only for the current machines of chartmesh itself', () => {
   expect(Object.keys(stored).sort()).toEqual(
     OWN_MACHINES.map((machine) => chartOf(machine).hash).sort(),
   );

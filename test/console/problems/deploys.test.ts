@@ -24,7 +24,7 @@ async function started(store = memoryStore(), nodeName = 'a') {
 
 const passesWith = (text: string) => ({ code: 0, stdout: expect.stringContaining(text) });
 
-test('lost work is reported until the kind is served anew, and fails no command', async () => {
+test('a warning about two spawned steps with the same id is shown until the kind is served again, and fails no command', async () => {
   const { cluster, cli, titles } = await started();
   const machine = setup({ actors: { pack: step(async () => {}) } }).createMachine({
     entry: [spawnChild('pack', { id: 'box' }), spawnChild('pack', { id: 'box' })],
@@ -39,14 +39,14 @@ test('lost work is reported until the kind is served anew, and fails no command'
   expect(await cli('doctor')).toMatchObject(passesWith('no problem found'));
 });
 
-test('a mistake in the definition is reported', async () => {
+test('`doctor` reports a machine that uses an undefined delay', async () => {
   const { cluster, cli } = await started();
   const machine = createMachine({ after: { soon: {} } });
   await entities(cluster, defineKind({ name: 'orders', machine })).started;
   expect(await cli('doctor')).toMatchObject(passesWith("uses the delay 'soon'"));
 });
 
-test('entities in the former store are reported', async () => {
+test('the console and `doctor` report entities that were left in the old store when their kind got its own store', async () => {
   const { cluster, cli, titles } = await started();
   const orders = entities(cluster, defineKind(plain));
   await orders.create('o-1');
@@ -59,24 +59,27 @@ test('entities in the former store are reported', async () => {
 test.each([
   ['a statechart', plain.machine],
   ['other logic', fromTransition(() => 0, 0)],
-])('nodes that differ in the version and the feeds of %s are named', async (_, machine) => {
-  const a = await started();
-  const b = await started(a.store, 'b');
-  await entities(a.cluster, defineKind({ name: 'orders', machine, feeds: ['mail'] })).started;
-  await entities(
-    b.cluster,
-    defineKind({ name: 'orders', machine, version: 2, feeds: ['mail', 'tax'] }),
-  ).started;
-  await expect
-    .poll(a.titles)
-    .toEqual([
-      'The nodes have different versions of orders',
-      'Not all nodes declare the feed tax of orders',
-    ]);
-  const result = await a.cli('doctor');
-  for (const text of [`2 on ${b.id}`, `tax is not declared on ${a.id}\n`, 'backfill orders tax'])
-    expect(result).toMatchObject(passesWith(text));
-});
+])(
+  'the console and `doctor` name the nodes that differ in the version and the feeds of a kind with %s',
+  async (_, machine) => {
+    const a = await started();
+    const b = await started(a.store, 'b');
+    await entities(a.cluster, defineKind({ name: 'orders', machine, feeds: ['mail'] })).started;
+    await entities(
+      b.cluster,
+      defineKind({ name: 'orders', machine, version: 2, feeds: ['mail', 'tax'] }),
+    ).started;
+    await expect
+      .poll(a.titles)
+      .toEqual([
+        'The nodes have different versions of orders',
+        'Not all nodes declare the feed tax of orders',
+      ]);
+    const result = await a.cli('doctor');
+    for (const text of [`2 on ${b.id}`, `tax is not declared on ${a.id}\n`, 'backfill orders tax'])
+      expect(result).toMatchObject(passesWith(text));
+  },
+);
 
 test('a node keeps the latest five different warnings of each code, without secrets', () => {
   const warnings = new KindWarnings();

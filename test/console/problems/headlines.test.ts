@@ -6,7 +6,7 @@ import { A, B, C } from './stand-in.ts';
 const names = shortNames([A, B, C]);
 const item = { type: 'node.down', about: C, text: `node down: ${C} (connection_closed)`, times: 1 };
 
-test('what several nodes report at the same time is one headline', () => {
+test('the console merges the same event, reported by several nodes at about the same time, into one headline', () => {
   const news = [
     { ...item, node: B, at: 90_000 },
     { ...item, node: A, at: 89_500 },
@@ -19,7 +19,7 @@ test('what several nodes report at the same time is one headline', () => {
   ]);
 });
 
-test('a refusal names who was refused, and why', () => {
+test('the headline for a refused handshake names who was refused, and why', () => {
   const refused = { node: A, at: 1, type: 'peer.refused', about: null, times: 1 };
   const texts = [
     'inbound handshake with an unknown node at 10.0.0.9:5 refused (auth): the proof is wrong',
@@ -32,7 +32,7 @@ test('a refusal names who was refused, and why', () => {
   ]);
 });
 
-test('a graceful shutdown is not a loss, and log messages get short node names', () => {
+test('a headline says "has left" for a graceful shutdown, and replaces node ids with short names', () => {
   const left = { ...item, node: A, at: 2, text: `node down: ${C} (graceful_shutdown)` };
   const other = { ...item, type: 'link.fault', node: A, at: 1, text: `the link to ${C} is broken` };
   expect(headlinesOf([left, other], names).map(({ text }) => text)).toEqual([
@@ -40,13 +40,13 @@ test('a graceful shutdown is not a loss, and log messages get short node names',
   ]);
 });
 
-test('a long key leaves room for what has happened to it', () => {
+test('a headline truncates a long entity key, so that the rest of the message stays visible', () => {
   const text = `entity ${'k'.repeat(1_000)} stands still`;
   const news = { node: A, type: 'entity.halted', about: null, text, at: 1, times: 1 };
   expect(headlinesOf([news], new Map())[0]?.text).toBe(`entity ${'k'.repeat(80)}... stands still`);
 });
 
-test('the halts of an outage are one headline, with their number', () => {
+test('several entities that halt together get one headline, with their number', () => {
   const halted = (key: string) => {
     return {
       node: A,

@@ -24,21 +24,24 @@ function shop(paying: number, riding: number): Pick<Source, 'list' | 'show'> {
   };
 }
 
-test.each([20, 250, 5_000])('%d stuck orders are compared with those elsewhere', async (stuck) => {
-  const states = { order: stuck + 40, 'order.paying': stuck, 'order.riding': 40 };
-  const counts = Object.entries(states).map(([id, count]) => [id, { count }]);
-  const asked = { machine: 'entity:orders', state: 'order.paying', stuckMs: 20_000 };
-  const source = standIn(shop(stuck, 40));
-  const { shared } = await insightOf(
-    source,
-    { ...asked, states: Object.fromEntries(counts) },
-    100_000,
-  );
-  const looked = Math.min(stuck, 30);
-  expect(shared).toEqual([
-    {
-      ...{ field: 'payment.provider', value: '"nordpay"' },
-      ...{ stuck: [looked, looked], others: [0, 30] },
-    },
-  ]);
-});
+test.each([20, 250, 5_000])(
+  'comparing %d stuck orders with orders in other states finds the context value that only the stuck ones share',
+  async (stuck) => {
+    const states = { order: stuck + 40, 'order.paying': stuck, 'order.riding': 40 };
+    const counts = Object.entries(states).map(([id, count]) => [id, { count }]);
+    const asked = { machine: 'entity:orders', state: 'order.paying', stuckMs: 20_000 };
+    const source = standIn(shop(stuck, 40));
+    const { shared } = await insightOf(
+      source,
+      { ...asked, states: Object.fromEntries(counts) },
+      100_000,
+    );
+    const looked = Math.min(stuck, 30);
+    expect(shared).toEqual([
+      {
+        ...{ field: 'payment.provider', value: '"nordpay"' },
+        ...{ stuck: [looked, looked], others: [0, 30] },
+      },
+    ]);
+  },
+);

@@ -3,7 +3,7 @@ import { Insights } from '../../../src/console/problems/insights.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { countsOf, inState, instance, machine, row, standIn } from './stand-in.ts';
 
-test('only twenty of many stuck states are compared, and not at every poll', () => {
+test('the console analyses at most twenty states with stuck entities, and does not repeat that at every poll', () => {
   const clock = new TestClock();
   const names = Array.from({ length: 30 }, (_, index) => `order.s${index}`);
   const stuck = inState(9, { stuck: 9, declaredMs: 1 });
@@ -22,7 +22,7 @@ test('only twenty of many stuck states are compared, and not at every poll', () 
   expect(compared).toEqual(names.slice(0, 20));
 });
 
-test('a later poll gets what the stuck instances have in common', async () => {
+test('the context values that stuck entities have in common are computed in the background, and returned by a later poll', async () => {
   const clock = new TestClock();
   const since = clock.wallNow() - 60_000;
   const paying = inState(10, { stuck: 10, declaredMs: 1 });

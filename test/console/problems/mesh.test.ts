@@ -13,12 +13,12 @@ const alive = (count: number) => machine('node:peer', { 'peer.connected.alive': 
 const peer = (node: typeof A, key: string, state: string) =>
   row({ machine: 'node:peer', node, key, state });
 
-test('a small mesh is listed in full: an unlisted connection does not exist', () => {
+test('when all connections of a cluster are listed, the connection matrix does not show an unlisted one as healthy', () => {
   const counts = countsOf([alive(1)], [A, B]);
   expect(meshOf(counts, [peer(A, B, 'connected.alive')], true).rows).toEqual(['-.', '?-']);
 });
 
-test('a large mesh lists only faults, and the counts show whether the rest is healthy', async () => {
+test('for a large cluster, the connection matrix reads only the faulty connections, and infers the healthy ones from counts', async () => {
   const nodes = [A, B, C];
   const troubled = machine('node:peer', {
     'peer.connected.alive': inState(1),
@@ -42,13 +42,13 @@ test('a large mesh lists only faults, and the counts show whether the rest is he
   expect(asked.map(({ state }) => state)).toEqual(['peer.connected.suspect']);
 });
 
-test('a lost node keeps its column, and a node that has left does not', () => {
+test('the connection matrix keeps the column of a lost node, but not of a node that has left gracefully', () => {
   const counts = countsOf([], [A]);
   const rows = [peer(A, B, 'disconnected.waiting'), peer(A, C, 'disconnected.left')];
   expect(meshOf(counts, rows, true)).toMatchObject({ nodes: [A, B], rows: ['-x', '?-'] });
 });
 
-test('a lost connection counts from its loss, not from the last dial', () => {
+test('the age of a lost connection is measured from its loss, not from the last dial', () => {
   const lost = { ...peer(A, B, 'connecting.dialing'), since: 9_000 };
   const mesh = meshOf(countsOf([], [A]), [lost], true);
   const news = [8_000, 3_000].map((at) => ({

@@ -27,7 +27,7 @@ async function consoleWith(inputs: object[]) {
 
 const keysOf = ({ page }: Table) => page.rows.map(({ key }) => key);
 
-test('the table lists the matches page by page, and says how many entities it scanned', {
+test("the console's table lists the matches for an unindexed context field page by page, and says how many entities it scanned", {
   tags: 'slow',
 }, async () => {
   const { table } = await consoleWith(
@@ -44,7 +44,7 @@ test('the table lists the matches page by page, and says how many entities it sc
   expect(second.page.next).toBe(null);
 });
 
-test('an action on all matches leaves the other entities alone', async () => {
+test('a bulk action with a filter on a context field leaves entities that do not match unchanged', async () => {
   const { site, call } = await consoleWith([{ team: 'acme' }, { team: 'bolt' }, {}]);
   const filter = { field: 'context.input.team', value: 'bolt' };
   expect(await call('keys', filter)).toMatchObject({ keys: ['m10001'], next: null });
@@ -53,7 +53,7 @@ test('an action on all matches leaves the other entities alone', async () => {
   expect(await site.run(site.of(kind).count())).toBe(2);
 });
 
-test('a field that no entity has is refused', async () => {
+test('the console refuses a filter on a context field that no entity has', async () => {
   const { table, call } = await consoleWith([{ team: 'bolt' }]);
   const filter = { field: 'context.input.taem', value: 'bolt' };
   expect((await table(filter)).page.failure).toContain('check its spelling');

@@ -24,7 +24,7 @@ const addAll = (shop: Shop, prefix: string, count: number) =>
     Promise.all(Array.from({ length: count }, (_, n) => shop.orders().create(`${prefix}${n}`, {}))),
   );
 
-test('the search and the table take the beginning of a key', { tags: 'slow' }, async () => {
+test("the console's search and table find entities by a key prefix", { tags: 'slow' }, async () => {
   const shop = await Shop.start(kindWith([]));
   await addAll(shop, 'eu-', 30);
   await addAll(shop, 'us-', 3);
@@ -49,7 +49,7 @@ test('the search and the table take the beginning of a key', { tags: 'slow' }, a
   expect(batch).toMatchObject({ keys: { length: 31 }, unfinished: 30 });
 });
 
-test('the table has the entities whose state has changed since a time', {
+test('the filter `since` lists the entities whose state has changed since a given time', {
   tags: 'slow',
 }, async () => {
   const shop = await Shop.start(kindWith([]));
@@ -67,7 +67,9 @@ test('the table has the entities whose state has changed since a time', {
   await expect(table({ since: 'yesterday' })).rejects.toThrow('malformed');
 });
 
-test('during a deploy, the views say who has which version', { tags: 'slow' }, async () => {
+test('during a deploy, the console shows which nodes and entities have which version of a kind', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.start(kindWith([]), kindWith([]));
   await addAll(shop, 'a-', 3);
   await shop.sim.advance(5_000);

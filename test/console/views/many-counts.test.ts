@@ -40,19 +40,19 @@ async function open(sizes: { a: number; b?: number }, countMs: (kind: string) =>
   return { ...bank, uncounted, overview: () => bank.view<Overview>('overview') };
 }
 
-test('a timeout need not cover all kinds, even if another store is silent', async () => {
+test('all kinds of a slow store are counted although together they exceed the timeout, even if another store does not answer', async () => {
   const { uncounted } = await open({ a: 20, b: 20 }, (kind) => (kind < 'b' ? HOUR_MS : 300));
   expect(await uncounted()).toBe(20);
 });
 
-test('a silent store costs two timeouts', async () => {
+test('counting twenty kinds in a store that does not answer takes only two timeouts in total', async () => {
   const { sim, uncounted } = await open({ a: 20 }, () => HOUR_MS);
   const began = sim.clock.now();
   expect(await uncounted()).toBe(20);
   expect(Math.round((sim.clock.now() - began) / 2_000)).toBe(2);
 });
 
-test('a count that waits for its turn is shown as counting, and is never a problem', async () => {
+test('a kind whose count is queued behind other kinds is shown as being counted, and not as a problem', async () => {
   const { overview, view } = await open({ a: 20 }, () => 300);
   const first = await overview();
   expect(first.problems).toEqual([]);
@@ -62,12 +62,12 @@ test('a count that waits for its turn is shown as counting, and is never a probl
   expect((await overview()).machines.filter(({ total }) => total === 0)).toHaveLength(20);
 });
 
-test('a healthy store does not hide a silent one', async () => {
+test('the overview reports a store that does not answer, although another store keeps answering', async () => {
   const { overview } = await open({ a: 1, b: 20 }, (kind) => (kind < 'b' ? HOUR_MS : 300));
   expect((await overview()).problems).toMatchObject([{ place: { machine: 'entity:a0' } }]);
 });
 
-test('the counts of other kinds do not hide one that fails', async () => {
+test('the overview reports a kind whose count fails, although other kinds of the same store are counted', async () => {
   const { overview } = await open({ a: 20 }, (kind) => {
     if (kind === 'a0') throw new Error('damaged index');
     return 300;
@@ -75,7 +75,7 @@ test('the counts of other kinds do not hide one that fails', async () => {
   expect((await overview()).problems).toMatchObject([{ place: { machine: 'entity:a0' } }]);
 });
 
-test('a count that has waited for 45 s is a problem', async () => {
+test('the overview reports a kind whose count has been queued for 45 s as a problem', async () => {
   const { sim, overview } = await open({ a: 50 }, () => 1_000);
   expect((await overview()).problems).toEqual([]);
   await sim.advance(44_000);

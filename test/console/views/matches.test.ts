@@ -14,7 +14,7 @@ test.each([
   [{ state: 'open' }, 80, 1_000],
   [{ keyPrefix: 'o' }, 70, 2_000],
 ])(
-  'the count for %j has its time only while the store is slow',
+  'the number of matches for the filter %j includes `countedAt` only while the store answers late',
   async (place, count, countedAt) => {
     expect(await matches(place, false)).toEqual({ count, isAtLeast: false });
     expect(await matches(place, true)).toEqual({ count, isAtLeast: false, countedAt });

@@ -20,7 +20,7 @@ async function started() {
   return { store, cluster, photos: await openPhotoQueue(cluster) };
 }
 
-test('a kind has counts, a plot, and rows with their progress or error', async () => {
+test("the page of a job kind shows counts by status, the last hour's outcomes, and each job's progress or error", async () => {
   const { cluster } = await started();
   const read = () => consoleOf(cluster).view<MachineView>('machine', place);
   await expect.poll(async () => JSON.stringify(await read())).toContain('percent');
@@ -54,33 +54,36 @@ test('deleting the queued jobs leaves the others', async () => {
   expect(await photos.count({ status: 'running' })).toBe(1);
 });
 
-test.for(['node', 'guest'])('without a worker, a %s counts the waiting work', async (role) => {
-  const { cluster: worker, store } = await started();
-  await worker.stop();
-  const cluster =
-    role === 'node'
-      ? (await LocalNode.start({ store, nodeName: 'api' })).cluster
-      : await createGuest({ store });
-  onTestFinished(() => cluster.stop());
-  await entities<AnyKind>(cluster, { name: 'photos' }, { store }).create(
-    'new',
-    {},
-    { wait: false },
-  );
-  const { view } = consoleOf(cluster);
-  const unserved = { ...place, queue: { inbox: one, delayed: one } };
-  expect(await view('overview')).toMatchObject({
-    problems: [{ title: 'No node serves 5 photos' }],
-    unserved: [unserved],
-  });
-  expect(await view('machine', place)).toMatchObject({ unserved });
-  for (const route of ['limits', 'feeds', 'dead-letters'])
-    expect(await view(route)).toMatchObject({ failures: ['no node serves the stored kinds'] });
-  const stranger = { id: 'bob', may: [], kinds: ['orders'] };
-  expect(await view('overview', {}, stranger)).toEqual({ problems: [], machines: [] });
-});
+test.for(['node', 'guest'])(
+  'a console on a %s counts the waiting jobs of a kind that no node serves',
+  async (role) => {
+    const { cluster: worker, store } = await started();
+    await worker.stop();
+    const cluster =
+      role === 'node'
+        ? (await LocalNode.start({ store, nodeName: 'api' })).cluster
+        : await createGuest({ store });
+    onTestFinished(() => cluster.stop());
+    await entities<AnyKind>(cluster, { name: 'photos' }, { store }).create(
+      'new',
+      {},
+      { wait: false },
+    );
+    const { view } = consoleOf(cluster);
+    const unserved = { ...place, queue: { inbox: one, delayed: one } };
+    expect(await view('overview')).toMatchObject({
+      problems: [{ title: 'No node serves 5 photos' }],
+      unserved: [unserved],
+    });
+    expect(await view('machine', place)).toMatchObject({ unserved });
+    for (const route of ['limits', 'feeds', 'dead-letters'])
+      expect(await view(route)).toMatchObject({ failures: ['no node serves the stored kinds'] });
+    const stranger = { id: 'bob', may: [], kinds: ['orders'] };
+    expect(await view('overview', {}, stranger)).toEqual({ problems: [], machines: [] });
+  },
+);
 
-test('without a worker, a store that fails is a problem', async () => {
+test('a console on a node that serves no kind still reports a failing store as a problem', async () => {
   const { cluster } = await LocalNode.start({ store: memoryStore(), nodeName: 'api' });
   const problems = async () => (await consoleOf(cluster).view<Overview>('overview')).problems;
   expect(await problems()).toEqual([]);
@@ -91,7 +94,7 @@ test('without a worker, a store that fails is a problem', async () => {
   expect(await problems()).toMatchObject([{ kind: 'store' }]);
 });
 
-test('a slow count of unserved kinds is a problem only until it has ended', async () => {
+test('a slow search for unserved kinds is reported as a store problem only until it has finished', async () => {
   const { cluster, photos } = await started();
   await photos.stop();
   let answer = (_: never[]) => {};
@@ -106,7 +109,7 @@ test('a slow count of unserved kinds is a problem only until it has ended', asyn
   await expect.poll(kinds).toEqual(['unserved']);
 });
 
-test('a halted entity shows the creation that waits behind it', async () => {
+test('the page of a halted entity shows that a new creation with the same key is waiting', async () => {
   const { cluster } = await LocalNode.start({ store: memoryStore(), nodeName: 'worker' });
   const job = sequence().step('run', () => JSON.parse('{'), { retries: 0 });
   const photos = entities(cluster, defineKind({ name: 'photos', machine: job.done() }));

@@ -16,7 +16,7 @@ async function twoNodes() {
   return { a, b };
 }
 
-test('the first view of a guest has the release of a node that it must connect to', async () => {
+test('the first cluster view on a guest shows the release of a node to which the guest was not yet connected', async () => {
   const { a, b } = await twoNodes();
   const guest = await createGuest({ seeds: a.id });
   onTestFinished(() => guest.stop());
@@ -27,7 +27,7 @@ test('the first view of a guest has the release of a node that it must connect t
   expect(nodes).toMatchObject([{ release }, { release }]);
 });
 
-test('a node is marked with the events that only other nodes have', async () => {
+test('the cluster view lists, for each node, the events of a kind that only the machines of other nodes handle', async () => {
   const { a, b } = await twoNodes();
   const serve = ({ cluster }: LocalNode, name: string, on = {}) => {
     const machine = createMachine({ initial: 'open', states: { open: { on } } });

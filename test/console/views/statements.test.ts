@@ -35,7 +35,9 @@ const paying = (pay: ReturnType<typeof step>, more = {}) =>
     },
   });
 
-describe('an error that quotes a hidden value is shown without it', { tags: 'slow' }, () => {
+describe('the console hides a secret context value that an error message quotes', {
+  tags: 'slow',
+}, () => {
   const text = `account ${IBAN} is closed`;
   const keep = assign({ lastError: ({ event }) => event.error.message });
   test.each([
@@ -48,7 +50,7 @@ describe('an error that quotes a hidden value is shown without it', { tags: 'slo
       0,
       { onError: { target: 'refused', actions: keep } },
     ],
-  ])('%s', async (_, error, retries, more) => {
+  ])('in all views, for that error %s', async (_, error, retries, more) => {
     const { sim, cluster, view } = await openBank();
     const machine = paying(
       step(() => Promise.reject(error), { retries }),
@@ -69,7 +71,7 @@ describe('an error that quotes a hidden value is shown without it', { tags: 'slo
   });
 });
 
-test('what a machine throws for an event does not show its hidden values', async () => {
+test('the console hides a secret context value in an error that a guard throws for an event', async () => {
   const { sim, cluster, ops, view } = await openBank();
   const refuse = ({ context }: { context: { iban: string } }): boolean => {
     throw new Error(`account ${context.iban} is closed`);
@@ -91,7 +93,9 @@ test('what a machine throws for an event does not show its hidden values', async
     expect(JSON.stringify(reply)).toContain('account [hidden] is closed');
 });
 
-test('a failing feed has its error and its keys, until it recovers', { tags: 'slow' }, async () => {
+test('the console shows the error of a failing feed and the keys that it holds up, until the feed recovers', {
+  tags: 'slow',
+}, async () => {
   const { sim, cluster, view } = await openBank();
   const machine = createMachine({ context: { iban: IBAN } });
   const loans = entities(cluster, defineKind({ name: 'loans', machine, feeds: ['ledger'] }));
@@ -120,7 +124,7 @@ test('a failing feed has its error and its keys, until it recovers', { tags: 'sl
   expect((await view<FeedsView>('feeds')).feeds).toMatchObject([{ heldUp: 0, failure: null }]);
 });
 
-test('a retry under a paused limit names the user, the limit and the last error', {
+test('for an entity that was retried while its limit is paused, the console names the user, the limit and the last error', {
   tags: 'slow',
 }, async () => {
   const { sim, cluster, view } = await openBank();
@@ -132,7 +136,8 @@ test('a retry under a paused limit names the user, the limit and the last error'
   await sim.settle(limits(cluster).pause('bank'));
   await sim.advance(2_000);
   await sim.settle(loans.retry('l-1', { by: 'mira@bank.example' }));
-  // The entity is in memory at first, and later leaves only its ticket.
+  // The entity is in memory at first. Later it is passivated, and only its request for a permit
+  // remains.
   for (const waitMs of [0, 600_000]) {
     await sim.advance(waitMs);
     expect(await view<InstanceView>('instance', LOAN)).toMatchObject({
@@ -143,7 +148,9 @@ test('a retry under a paused limit names the user, the limit and the last error'
   }
 });
 
-describe('of parallel regions', { tags: 'slow' }, () => {
+describe('for an entity with parallel regions, one of which waits for a halted child,', {
+  tags: 'slow',
+}, () => {
   const region = (open: object, meta = {}) => ({
     meta,
     initial: 'open',
@@ -189,7 +196,7 @@ describe('of parallel regions', { tags: 'slow' }, () => {
     return bank;
   }
 
-  test('only the one that waits is blocked or stuck', async () => {
+  test('the console marks only that region as blocked and stuck', async () => {
     const { view } = await apply();
     const { states, page } = await view<MachineView>('machine', { machine: LOAN.machine });
     expect(states.filter(({ obstacle }) => obstacle).map(({ path }) => path)).toEqual([
@@ -211,7 +218,9 @@ describe('of parallel regions', { tags: 'slow' }, () => {
   });
 });
 
-test('entities that stay far longer than usual are no problem', { tags: 'slow' }, async () => {
+test('entities that stay in a state far longer than usual are not reported as stuck without `stuckAfterMs`', {
+  tags: 'slow',
+}, async () => {
   const { sim, cluster, view } = await openBank();
   const machine = createMachine({
     initial: 'open',

@@ -31,7 +31,7 @@ async function openLoans(count: number) {
   return { ...bank, slowDown };
 }
 
-test('before a slow store has answered, no view says that there is nothing', async () => {
+test('before a slow store has answered, the console shows counts as unknown rather than zero', async () => {
   const { sim, ops, slowDown } = await openLoans(3);
   slowDown();
   const live = <T>(route: string, place = {}) => ops.api<Live<T>>(route, place);
@@ -53,7 +53,7 @@ test('before a slow store has answered, no view says that there is nothing', asy
     expect(view?.failures).toContain('the store of loans has not answered');
 });
 
-test('while the store is slow, the views have its last answer and the age of that', async () => {
+test('while the store is slow, the console shows the last counts and says how old they are', async () => {
   const { sim, view, slowDown } = await openLoans(3);
   await view('overview');
   slowDown();
@@ -68,7 +68,9 @@ test('while the store is slow, the views have its last answer and the age of tha
   expect((await view<FeedsView>('feeds')).failures).toEqual([]);
 });
 
-test('an open overview counts 1,000 entities every five seconds', { tags: 'slow' }, async () => {
+test('an overview that is polled every second counts a kind with 1,000 entities only every five seconds', {
+  tags: 'slow',
+}, async () => {
   const { sim, view } = await openLoans(1_000);
   const count = vi.spyOn(MemorySession.prototype, 'count');
   for (let second = 0; second < 30; second += 1) {

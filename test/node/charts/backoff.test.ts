@@ -10,11 +10,11 @@ test.each([
   [5, 30_000],
   [1_000_000, 30_000],
   [Number.POSITIVE_INFINITY, 30_000],
-])('attempt %d waits at most %d ms', (attempt, expected) => {
+])('reconnect attempt %d waits at most %d ms', (attempt, expected) => {
   expect(longestDelayMs(LIMITS, attempt)).toBe(expected);
 });
 
-it('reaches the largest maximum from the smallest base', () => {
+it('the reconnect backoff grows from 1 ms to the largest allowed maximum without overflow', () => {
   const limits = { reconnectBaseDelayMs: 1, reconnectMaxDelayMs: 2_147_483_647 };
   expect(longestDelayMs(limits, 31)).toBe(2_147_483_647);
 });

@@ -18,7 +18,7 @@ function alarm(config: Partial<AddressAlarmParts['config']>, boundHost: string) 
   return { alarm: new AddressAlarm(parts), told };
 }
 
-it('names the loopback address behind the name of the machine, once', () => {
+it('a node warns once if its `host` is a name that resolves to a loopback address', () => {
   const { alarm: own, told } = alarm({ host: 'machine-1' }, '127.0.1.1');
   own.listening();
   own.listening();
@@ -29,7 +29,7 @@ it('names the loopback address behind the name of the machine, once', () => {
   ]);
 });
 
-it('warns when a node on 127.0.0.1 fails to reach another machine, which may do the same', () => {
+it('a node that listens on 127.0.0.1 warns about its own address when a dial to another host fails', () => {
   const { alarm: own, told } = alarm({}, '127.0.0.1');
   own.listening();
   own.dialFailed({ host: '127.0.0.1', port: 4369 });
@@ -45,13 +45,16 @@ it.each([
   [{ advertisePort: 5 }, '127.0.0.1', 'Correct advertiseHost and advertisePort'],
   [{}, '127.0.0.1', "Set host to '0.0.0.0'"],
   [{}, '0.0.0.0', 'Set advertiseHost to an address that leads to this node'],
-])('has the remedy for a useless address with %j on %s', (config, bound, remedy) => {
-  const { alarm: own, told } = alarm(config, bound);
-  own.unreachable('10.0.0.9:4369', 'refused');
-  expect(told).toEqual([expect.stringContaining(remedy)]);
-});
+])(
+  'the warning about an unreachable own address has the remedy that fits the options %j and the bound address %s',
+  (config, bound, remedy) => {
+    const { alarm: own, told } = alarm(config, bound);
+    own.unreachable('10.0.0.9:4369', 'refused');
+    expect(told).toEqual([expect.stringContaining(remedy)]);
+  },
+);
 
-it('is silent for a proxy in front of a loopback address', () => {
+it('a node on a loopback address does not warn if `advertiseHost` names a proxy in front of it', () => {
   const { alarm: own, told } = alarm({ host: 'here', advertiseHost: '10.0.0.9' }, '127.0.0.1');
   own.listening();
   own.dialFailed({ host: '10.0.0.5', port: 4369 });

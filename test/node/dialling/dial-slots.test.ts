@@ -8,8 +8,8 @@ function slots(max: number) {
   return { all, went, take };
 }
 
-describe('dial slots', () => {
-  it('admit a limited number at once, and the others in order', () => {
+describe('the slots that limit concurrent dials', () => {
+  it('admit dials up to the limit, and the waiting ones in order', () => {
     const { went, take } = slots(2);
     const [a, b] = [take('a'), take('b')];
     take('c');
@@ -21,7 +21,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('let yielding dials go last, but do not starve them', () => {
+  it('let other dials overtake a low-priority dial, but do not starve it', () => {
     const { all, went, take } = slots(1);
     const backs: (() => void)[] = [take('first')];
     all.take((giveBack) => {
@@ -38,7 +38,7 @@ describe('dial slots', () => {
     expect(went.join(' ')).toBe('first 1 2 3 4 5 6 patient 7 8 9');
   });
 
-  it('let a yielding dial give up waiting', () => {
+  it('let a waiting low-priority dial be cancelled', () => {
     const { all, went, take } = slots(1);
     const first = take('first');
     const giveUp = all.take(() => went.push('patient'), true);
@@ -48,7 +48,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['first', 'last']);
   });
 
-  it('release a slot only once', () => {
+  it('ignore a second release of the same slot', () => {
     const { went, take } = slots(1);
     const a = take('a');
     take('b');
@@ -58,7 +58,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['a', 'b']);
   });
 
-  it('let a dial give up waiting', () => {
+  it('let a waiting dial be cancelled', () => {
     const { went, take } = slots(1);
     const a = take('a');
     const b = take('b');
@@ -78,7 +78,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['a', 'b', 'c']);
   });
 
-  it('survive a dial that is over before it has begun', () => {
+  it('keep working when a dial releases its slot inside its own start callback', () => {
     const { all, went, take } = slots(1);
     const a = take('a');
     // Releases its slot inside its own callback, as a dial to the node's own address does.
@@ -118,7 +118,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['first', 'last']);
   });
 
-  it('go on after a dial that could not even begin', () => {
+  it('are not leaked when the start callback of a dial throws', () => {
     const { all, went, take } = slots(1);
     expect(() =>
       all.take(() => {

@@ -41,8 +41,8 @@ function introductions() {
   return { clock, introduced, all };
 }
 
-describe('nodes known by hearsay', () => {
-  it('are introduced at the end of the tick, each once, if one of the reports is urgent', () => {
+describe('nodes that are known only by gossip', () => {
+  it('are scheduled for dialling at the end of the tick, each once, if any report of them is urgent', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     all.add(id(2), true);
@@ -56,7 +56,7 @@ describe('nodes known by hearsay', () => {
     ]);
   });
 
-  it('get time to dial first if no report is urgent, however often they are reported', () => {
+  it('are given time to dial this node first if no report is urgent, and repeated reports do not extend that time', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     clock.advance(DIAL_DELAY_MS - 1);
@@ -67,7 +67,7 @@ describe('nodes known by hearsay', () => {
     expect(introduced).toEqual([[DIAL_DELAY_MS, '1']]);
   });
 
-  it('are not waited for any more once a report is urgent', () => {
+  it('are dialled immediately when an urgent report follows a normal one', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     clock.advance(100);
@@ -76,7 +76,7 @@ describe('nodes known by hearsay', () => {
     expect(introduced).toEqual([[100, '1!']]);
   });
 
-  it('are not introduced when they have connected by themselves', () => {
+  it('are not dialled if they have connected in the meantime', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     clock.advance(100);
@@ -85,7 +85,7 @@ describe('nodes known by hearsay', () => {
     expect(introduced).toEqual([]);
   });
 
-  it('are introduced eight at a time, and none is left out', () => {
+  it('are scheduled for dialling eight per tick, and none is left out', () => {
     const { clock, introduced, all } = introductions();
     for (let port = 1; port <= 20; port += 1) all.add(id(port), true);
     clock.settle();

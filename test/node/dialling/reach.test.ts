@@ -75,8 +75,8 @@ const failed = (
   peer: NodeId | null = null,
 ): DialResult => ({ ok: false, failure, detail: `${failure} it is`, peer });
 
-describe('reach', () => {
-  it('passes the slot on as soon as a dial yields, before that dial has ended', () => {
+describe('`reach`, which resolves a host name and dials its addresses,', () => {
+  it('starts the next dial as soon as a slow dial yields its slot', () => {
     const { dials, resolveTo } = reaching({ maxDials: 1 });
     resolveTo('10.0.0.2', '10.0.0.3');
     expect(dials).toHaveLength(1);
@@ -103,7 +103,7 @@ describe('reach', () => {
     );
   });
 
-  it('reports once, when all have answered; a failure hides no success', () => {
+  it('reports once, after all dials have ended, with both the successes and the failures', () => {
     const { dials, results, resolveTo } = reaching();
     resolveTo('10.0.0.1', '10.0.0.2', '10.0.0.3');
     dials[0]?.answer(failed('refused'));
@@ -119,7 +119,7 @@ describe('reach', () => {
     ]);
   });
 
-  it('counts a connected node as met, and each node once', () => {
+  it('counts an already connected node as reached, and lists each node once', () => {
     const { dials, results, resolveTo } = reaching();
     resolveTo('10.0.0.2', '10.0.0.3', '10.0.0.4');
     dials[0]?.answer(failed('already_connected', B));
@@ -128,7 +128,7 @@ describe('reach', () => {
     expect(results[0]?.met).toEqual([B, C]);
   });
 
-  it('does not dial itself, and reports which failures are its own addresses', () => {
+  it("skips the node's own address, and reports it as the failure `self`", () => {
     const { dials, results, resolveTo } = reaching({ own: '10.0.0.9' });
     resolveTo('10.0.0.9', '10.0.0.8');
     expect(dials).toHaveLength(1);
@@ -151,7 +151,7 @@ describe('reach', () => {
   it.each([
     [{ ok: true, addresses: [] }, 'seed.example has no address'],
     [{ ok: false, error: new Error('ENOTFOUND') }, 'ENOTFOUND'],
-  ] as const)('is unreachable when the name does not resolve', (answer, detail) => {
+  ] as const)('reports `unreachable` when the name does not resolve', (answer, detail) => {
     const { results, resolved } = reaching();
     resolved(answer);
     expect(results).toEqual([{ met: [], failures: ['unreachable'], details: [detail] }]);
@@ -195,7 +195,7 @@ describe('reach', () => {
     expect(dials).toEqual([]);
   });
 
-  it('of localhost ignores a loopback address without a listener, when the other is its own', () => {
+  it("ignores a refused loopback address of localhost when the other one is the node's own", () => {
     const { dials, results, resolveTo } = reaching({ host: 'localhost', own: '127.0.0.1' });
     resolveTo('127.0.0.1', '::1');
     dials[0]?.answer(failed('refused'));
@@ -206,7 +206,7 @@ describe('reach', () => {
 it.each([
   ['goes on to the next address', true, ['10.0.0.2', '10.0.0.3']],
   ['ends when the node is not wanted any more', false, ['10.0.0.2']],
-])('a dial without an answer %s', async (_, isWanted, hosts) => {
+])('after a dial has timed out, `reachFirst` %s', async (_, isWanted, hosts) => {
   const asked: string[] = [];
   let isStillWanted = true;
   const { failures } = await new Promise<Reached>((resolve) => {

@@ -43,7 +43,7 @@ function seedsWith(connected: readonly NodeId[]) {
   return { clock, seeds, lookedUp };
 }
 
-test('a round meets the node that has connected by itself, without a dial', () => {
+test('a seed is not dialled if its node has already connected from its side', () => {
   const { seeds, lookedUp } = seedsWith([B]);
   const told: SeedEvent[] = [];
   seeds.tryRound(CONTEXT, (event) => told.push(event));
@@ -54,9 +54,12 @@ test('a round meets the node that has connected by itself, without a dial', () =
 test.each([
   ['connected', [B], ['b.example']],
   ['lost', [], []],
-])('a search, while the node of the seed is %s (%j), looks for %j', (_, connected, hosts) => {
-  const { clock, seeds, lookedUp } = seedsWith(connected);
-  seeds.search(SEED.text, () => {});
-  clock.advance(100);
-  expect(lookedUp).toEqual(hosts);
-});
+])(
+  'the search for further nodes behind a seed runs only while its node is connected: node %s (%j), names resolved %j',
+  (_, connected, hosts) => {
+    const { clock, seeds, lookedUp } = seedsWith(connected);
+    seeds.search(SEED.text, () => {});
+    clock.advance(100);
+    expect(lookedUp).toEqual(hosts);
+  },
+);

@@ -52,7 +52,7 @@ const failure = (reason: 'refused' | 'wrong_peer'): DialResult => ({
 });
 
 describe('two dials of one address', () => {
-  it('are shared, and both callers learn which node was met', () => {
+  it('share one connection, and both callers learn which node answered', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     expect(dials).toHaveLength(1);
@@ -64,7 +64,7 @@ describe('two dials of one address', () => {
     ]);
   });
 
-  it('are shared, and both callers learn that no node listens', () => {
+  it('share one connection, and both callers learn that it was refused', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     dials[0]?.end(failure('refused'));
@@ -73,7 +73,7 @@ describe('two dials of one address', () => {
     expect(dials).toHaveLength(1);
   });
 
-  it('are separate when the first failed for a reason of its own', () => {
+  it('are made separately when the first fails for a reason that applies only to it, such as `wrong_peer`', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     dials[0]?.end(failure('wrong_peer'));
@@ -83,7 +83,7 @@ describe('two dials of one address', () => {
     expect(heard.at(-1)).toEqual(['seed', met]);
   });
 
-  it('are separate when they name the address differently', () => {
+  it('are made separately when one uses the IP address and the other a host name', () => {
     dial(BY_PEER, 'peer');
     dial(request('', 'b.example:4369'), 'seed');
     expect(dials).toHaveLength(2);
@@ -97,8 +97,8 @@ describe('two dials of one address', () => {
   });
 });
 
-describe('when the first is aborted', () => {
-  it('the second dials for itself', () => {
+describe('when the first of two callers that share a dial aborts', () => {
+  it('the second caller starts a dial of its own', () => {
     const abort = dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     abort();
@@ -109,7 +109,7 @@ describe('when the first is aborted', () => {
     expect(heard).toEqual([['seed', met]]);
   });
 
-  it('the second learns of the session that caused the abort', () => {
+  it('because the peer has connected, the second caller gets `already_connected` without a dial', () => {
     const abort = dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     connected = B;
@@ -130,7 +130,7 @@ describe('when the first is aborted', () => {
   });
 });
 
-describe('the second, aborted,', () => {
+describe('the second of two callers that share a dial, when it aborts,', () => {
   it('gets no result, and the first goes on', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed')();
@@ -140,7 +140,7 @@ describe('the second, aborted,', () => {
     expect(dials[0]?.isAborted).toBe(false);
   });
 
-  it('gets no result either when one was about to arrive, or when it dials for itself', () => {
+  it('gets no result, even if one was about to be delivered or it had started a dial of its own', () => {
     const abortFirst = dial(BY_PEER, 'peer');
     const abortSecond = dial(BY_SEED, 'seed');
     abortFirst();
@@ -155,7 +155,7 @@ describe('the second, aborted,', () => {
     expect(heard).toEqual([['peer', met]]);
   });
 
-  it('does not dial when all are aborted one after the other, as when a node stops', () => {
+  it('starts no dial of its own if the first has aborted just before, as when a node stops', () => {
     const aborts = [dial(BY_PEER, 'peer'), dial(BY_SEED, 'seed')];
     for (const abort of aborts) abort();
     clock.advance(0);

@@ -45,30 +45,33 @@ function gate(limits: Partial<typeof ROOMY>) {
   return { clock, all, admitted, failed, leave, proven, yielding };
 }
 
-describe('the gate', () => {
+describe('the limiter for inbound handshakes', () => {
   it.each([
     ['fail', 50],
     ['succeed', 100],
-  ])('admits, of handshakes from new addresses that %s, %i in ten seconds', (outcome, count) => {
-    const { clock, all, admitted, leave } = gate({ acceptsPerSecond: 10 });
-    let address = 0;
-    const knock = () => {
-      address += 1;
-      const places = admitted(`host${address}`, 1);
-      for (const place of places) {
-        if (outcome === 'succeed') all.proven(place);
-        leave(place);
+  ])(
+    'under a flood from new addresses whose handshakes %s, admits %i in ten seconds',
+    (outcome, count) => {
+      const { clock, all, admitted, leave } = gate({ acceptsPerSecond: 10 });
+      let address = 0;
+      const knock = () => {
+        address += 1;
+        const places = admitted(`host${address}`, 1);
+        for (const place of places) {
+          if (outcome === 'succeed') all.proven(place);
+          leave(place);
+        }
+        return places.length;
+      };
+      for (let burst = 0; burst < 100; burst += 1) knock();
+      let total = 0;
+      for (let step = 0; step < 400; step += 1) {
+        clock.advance(25);
+        total += knock();
       }
-      return places.length;
-    };
-    for (let burst = 0; burst < 100; burst += 1) knock();
-    let total = 0;
-    for (let step = 0; step < 400; step += 1) {
-      clock.advance(25);
-      total += knock();
-    }
-    expect(total).toBe(count);
-  });
+      expect(total).toBe(count);
+    },
+  );
 
   it('limits the pending handshakes of all addresses together', () => {
     const { all, admitted, leave } = gate({ maxPendingHandshakes: 3 });
@@ -109,14 +112,14 @@ describe('the gate', () => {
     expect(admitted('x', 5)).toHaveLength(3);
   });
 
-  it('never accumulates more than a burst', () => {
+  it('admits no more than `acceptBurst` at once, even after a long idle time', () => {
     const { all, clock, admitted } = gate({ acceptBurst: 5 });
     all.met('x');
     clock.advance(3_600_000);
     expect(admitted('x', 20)).toHaveLength(5);
   });
 
-  it('charges nothing for a refusal', () => {
+  it('does not charge refused connections to the rate limit', () => {
     const { all, admitted } = gate({ maxPendingPerAddress: 1, acceptBurst: 4 });
     expect(admitted('x', 50)).toHaveLength(1);
     expect(all.admit('y')).not.toBeNull();
@@ -124,7 +127,7 @@ describe('the gate', () => {
 });
 
 describe('an address whose handshakes fail', () => {
-  it('must wait until failures are forgiven, and others need not', () => {
+  it('is blocked until its failures have expired, while other addresses are not', () => {
     const { clock, admitted, failed } = gate({
       maxFailuresPerAddress: 3,
       failuresForgivenPerSecond: 2,
@@ -165,7 +168,7 @@ describe('an address whose handshakes fail', () => {
     expect(admitted('x', 9)).toHaveLength(9);
   });
 
-  it('leaves the lower half of the burst to addresses without failures', () => {
+  it('cannot use the last half of the burst allowance, which is reserved for addresses without failures', () => {
     const { admitted, failed, proven } = gate({ acceptBurst: 20 });
     proven('known');
     failed('x', 1);
@@ -175,7 +178,7 @@ describe('an address whose handshakes fail', () => {
     expect(admitted('new', 20)).toHaveLength(5);
   });
 
-  it('cannot use up the reserve for members, however often it changes', () => {
+  it('cannot use up the allowance that is reserved for known members, even by changing its address', () => {
     const { all, admitted } = gate({ acceptBurst: 20 });
     all.met('member');
     const strangers = Array.from({ length: 50 }, (_, n) => admitted(`x${n}`, 1)).flat();
@@ -183,7 +186,7 @@ describe('an address whose handshakes fail', () => {
     expect(admitted('member', 20)).toHaveLength(5);
   });
 
-  it('stands for its whole network if it is IPv6', () => {
+  it('blocks its whole /64 network if it is IPv6', () => {
     const { admitted, failed } = gate({ maxFailuresPerAddress: 1 });
     failed('2001:db8::1', 1);
     expect(admitted('2001:db8::2', 1)).toHaveLength(0);
@@ -199,7 +202,7 @@ describe('an address whose handshakes fail', () => {
   });
 });
 
-describe('when slots are scarce', () => {
+describe('when the limit on pending inbound handshakes is reached', () => {
   const FULL = { maxPendingHandshakes: 2 };
 
   it('the oldest handshake is evicted, but not before its grace period has passed', () => {
@@ -216,7 +219,7 @@ describe('when slots are scarce', () => {
     expect([oldest.hasYielded, youngest.hasYielded]).toEqual([true, false]);
   });
 
-  it('an address at its limit evicts its own handshake', () => {
+  it('for one address, a new handshake evicts an older one of that same address', () => {
     const { clock, all, admitted, yielding } = gate({ maxPendingPerAddress: 1 });
     const [other] = admitted('x', 1);
     const [own] = admitted('y', 1);

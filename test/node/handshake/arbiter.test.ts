@@ -26,14 +26,14 @@ function contest(self: NodeId) {
   return { clock, arbiter, calls, enter, leave };
 }
 
-describe('the arbiter', () => {
-  it.each(['dial', 'accept'] as const)('lets a lone %s go at once', (role) => {
+describe('the arbiter between concurrent handshakes with one peer', () => {
+  it.each(['dial', 'accept'] as const)('lets a single %s handshake proceed immediately', (role) => {
     const { calls, enter } = contest(SMALL);
     enter('it', role);
     expect(calls).toEqual(['it goes']);
   });
 
-  it('of the smaller node parks an accept while its own dial is under way', () => {
+  it('on the node with the smaller id holds an inbound handshake while its own dial is under way', () => {
     const { calls, enter, leave } = contest(SMALL);
     const dial = enter('dial', 'dial');
     enter('accept', 'accept');
@@ -42,7 +42,7 @@ describe('the arbiter', () => {
     expect(calls).toEqual(['dial goes', 'accept lost']);
   });
 
-  it('of the smaller node lets the accept go when its own dial fails', () => {
+  it('on the node with the smaller id lets the inbound handshake proceed when its own dial fails', () => {
     const { calls, enter, leave } = contest(SMALL);
     const dial = enter('dial', 'dial');
     enter('accept', 'accept');
@@ -50,23 +50,26 @@ describe('the arbiter', () => {
     expect(calls).toEqual(['dial goes', 'accept goes']);
   });
 
-  it('of the larger node lets an accept go beside its dial', () => {
+  it('on the node with the larger id lets an inbound handshake proceed alongside its own dial', () => {
     const { calls, enter } = contest(LARGE);
     enter('dial', 'dial');
     enter('accept', 'accept');
     expect(calls).toEqual(['dial goes', 'accept goes']);
   });
 
-  it.each([SMALL, LARGE])('of %s parks a dial while an accept is under way', (self) => {
-    const { calls, enter, leave } = contest(self);
-    const accept = enter('accept', 'accept');
-    enter('dial', 'dial');
-    expect(calls).toEqual(['accept goes']);
-    leave(accept, true);
-    expect(calls).toEqual(['accept goes', 'dial lost']);
-  });
+  it.each([SMALL, LARGE])(
+    'on the node %s holds a dial while an inbound handshake is under way',
+    (self) => {
+      const { calls, enter, leave } = contest(self);
+      const accept = enter('accept', 'accept');
+      enter('dial', 'dial');
+      expect(calls).toEqual(['accept goes']);
+      leave(accept, true);
+      expect(calls).toEqual(['accept goes', 'dial lost']);
+    },
+  );
 
-  it('lets one accept of a peer go at a time', () => {
+  it('lets only one inbound handshake proceed at a time', () => {
     const { calls, enter, leave } = contest(LARGE);
     const first = enter('first', 'accept');
     enter('second', 'accept');
@@ -75,7 +78,7 @@ describe('the arbiter', () => {
     expect(calls).toEqual(['first goes', 'second goes']);
   });
 
-  it('lets an authenticated accept that has waited long enough displace an unproven dial', () => {
+  it('lets an authenticated inbound handshake displace an unfinished dial after the waiting limit', () => {
     const { clock, calls, enter, leave } = contest(SMALL);
     const dial = enter('dial', 'dial');
     enter('accept', 'accept');
@@ -87,7 +90,7 @@ describe('the arbiter', () => {
     expect(calls).toEqual(['dial goes', 'dial expired', 'accept goes']);
   });
 
-  it('lets no authenticated handshake wait longer than the limit', () => {
+  it('expires held handshakes after the waiting limit', () => {
     const { clock, calls, enter } = contest(SMALL);
     enter('accept', 'accept');
     enter('accept', 'accept');
@@ -108,7 +111,7 @@ describe('the arbiter', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('keeps a second dial parked when an accept takes over from a slow dial', () => {
+  it('keeps holding a second dial when an inbound handshake has displaced a slow dial', () => {
     const { clock, calls, enter, leave } = contest(SMALL);
     const slow = enter('slow dial', 'dial');
     slow.expired = () => leave(slow, false);

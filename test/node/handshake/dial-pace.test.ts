@@ -10,13 +10,13 @@ function paceAfter(...lags: readonly number[]) {
   return { clock, pace };
 }
 
-describe('the pace of a node', () => {
-  it('slows down after a first answer that came late', () => {
+describe('the rate at which a node dials', () => {
+  it('slows down after a handshake whose first answer came late', () => {
     expect(paceAfter(400).pace.now).toEqual({ window: 8, turnMs: 800, isSlow: false });
     expect(paceAfter(800).pace.now).toEqual({ window: 4, turnMs: 1_000, isSlow: true });
   });
 
-  it('is not marked slow after one quick handshake, though its window is still smaller', () => {
+  it('loses its `isSlow` mark after one quick handshake, although its concurrency is still reduced', () => {
     expect(paceAfter(900, 1).pace.now).toMatchObject({ window: 4.25, isSlow: false });
   });
 

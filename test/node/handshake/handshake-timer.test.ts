@@ -9,7 +9,7 @@ function patience() {
   return { clock, node, patience: new HandshakeTimer(node) };
 }
 
-it('expires once, after its timeout', () => {
+it('the handshake timer expires once, after its timeout', () => {
   const { clock, patience: waiting } = patience();
   let overs = 0;
   waiting.renew(100, () => (overs += 1));
@@ -19,7 +19,7 @@ it('expires once, after its timeout', () => {
   expect(overs).toBe(1);
 });
 
-it('restarts when it is renewed, and stops when it is ended', () => {
+it('the handshake timer restarts on `renew`, and stops on `end`', () => {
   const { clock, node, patience: waiting } = patience();
   const overs: string[] = [];
   waiting.renew(100, () => overs.push('first'));
@@ -36,7 +36,7 @@ it('restarts when it is renewed, and stops when it is ended', () => {
   expect(overs).toEqual(['second']);
 });
 
-it('lets data that arrived during a process pause be read before it expires', () => {
+it('the handshake timer lets data that arrived during a process pause be read before it expires', () => {
   const { clock, node, patience: waiting } = patience();
   const told: string[] = [];
   waiting.renew(100, () => told.push('over'));
@@ -51,7 +51,7 @@ it('lets data that arrived during a process pause be read before it expires', ()
   expect(told).toEqual(['the answer']);
 });
 
-it('waits longer in a process that is starved of CPU, but not for ever', () => {
+it('the handshake timer waits longer in a process that is starved of CPU, but still expires', () => {
   const { clock, node, patience: waiting } = patience();
   const start = clock.now();
   const overs: number[] = [];
@@ -66,7 +66,7 @@ it('waits longer in a process that is starved of CPU, but not for ever', () => {
   expect(overs).toEqual([790]);
 });
 
-it('does not end while data of the peer waits to be read', () => {
+it('the handshake timer does not expire while data from the peer is waiting to be read', () => {
   const clock = new TestClock();
   let looks = 0;
   const link = {

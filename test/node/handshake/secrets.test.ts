@@ -15,22 +15,22 @@ const idAt = ({ psks }: SecretRing, index: number) => {
   return psk ? secretIdOf(psk) : null;
 };
 
-describe('a ring of secrets', () => {
-  it('stretches each for its cluster, in order', () => {
+describe('the list of cluster secrets (`SecretRing`)', () => {
+  it('derives a key from each secret and the cluster name, in order', () => {
     expect(ring('new', 'old').psks.map((psk) => Buffer.from(psk).toString())).toEqual([
       'newmain',
       'oldmain',
     ]);
   });
 
-  it('identifies them without revealing them', () => {
+  it('gives each secret a stable id that does not reveal it', () => {
     const [first, second] = [idAt(ring('new', 'old'), 0), idAt(ring('new', 'old'), 1)];
     expect(first).toMatch(/^[0-9a-f]{16}$/);
     expect(second).not.toBe(first);
     expect(idAt(ring('old'), 0)).toBe(second);
   });
 
-  it('accepts all and prefers the first', () => {
+  it('accepts every secret in it, and prefers the first', () => {
     const both = ring('new', 'old');
     const [fresh, stale] = [idAt(both, 0), idAt(both, 1)];
     expect([both.accepts(fresh), both.accepts(stale), both.accepts('0123456789abcdef')]).toEqual([
@@ -41,7 +41,7 @@ describe('a ring of secrets', () => {
     expect([both.isPreferred(fresh), both.isPreferred(stale)]).toEqual([true, false]);
   });
 
-  it('uses the new ones after a change', () => {
+  it('accepts and prefers secrets by the new list after `replace`', () => {
     const all = ring('old');
     const stale = idAt(all, 0);
     all.replace([bytes('new'), bytes('old')]);
@@ -57,7 +57,7 @@ describe('a ring of secrets', () => {
     expect(open.accepts(idAt(ring('some'), 0))).toBe(false);
   });
 
-  it('counts the sessions that each has authenticated, and those on retired ones', () => {
+  it('counts the sessions per secret, including those that use a removed secret', () => {
     const both = ring('new', 'old');
     const [fresh, stale] = [idAt(both, 0), idAt(both, 1)];
     const sessions = [fresh, stale, fresh].map((secretId) => ({ secretId }));

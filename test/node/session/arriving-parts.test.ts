@@ -53,7 +53,7 @@ const place = fc
   .map(([border, by]) => Math.min(border + by, STREAM.length - 1));
 const cuts = fc.array(fc.oneof(place, fc.nat(STREAM.length)), { maxLength: 12 });
 
-test('a message arrives with its byte string as a separate piece, wherever the stream is cut', {
+test('a large message arrives intact, with its long byte string in a buffer of its own, wherever the stream is split', {
   tags: 'slow',
 }, () => {
   fc.assert(
@@ -70,7 +70,9 @@ test('a message arrives with its byte string as a separate piece, wherever the s
   );
 });
 
-test('no message arrives after a changed bit, wherever the stream is cut', { tags: 'slow' }, () => {
+test('one flipped bit in a large message ends the session as `tampered` and delivers nothing, wherever the stream is split', {
+  tags: 'slow',
+}, () => {
   fc.assert(
     fc.property(cuts, fc.oneof(place, fc.nat(STREAM.length - 1)), (places, at) => {
       const changed = Buffer.concat([STREAM, Buffer.alloc(70_000)]);
@@ -92,12 +94,12 @@ test('a message beyond the limit ends the session, wherever the stream is cut', 
   );
 });
 
-test('a part before the first control message ends the session', () => {
+test('a part of a large message that arrives before the first control message ends the session as `tampered`', () => {
   const part = new Sealer(KEYS.outward).seal(FRAME.last, MESSAGE.subarray(0, 100));
   expect(heard(part, [50])).toMatchObject({ bodies: [], ends: ['tampered'] });
 });
 
-test('a last part shorter than a tag ends the session', () => {
+test('a final part that is shorter than an authentication tag ends the session as `tampered`', () => {
   const stream = Buffer.concat([
     ...frames().slice(0, 2),
     Buffer.of(0, 0, 0, 3, FRAME.last, 1, 2, 3),

@@ -4,7 +4,7 @@ import { LinkSet } from '../../../src/node/session/link-set.ts';
 import type { Link, LinkHandlers } from '../../../src/ports.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
-/** A link for which only the end matters. */
+/** A link that carries no data, and only records whether it was destroyed. */
 class Mute implements Link {
   readonly remote = { host: '127.0.0.1', port: 1 };
   readonly local = this.remote;
@@ -38,7 +38,7 @@ class Mute implements Link {
 
 const counters = { probe: null, add: () => {}, get: () => 0 };
 
-test('a local error while a link closes is reported, and affects only that link', () => {
+test('an exception in the `closed` handler of a channel is reported, and is not thrown to the network', () => {
   const told: unknown[] = [];
   const link = new Mute();
   const bug = new Error('a bug');
@@ -57,7 +57,7 @@ test('a local error while a link closes is reported, and affects only that link'
   expect(told).toEqual([bug]);
 });
 
-test('a handshake may keep its frames, though the network reuses its buffer', () => {
+test('handshake frames stay intact after the network has reused its read buffer', () => {
   const link = new Mute();
   const host = {
     ...{ clock: new TestClock().node(), counters, links: new LinkSet(), closeTimeoutMs: 1_000 },

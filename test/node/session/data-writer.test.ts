@@ -24,7 +24,7 @@ test('the records of a flush leave in one write, in their order', () => {
   expect(writer.queuedBytes).toBe(0);
 });
 
-test('records leave at once when they fill the link, so that a flush can go on', () => {
+test("records are written before the flush as soon as they would fill the link's buffer", () => {
   const { writer, writes, link } = setUp();
   link.queuedBytes = 150_000;
   writer.write(new Uint8Array(60_000));
@@ -33,14 +33,14 @@ test('records leave at once when they fill the link, so that a flush can go on',
   expect(writes).toEqual([[60_000, 60_000]]);
 });
 
-test('a network that would need a copy gets each record alone', () => {
+test('a link without `writePieces` gets one write per record, to avoid a copy', () => {
   const { writer, writes } = setUp(false);
   writer.write(new Uint8Array(10));
   writer.write(new Uint8Array(20));
   expect(writes).toEqual([[10], [20]]);
 });
 
-test('data counts as in the link until the link is empty', () => {
+test("`bytesInLink` counts all written bytes until the link's queue is completely empty", () => {
   const { writer, link } = setUp();
   writer.write(new Uint8Array(10));
   writer.write(new Uint8Array(20));

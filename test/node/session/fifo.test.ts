@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { Fifo } from '../../../src/node/session/fifo.ts';
 
-test('returns items in order, however adding and removing are interleaved', () => {
+test('`Fifo` returns items in order when adding and removing are interleaved', () => {
   const fifo = new Fifo<number>();
   const given: (number | undefined)[] = [];
   let put = 0;
@@ -18,7 +18,7 @@ test('returns items in order, however adding and removing are interleaved', () =
   expect([fifo.length, fifo.first, fifo.shift()]).toEqual([0, undefined, undefined]);
 });
 
-test('releases an item as soon as it is removed', { tags: 'slow' }, async () => {
+test('`Fifo` keeps no reference to a removed item', { tags: 'slow' }, async () => {
   const fifo = new Fifo<object>();
   fifo.push({ name: 'left' });
   fifo.push({ name: 'waits' });

@@ -127,7 +127,7 @@ const step = fc.record({
   taken: fc.nat({ max: 5 }),
 });
 
-test('each message arrives as it was sent, whenever the links take their bytes', {
+test('although outboxes reuse buffers, each message arrives unchanged, however late the links read their bytes', {
   tags: 'slow',
 }, () => {
   fc.assert(
@@ -152,7 +152,7 @@ test('each message arrives as it was sent, whenever the links take their bytes',
   );
 });
 
-test('a former link still sends its part of a message that another link has taken over', () => {
+test('the bytes that a replaced link still has queued are not overwritten after the new link has resent the message', () => {
   const [former, next] = [new LateLink(), new LateLink()];
   former.send(400_000, 1);
   former.send(10, 13);
@@ -167,7 +167,7 @@ test('a former link still sends its part of a message that another link has take
   expect(former.waitingBytes).toEqual([1, 1, 1, 1]);
 });
 
-test('a link that drains in the middle of messages lets their memory be reused', () => {
+test('the outbox still reuses buffers if its link drains only in the middle of large messages', () => {
   let isHeld = false;
   const slabs = new Set<ArrayBufferLike>();
   const host = {
@@ -229,7 +229,7 @@ test.each([10_000, 24_000, 40_000, 60_000])(
 );
 
 test.each([1_000, 24_000, 40_000, 60_000])(
-  'messages of %i bytes leave from the memory into which they were written',
+  'messages of %i bytes are sent from the buffer into which they were encoded, without a copy',
   (length) => {
     const link = new LateLink();
     const written = Array.from({ length: 6_000_000 / length }, () => link.send(length, 1));

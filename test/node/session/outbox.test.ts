@@ -90,7 +90,7 @@ test('the messages of one tick form one record, with one scheduled flush', () =>
   expect(host.outbox.isEmpty).toBe(true);
 });
 
-test('the messages of the next tick schedule another flush', () => {
+test('a message that is added to the outbox after a flush schedules another flush', () => {
   const host = new Host();
   host.put('a');
   host.outbox.flush();
@@ -106,7 +106,7 @@ test('more than 64 KiB make more than one record, in order, cut between messages
   expect(host.payloads.map((text) => String(text).at(-1))).toEqual(['0', '1', '2', '3', '4']);
 });
 
-test('a message that is rolled back leaves the others unchanged', () => {
+test('a message that fails to encode and is rolled back leaves the other messages in the outbox unchanged', () => {
   const host = new Host();
   host.put('a');
   const writer = host.outbox.open();
@@ -128,7 +128,7 @@ test('a tick in which everything was rolled back leaves no record', () => {
   expect(host.outbox.isEmpty).toBe(true);
 });
 
-test('a getter in a message cannot send messages in the middle of it', () => {
+test('sending from a getter while its message is being encoded throws', () => {
   const host = new Host();
   const message = {
     get inner() {
@@ -138,7 +138,7 @@ test('a getter in a message cannot send messages in the middle of it', () => {
   expect(() => host.put(message)).toThrow('a getter in a message must not send messages itself');
 });
 
-describe('a large message', () => {
+describe('a message in the outbox that is larger than a record', () => {
   test('travels in parts, after what came before it and before what came after', () => {
     const host = new Host();
     const bytes = new Uint8Array(150_000).fill(7);
@@ -149,7 +149,7 @@ describe('a large message', () => {
     expect(host.texts).toEqual(['before', textOf(bytes), 'after']);
   });
 
-  test('is copied once, also behind a small one', () => {
+  test('is copied only once, into one buffer, even behind a small message', () => {
     const host = new Host();
     const large = new Uint8Array(150_000).fill(1);
     for (const payload of [large, 'small', new Uint8Array(70_000)]) host.put(payload);
@@ -163,7 +163,7 @@ describe('a large message', () => {
     expect(memory[4]?.byteLength).toBeLessThan(2 * 70_000);
   });
 
-  test('that just fits into a record is not cut', () => {
+  test('is split, while one that exactly fills a record is not', () => {
     const host = new Host();
     host.put(new Uint8Array(65_536 - 5));
     host.put(new Uint8Array(65_536 - 5 + 1));
@@ -180,7 +180,7 @@ describe('a large message', () => {
   });
 });
 
-test('a message above a limit that is smaller than a record is refused, too', () => {
+test('the outbox enforces `maxMessageBytes` even if it is smaller than a record', () => {
   const host = new Host({ maxMessageBytes: 5_000 });
   expect(host.put('before')).toBe('ok');
   expect(host.put(new Uint8Array(5_000 - 5))).toBe('ok');
@@ -191,10 +191,10 @@ test('a message above a limit that is smaller than a record is refused, too', ()
   expect(host.outbox.abandon()).toBe(0);
 });
 
-describe('while a large message is on its way', () => {
+describe('while the outbox sends a large message in parts', () => {
   const LARGE = new Uint8Array(190_000).fill(7);
 
-  test('messages to other actors, and replies, are sent between its parts', () => {
+  test('messages to other actors are sent between its parts', () => {
     const host = new Host();
     host.put(LARGE, false, 1);
     for (let i = 0; i < 4; i += 1) host.put(`${i}`.padEnd(40_000), false, 2);
@@ -208,7 +208,7 @@ describe('while a large message is on its way', () => {
     ]);
   });
 
-  test('those to the same actor do not overtake it, and it does not overtake those before it', () => {
+  test('messages to the same actor keep their order relative to it', () => {
     const host = new Host();
     const [early, late] = ['early'.padEnd(40_000), 'late'];
     host.put(early, false, 2);
@@ -223,7 +223,7 @@ describe('while a large message is on its way', () => {
     expect(host.texts).toEqual([early, early, 'to another', textOf(LARGE), late, 'later']);
   });
 
-  test('it is sent after all records that came before it, however many', () => {
+  test('all earlier records for the same actor are sent first, however many there are', () => {
     const host = new Host();
     const early = [0, 1, 2, 3].map((n) => `${n}`.padEnd(60_000));
     for (const text of early) host.put(text, false, 1);
@@ -237,7 +237,7 @@ describe('while a large message is on its way', () => {
     ]);
   });
 
-  test('a message to the node itself keeps its order relative to all others', () => {
+  test("a message to the peer's own service (target 0) keeps its order relative to all other messages", () => {
     const host = new Host();
     host.queued = 300_000;
     host.put(LARGE, false, 1);
@@ -250,7 +250,7 @@ describe('while a large message is on its way', () => {
     expect(host.texts).toEqual([textOf(LARGE), 'stop it', 'to another', 'after the stop']);
   });
 
-  test('order is kept over another link, too', () => {
+  test('the order per actor is kept when another link takes over', () => {
     const [former, next] = [new Host(), new Host()];
     former.queued = 200_000;
     former.put(LARGE, false, 1);
@@ -264,8 +264,8 @@ describe('while a large message is on its way', () => {
   });
 });
 
-describe('a link under backpressure', () => {
-  test('gets no more than 256 KiB ahead, and the rest as it drains', () => {
+describe('under backpressure from its link, the outbox', () => {
+  test('writes only about 256 KiB ahead, and the rest as the link drains', () => {
     const host = new Host();
     for (let i = 0; i < 20; i += 1) host.put(`${i}`.padEnd(40_000));
     host.outbox.flush();
@@ -281,7 +281,7 @@ describe('a link under backpressure', () => {
     expect(host.payloads.map((text) => Number(text))).toEqual([...new Array(20).keys()]);
   });
 
-  test('resumes a message in parts where it stopped', () => {
+  test('resumes a large message at the part where it stopped', () => {
     const host = new Host();
     host.queued = 200_000;
     host.put(new Uint8Array(300_000).fill(1));
@@ -293,7 +293,7 @@ describe('a link under backpressure', () => {
     expect(host.texts).toEqual([textOf(new Uint8Array(300_000).fill(1))]);
   });
 
-  test('has messages refused beyond the limit of the queue', () => {
+  test('refuses messages beyond `maxDataQueueBytes`', () => {
     const host = new Host();
     host.queued = 300_000;
     let taken = 0;
@@ -305,7 +305,7 @@ describe('a link under backpressure', () => {
     expect(host.outbox.queuedBytes).toBeLessThan(1_040_024);
   });
 
-  test('has tiny messages refused, too, before their overhead exceeds the limit', () => {
+  test('counts a per-message overhead toward the limit, so that tiny messages are refused too', () => {
     const host = new Host();
     host.queued = 300_000;
     let taken = 0;
@@ -318,7 +318,7 @@ describe('a link under backpressure', () => {
     expect(host.payloads).toEqual([...new Array(taken).keys()]);
   });
 
-  test('has messages refused beyond the limit within one tick, too', () => {
+  test('also refuses messages beyond the limit within a single tick', () => {
     const host = new Host();
     let taken = 0;
     while (taken < 2_000 && host.put('x'.repeat(1_000)) === 'ok') taken += 1;
@@ -326,7 +326,7 @@ describe('a link under backpressure', () => {
     expect(host.outbox.queuedBytes).toBeLessThan(1_000_000 + 65_536);
   });
 
-  test('gets everything at the final flush', () => {
+  test('still writes everything in the final flush', () => {
     const host = new Host();
     for (let i = 0; i < 20; i += 1) host.put('x'.repeat(40_000));
     host.queued = 300_000;
@@ -345,7 +345,7 @@ test('mutating a message after sending does not change what was sent', () => {
   expect(host.payloads).toEqual([{ state: 'when it was sent' }]);
 });
 
-test('unwritten messages go over another link, a message in parts from its beginning', () => {
+test('when another link takes over, it gets all unwritten messages, and resends a partly sent message from its beginning', () => {
   const [former, next] = [new Host(), new Host()];
   const bytes = new Uint8Array(150_000).fill(1);
   former.queued = 200_000;
@@ -360,8 +360,8 @@ test('unwritten messages go over another link, a message in parts from its begin
   expect(next.texts).toEqual([textOf(bytes), 'after']);
 });
 
-describe('when the outbox is abandoned', () => {
-  test('dead letters are counted in the current record, in queued records and in parts', () => {
+describe('when an outbox is abandoned, its count of lost messages', () => {
+  test('includes the one-way messages in the current record, in queued records and in large messages', () => {
     const host = new Host();
     host.queued = 200_000;
     const put = (text: string, times: number) => {
@@ -379,7 +379,7 @@ describe('when the outbox is abandoned', () => {
     expect(host.outbox.abandon()).toBe(0);
   });
 
-  test('written, refused and rolled-back messages are not counted', () => {
+  test('excludes written, refused and rolled-back messages', () => {
     const host = new Host();
     host.put('x', true);
     host.put(new Uint8Array(150_000), true);
@@ -390,7 +390,7 @@ describe('when the outbox is abandoned', () => {
     expect(host.outbox.abandon()).toBe(0);
   });
 
-  test('messages that are being written are not counted, even if it happens during the write', () => {
+  test('excludes the message that is being written at that moment', () => {
     let lost = -1;
     const outbox: Outbox = new Outbox(
       {
@@ -412,7 +412,7 @@ describe('when the outbox is abandoned', () => {
     expect(lost).toBe(1);
   });
 
-  test('messages that moved to another link are counted there', () => {
+  test('excludes messages that have moved to another link, where they are counted instead', () => {
     const [former, next] = [new Host(), new Host()];
     former.put('x', true);
     former.put('y', true);
@@ -421,7 +421,7 @@ describe('when the outbox is abandoned', () => {
   });
 });
 
-test('a busy state from one link is cleared when the next link keeps up', () => {
+test('an outbox that was busy reports that it no longer is once the link that took over keeps up', () => {
   const [former, next] = [new Host(), new Host()];
   const told: boolean[] = [];
   former.outbox.onBusy = (isBusy) => told.push(isBusy);

@@ -34,7 +34,7 @@ describe('pings', () => {
     expect(answers).toEqual([]);
   });
 
-  it('end with null at their timeout', () => {
+  it('report null when they time out', () => {
     const { clock, answers, send } = pings();
     send(100);
     clock.advance(99);
@@ -43,7 +43,7 @@ describe('pings', () => {
     expect(answers).toEqual([null]);
   });
 
-  it('end with their session, and only with theirs', () => {
+  it('report null when their own session is dropped, while pings of other sessions stay pending', () => {
     const { a, b, all, answers, send } = pings();
     send();
     all.send(b.session, 100, () => answers.push(-1));
@@ -60,7 +60,7 @@ describe('pings', () => {
     expect(a.clock.pending).toBe(0);
   });
 
-  it('are bounded, and an answer frees a slot', () => {
+  it('are limited in number, and an answer frees a slot', () => {
     const { a, all, send } = pings(2);
     expect([send(), send(), send()]).toEqual([true, true, false]);
     all.answered(a.session, 1);

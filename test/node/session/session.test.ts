@@ -16,7 +16,7 @@ describe('a session', () => {
     expect(b.counters.get('records.in')).toBe(1);
   });
 
-  it('is confirmed once, by the first record, before its messages', () => {
+  it("is confirmed once on the accepting side, by the first record, before that record's messages are delivered", () => {
     const { clock, a, b } = sessionPair();
     a.session.send(ping(1));
     clock.advance(5);
@@ -28,7 +28,7 @@ describe('a session', () => {
     expect(a.log).toEqual(['ping']);
   });
 
-  it('splits what is too much for one record, and writes the records at once', {
+  it('splits many messages into several records, and passes them to the link in one write', {
     tags: 'slow',
   }, () => {
     const { clock, a, b } = sessionPair();
@@ -41,7 +41,7 @@ describe('a session', () => {
     expect(b.ends).toEqual([]);
   });
 
-  it('records each sign of life, which resets the pause credit', () => {
+  it('resets its measured silence, and the allowance for local pauses, whenever a record arrives', () => {
     const { clock, a, b } = sessionPair();
     clock.advance(500);
     b.session.paused(100);
@@ -97,18 +97,21 @@ describe('a session', () => {
     [1, ['tampered']],
     [65_535, ['tampered']],
     [65_536, []],
-  ])('accepts a part of %d bytes only if it has the maximum size', (bytes, ends) => {
-    const { clock, a, b } = sessionPair();
-    a.session.send(ping(1));
-    clock.advance(5);
-    const sealer = new Sealer(KEYS.outward);
-    // Uses up the sequence number of the ping.
-    sealer.seal(FRAME.control, new Uint8Array(0));
-    a.link.write(sealer.seal(FRAME.part, new Uint8Array(bytes)));
-    clock.advance(5);
-    expect(b.messages).toEqual([ping(1)]);
-    expect(b.ends).toEqual(ends);
-  });
+  ])(
+    'requires non-final parts of a message to have exactly 65,536 bytes (part of %d bytes)',
+    (bytes, ends) => {
+      const { clock, a, b } = sessionPair();
+      a.session.send(ping(1));
+      clock.advance(5);
+      const sealer = new Sealer(KEYS.outward);
+      // Uses up the sequence number of the ping.
+      sealer.seal(FRAME.control, new Uint8Array(0));
+      a.link.write(sealer.seal(FRAME.part, new Uint8Array(bytes)));
+      clock.advance(5);
+      expect(b.messages).toEqual([ping(1)]);
+      expect(b.ends).toEqual(ends);
+    },
+  );
 
   it('ends once when the network drops the link', () => {
     const { clock, network, a, b } = sessionPair();
@@ -132,7 +135,7 @@ describe('a session', () => {
     expect([a.ends, b.ends]).toEqual([[], ['closed']]);
   });
 
-  it('when cut locally, loses its queued messages', () => {
+  it('when it is aborted locally with `cut`, discards its queued messages', () => {
     const { clock, a, b } = sessionPair();
     a.session.send(ping(1));
     a.session.cut();
@@ -150,7 +153,7 @@ describe('a session', () => {
     expect(b.messages).toEqual([ping(1)]);
   });
 
-  it('tracks how long a peer reads nothing, and ends as stalled when too much is queued', () => {
+  it('ends as `stalled` when the peer does not read and `maxControlQueueBytes` is exceeded', () => {
     const { clock, network, a } = sessionPair({ maxControlQueueBytes: 1_000 });
     network.cut(A, B);
     const startedAt = clock.now();

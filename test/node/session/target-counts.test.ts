@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { TargetCounts } from '../../../src/node/session/target-counts.ts';
 
-describe('the counts of waiting messages', () => {
-  it('have a target until its last message has left', () => {
+describe('the counts of queued messages per target actor', () => {
+  it('include a target until its last message is removed', () => {
     const counts = new TargetCounts();
     counts.add(7);
     counts.add(7);
@@ -14,7 +14,7 @@ describe('the counts of waiting messages', () => {
     expect(counts.has(7)).toBe(true);
   });
 
-  it('forget targets that come and go, and keep the one that waits', () => {
+  it('stay bounded as targets come and go, and keep a target that still has a message', () => {
     const counts = new TargetCounts();
     counts.add(0);
     let most = 0;

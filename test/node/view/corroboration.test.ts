@@ -9,7 +9,7 @@ import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { seededRandom } from '../../../src/testing/clock/random.ts';
 import { givenParts } from '../given-parts.ts';
 
-it('three witnesses are asked about a silent node, and only their answers count', () => {
+it('a node asks three other peers whether they still reach a silent node, and counts only their answers', () => {
   const clock = new TestClock().node();
   const sessions = new SessionTable();
   const asked = new Set<string>();

@@ -66,8 +66,8 @@ function members({ maxNodes = 100 } = {}) {
   return { clock, all, told, sessions, kept, hear, connect, changes: () => changes };
 }
 
-describe('hearsay', () => {
-  it('yields a node to dial, once per new claim', () => {
+describe('gossip', () => {
+  it('about an alive node triggers a dial once for each new run of that node', () => {
     const { all, told, hear } = members();
     hear(claim(B));
     hear(claim(B));
@@ -77,7 +77,7 @@ describe('hearsay', () => {
     expect(told).toEqual([`learned ${B}`, `learned ${B}`]);
   });
 
-  it('of a node that left ends the dialling, and the node is not listed', () => {
+  it('that a node has left stops the dialling, and removes the node from the list', () => {
     const { all, told, hear } = members();
     hear(claim(B));
     hear(claim(B, { state: 'left' }));
@@ -86,7 +86,7 @@ describe('hearsay', () => {
     expect(all.view.get(B)?.state).toBe('left');
   });
 
-  it('of a node that is down keeps the node in the list', () => {
+  it('that a node is down keeps the node in the list', () => {
     const { all, told, hear } = members();
     hear(claim(B));
     told.length = 0;
@@ -95,7 +95,7 @@ describe('hearsay', () => {
     expect(all.others()).toMatchObject([{ id: B, state: 'down' }]);
   });
 
-  it('of an unknown node that is gone is neither kept nor passed on', () => {
+  it('that an unknown node is down or has left is not stored', () => {
     const { all, hear } = members();
     hear(claim(B, { state: 'down' }), claim(C, { state: 'left' }));
     expect([all.view.get(B), all.view.get(C)]).toEqual([undefined, undefined]);
@@ -110,7 +110,7 @@ describe('hearsay', () => {
     expect(all.view.get(B)?.state).toBe('left');
   });
 
-  it('that cannot be stored is dropped', () => {
+  it('is dropped if the view is full or the node id is invalid', () => {
     const { all, told, hear } = members({ maxNodes: 2 });
     hear(claim(B), claim(C), { ...claim(C), id: 'no id' });
     expect(told).toEqual([`learned ${B}`]);
@@ -118,7 +118,7 @@ describe('hearsay', () => {
   });
 });
 
-describe('hearsay about a connected node', () => {
+describe('gossip about a connected node', () => {
   it.each(['down', 'left'] as const)(
     'that says %s changes nothing and is forwarded to that node',
     (state) => {
@@ -130,14 +130,14 @@ describe('hearsay about a connected node', () => {
     },
   );
 
-  it('of an older incarnation is not even forwarded', () => {
+  it('with an older incarnation is not forwarded to that node', () => {
     const { told, hear, connect } = members();
     connect(B);
     hear(claim(B, { state: 'down', incarnation: 99 }));
     expect(told).toEqual([]);
   });
 
-  it('that names another run is forwarded to the connected one', () => {
+  it('that names another run of it changes nothing, and is forwarded to the connected run', () => {
     const { all, told, hear, connect } = members();
     connect(B);
     hear(claim(B, { uid: uid('c'), incarnation: 300 }));
@@ -145,7 +145,7 @@ describe('hearsay about a connected node', () => {
     expect(all.view.get(B)?.uid).toBe(uid('b'));
   });
 
-  it('that says it is alive may raise its incarnation, quietly', () => {
+  it('that says it is alive raises its incarnation in the view, without any notification', () => {
     const { all, told, hear, connect } = members();
     connect(B);
     hear(claim(B, { incarnation: 300 }));
@@ -154,7 +154,7 @@ describe('hearsay about a connected node', () => {
   });
 });
 
-describe('hearsay about this node', () => {
+describe('gossip about this node itself', () => {
   it.each(['down', 'left'] as const)(
     'that says %s is refuted with a higher incarnation',
     (state) => {
@@ -172,29 +172,29 @@ describe('hearsay about this node', () => {
     expect(all.self.incarnation).toBe(50);
   });
 
-  it('as another run is a conflict, never answered by a higher incarnation', () => {
+  it('that names a later run is reported as a name conflict, and does not raise the incarnation', () => {
     const { all, told, hear } = members();
     hear(claim(SELF, { uid: uid('c'), incarnation: 500 }));
     expect(told).toEqual([`conflict ${SELF}`]);
     expect(all.self.incarnation).toBe(50);
   });
 
-  it('as an earlier run is ignored', () => {
+  it('that names an earlier run is ignored', () => {
     const { told, hear } = members();
     hear(claim(SELF, { uid: uid('c'), incarnation: 49 }));
     expect(told).toEqual([]);
   });
 });
 
-describe('what is known first hand', () => {
-  it('overrides every claim', () => {
+describe('the membership view, given direct knowledge of a peer,', () => {
+  it('overrides any gossip with it when a session opens', () => {
     const { all, hear, connect } = members();
     hear(claim(B, { state: 'left', incarnation: 900 }));
     connect(B, 100);
     expect(all.view.get(B)).toMatchObject({ state: 'alive', incarnation: 100 });
   });
 
-  it('grows with what the node says of itself, and never shrinks', () => {
+  it('raises the incarnation to what the peer reports, and never lowers it', () => {
     const { all, connect } = members();
     connect(B);
     all.updateIncarnation(B, uid('b'), 105);
@@ -202,7 +202,7 @@ describe('what is known first hand', () => {
     expect(all.view.get(B)?.incarnation).toBe(105);
   });
 
-  it('becomes a tombstone with the current time when the session ends', () => {
+  it('turns the entry into a tombstone with the current time when the session ends', () => {
     const { clock, all, sessions, connect } = members();
     connect(B);
     clock.advance(700);
@@ -234,7 +234,7 @@ describe('what is known first hand', () => {
     expect(all.self.incarnation).toBe(tenYears + 1);
   });
 
-  it('reports only changes, not duplicates', () => {
+  it('reports a change only if an incarnation actually rises', () => {
     const { all, connect, changes } = members();
     connect(B);
     const before = changes();
@@ -246,8 +246,8 @@ describe('what is known first hand', () => {
   });
 });
 
-describe('tombstones', () => {
-  it('are forgotten after their time, except those to keep', () => {
+describe('tombstones in the membership view', () => {
+  it('are removed after their retention time, unless they are marked to be kept', () => {
     const { clock, all, told, kept, hear } = members();
     hear(claim(B), claim(C));
     hear(claim(B, { state: 'left' }), claim(C, { state: 'down' }));
@@ -275,7 +275,7 @@ describe('tombstones', () => {
   });
 });
 
-describe('a pull', () => {
+describe("a peer's gossiped view with `pull: true`", () => {
   it('is answered with the entries that are newer here, or with nothing if there are none', () => {
     const { all, hear } = members();
     hear(claim(B));
@@ -289,10 +289,10 @@ describe('a pull', () => {
   });
 });
 
-describe('a node that is alive by hearsay alone', () => {
+describe('a node that is known as alive only through gossip', () => {
   const doubted = (all: Members) => all.doubtful(1_000).map(({ id }) => id);
 
-  it('is doubted after a while, so that a stale entry is not gossiped for ever', () => {
+  it('is listed as doubtful after the retention period, so that a stale entry is not gossiped forever', () => {
     const { all, hear, clock } = members();
     hear(claim(B));
     clock.advance(999);
@@ -301,7 +301,7 @@ describe('a node that is alive by hearsay alone', () => {
     expect(doubted(all)).toEqual([B]);
   });
 
-  it('is believed for another full period when a peer has heard from the node', () => {
+  it('gets a new retention period when a peer confirms recent contact with it', () => {
     const { all, hear, clock } = members();
     hear(claim(B));
     clock.advance(1_000);
@@ -312,7 +312,7 @@ describe('a node that is alive by hearsay alone', () => {
     expect(doubted(all)).toEqual([B]);
   });
 
-  it('is believed again when it supersedes its tombstone, and the period restarts', () => {
+  it('gets a new retention period when a higher incarnation replaces its tombstone', () => {
     const { all, hear, clock } = members();
     hear(claim(B));
     clock.advance(1_000);
@@ -324,7 +324,7 @@ describe('a node that is alive by hearsay alone', () => {
     expect(doubted(all)).toEqual([]);
   });
 
-  it('is not doubted once it was met', () => {
+  it('is never listed as doubtful once it has connected and greeted', () => {
     const { all, hear, clock, connect } = members();
     hear(claim(B));
     connect(B);
@@ -333,7 +333,7 @@ describe('a node that is alive by hearsay alone', () => {
     expect(doubted(all)).toEqual([]);
   });
 
-  it('is not doubted when another link to it was never greeted', () => {
+  it('is not listed as doubtful after it has greeted, even if a second link to it never greets', () => {
     const { all, clock, connect } = members();
     connect(B);
     all.met(B);
@@ -342,7 +342,7 @@ describe('a node that is alive by hearsay alone', () => {
     expect(doubted(all)).toEqual([]);
   });
 
-  it('is doubted too when its session ended before its greeting', () => {
+  it('is still listed as doubtful if it connected but never sent its greeting', () => {
     const { all, clock, connect } = members();
     connect(B);
     clock.advance(1_000);
@@ -350,7 +350,7 @@ describe('a node that is alive by hearsay alone', () => {
   });
 });
 
-describe('a full view', () => {
+describe('a membership view that has reached `maxNodes`', () => {
   it('evicts a limited number of entries at once, since finding them takes time', () => {
     const ids = (letter: string) =>
       Array.from({ length: 50 }, (_, at) => NodeId.parse(`${letter}${at}@10.0.0.9:1`));
@@ -365,7 +365,7 @@ describe('a full view', () => {
     expect(known()).toBe(50);
   });
 
-  it('evicts its oldest tombstone for a node that is met', () => {
+  it('evicts its oldest tombstone to make room for a new node', () => {
     const { all, told, connect, clock } = members({ maxNodes: 3 });
     connect(B);
     all.lost(B, 'left');
@@ -378,7 +378,7 @@ describe('a full view', () => {
     expect([all.view.get(B), all.view.get(C)?.state]).toEqual([undefined, 'down']);
   });
 
-  it('evicts its oldest tombstone for an alive node known by hearsay', () => {
+  it('evicts a tombstone for an alive node that is known only by gossip', () => {
     const { all, told, hear } = members({ maxNodes: 3 });
     hear(claim(B), claim(C));
     hear(claim(B, { state: 'down' }), claim(C, { state: 'left' }));
@@ -388,7 +388,7 @@ describe('a full view', () => {
     expect(all.view.get(newcomer)?.state).toBe('alive');
   });
 
-  it('evicts a node known by hearsay for one that is met, but not for more hearsay', () => {
+  it('evicts a node that is known only by gossip for one that connects, but not for further gossip', () => {
     const { clock, all, told, hear, connect } = members({ maxNodes: 4 });
     connect(B);
     all.met(B);
@@ -420,7 +420,7 @@ describe('a full view', () => {
     expect(told.at(-1)).toBe(`evicted ${B}`);
   });
 
-  it('keeps the tombstones that it must keep, and alive nodes', () => {
+  it('evicts neither connected nodes nor tombstones that are marked to be kept', () => {
     const { all, kept, connect } = members({ maxNodes: 3 });
     connect(B);
     all.met(B);

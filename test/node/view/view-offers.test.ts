@@ -18,8 +18,8 @@ function rounds(maxEntries: number, heard: readonly (readonly string[])[], diges
   });
 }
 
-describe('offers of the whole view', () => {
-  it('go to every peer while there are few', () => {
+describe('when peers report a different digest, copies of the full membership view', () => {
+  it('go to every such peer while they fit into the budget of a round', () => {
     expect(rounds(20, [['a', 'b'], ['a']])).toEqual([['a', 'b'], ['a']]);
   });
 
@@ -33,7 +33,7 @@ describe('offers of the whole view', () => {
     expect(told).toEqual(['a', null, null, null, 'a']);
   });
 
-  it('go to the peer that waits longest, also when other digests differ for ever', () => {
+  it('go to the peers that have waited longest, even if the digests of others always differ', () => {
     const liars = ['x', 'y'];
     expect(rounds(20, [[...liars, 'a', 'b'], liars, liars, liars])).toEqual([
       ['x', 'y'],
@@ -43,15 +43,15 @@ describe('offers of the whole view', () => {
     ]);
   });
 
-  it('go to one, however large the view is', () => {
+  it('go to at least one peer per round, even if the view exceeds the budget', () => {
     expect(rounds(5, [['a', 'b', 'c'], []])).toEqual([['a'], ['b']]);
   });
 
-  it('do not go to a peer that has the same view from other nodes', () => {
+  it('are not sent to a peer whose digest equals the current one', () => {
     expect(rounds(20, [['a', 'b']], OWN.digest)).toEqual([[]]);
   });
 
-  it('skip peers that have gone, however many', () => {
+  it('skip peers that have disconnected, however many there are', () => {
     const offers = new ViewOffers(500, 10);
     for (let index = 0; index < 10_000; index += 1) {
       offers.want(0, `gone${index}` as NodeId, 'another');

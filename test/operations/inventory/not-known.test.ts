@@ -5,7 +5,7 @@ import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { B, virtualPair } from '../../api/virtual-nodes.ts';
 import { counter } from '../../durable/entities/machines.ts';
 
-test('an entity of a lost node is unknown until another node serves it', {
+test('looking up an entity of a lost node fails with NOT_KNOWN until another node has taken it over', {
   tags: 'slow',
 }, async () => {
   const { world, a, b } = await virtualPair();
@@ -39,7 +39,9 @@ test('an entity of a lost node is unknown until another node serves it', {
   expect([await look(keys), await look(['none'])]).toEqual([[1], [0]]);
 });
 
-test('an instance is missing only when all nodes have answered', { tags: 'slow' }, async () => {
+test('looking up an actor fails with NOT_KNOWN, instead of finding nothing, while a node is silent or was recently lost', {
+  tags: 'slow',
+}, async () => {
   const { world, a, b } = await virtualPair();
   b.cluster.actors.behaviors.register('lamp', createMachine({ initial: 'on', states: { on: {} } }));
   const lamp = b.cluster.actors.spawn('lamp');

@@ -4,7 +4,7 @@ import { Reach } from '../../../src/operations/inventory/reach.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { A, B, C, PACE, virtualPair } from '../../api/virtual-nodes.ts';
 
-test('in a large cluster all nodes are dialled, at most eight at a time', async () => {
+test('to read a large cluster, the inventory dials all nodes, at most eight at a time', async () => {
   const ids = Array.from({ length: 50 }, (_, index) => `n${index}@10.0.0.1:${4_000 + index}`);
   const dialled: string[] = [];
   let present = 0;
@@ -23,7 +23,7 @@ test('in a large cluster all nodes are dialled, at most eight at a time', async 
   expect({ dialled, most }).toEqual({ dialled: ids, most: 8 });
 });
 
-test('a guest reads a node as soon as it is back', async () => {
+test("a guest's inventory includes a crashed node again as soon as it has restarted", async () => {
   const { world, b } = await virtualPair();
   const seeds = [`a@${A}:4369`];
   const { cluster } = world.node(C, { isGuest: true, defaultHost: () => C });

@@ -37,7 +37,7 @@ test('a guest counts the machines of all nodes, and reads each chart', async () 
   expect(Math.abs((total?.states['cart.full']?.oldest ?? 0) - Date.now())).toBeLessThan(60_000);
 });
 
-test('the charts of the nodes themselves are machines, too', async () => {
+test("the inventory also counts the nodes' own cluster, peer and seed statecharts", async () => {
   const { here, there, reader } = await visited();
   const { nodes, machines } = await reader.counts();
   expect(nodes.map(({ node }) => node).sort()).toEqual([here.id, there.id].sort());

@@ -23,7 +23,7 @@ function chopped(bytes: Uint8Array, size: number): Uint8Array[] {
 }
 
 describe('a frame', () => {
-  test('is its length, its type and its body', () => {
+  test('is encoded as a four-byte length, a type byte and the body', () => {
     expect(Buffer.from(frame(FRAME.control, Uint8Array.of(0xaa, 0xbb))).toString('hex')).toBe(
       '0000000210aabb',
     );
@@ -34,7 +34,7 @@ describe('a frame', () => {
   });
 });
 
-describe('reading', () => {
+describe('the frame reader', () => {
   const stream = Buffer.from('0000000210aabb' + '0000000012' + '0000000311010203', 'hex');
   const expected = [
     [16, 'aabb'],
@@ -66,7 +66,7 @@ describe('reading', () => {
     );
   });
 
-  test('a chunk may be overwritten after it was consumed', () => {
+  test('copies an unfinished frame, so that the caller may overwrite its chunk', () => {
     const reader = new FrameReader(100);
     const chunk = Buffer.from('0000000210aa', 'hex');
     reader.push(chunk, () => true);
@@ -84,7 +84,7 @@ describe('reading', () => {
     expect(readAll([Buffer.from('000000', 'hex')]).bufferedBytes).toBe(3);
   });
 
-  test('stops permanently when asked to', () => {
+  test('stops permanently when the handler returns false', () => {
     const reader = new FrameReader(100);
     const types: number[] = [];
     const take = (type: number) => {
@@ -97,7 +97,7 @@ describe('reading', () => {
     expect(reader.bufferedBytes).toBe(0);
   });
 
-  test('a limit raised during a frame applies to the next one in the same chunk', () => {
+  test('applies a size limit that a handler has raised to the next frame of the same chunk', () => {
     const reader = new FrameReader(1);
     const lengths: number[] = [];
     const bytes = Buffer.from('0000000104aa' + '0000000310010203', 'hex');
@@ -110,10 +110,10 @@ describe('reading', () => {
   });
 });
 
-describe('a bad header', () => {
+describe('an invalid frame header', () => {
   const at = (hex: string, limitBytes: number) => readAll([Buffer.from(hex, 'hex')], limitBytes);
 
-  test('is refused by its length alone', () => {
+  test('with a length above the limit is refused before the body arrives', () => {
     expect(at('0000000310', 2)).toEqual({ frames: [], error: 'too_large', bufferedBytes: 0 });
     expect(at('0000000210', 2)).toEqual({ frames: [], error: null, bufferedBytes: 5 });
   });
@@ -122,14 +122,14 @@ describe('a bad header', () => {
     ['4 GiB', 'ffffffff10'],
     ['the sign bit', '8000000010'],
     ['HTTP', Buffer.from('GET / HTTP/1.1').toString('hex')],
-  ])('is refused: %s', (_, hex) => {
+  ])('is refused as `too_large` (%s)', (_, hex) => {
     expect(at(hex, 65_573).error).toBe('too_large');
   });
 
   test.each([
     ['a greeting', '160301020001'],
     ['an alert', '15030300020250'],
-  ])('is recognized as TLS: %s', (_, hex) => {
+  ])('is recognized as TLS traffic (%s)', (_, hex) => {
     expect(at(hex, 1_024).error).toBe('tls');
   });
 
@@ -152,22 +152,25 @@ describe('a large frame', () => {
   const body = new Uint8Array(60_000).map((_, at) => at);
   const bytes = Buffer.concat([frame(FRAME.part, body), frame(FRAME.control, Uint8Array.of(1))]);
 
-  test.each([1, 100, 8_191, 25_000])('is whole after chunks of %i bytes in one buffer', (size) => {
-    const reader = new FrameReader(60_000);
-    const buffer = new Uint8Array(size);
-    const bodies: Uint8Array[] = [];
-    for (const chunk of chopped(bytes, size)) {
-      buffer.set(chunk);
-      reader.push(buffer.subarray(0, chunk.length), (_, read) => {
-        expect(read.buffer.byteLength).toBeLessThanOrEqual(75_000);
-        return bodies.push(new Uint8Array(read)) > 0;
-      });
-    }
-    expect(bodies.map((read) => Buffer.compare(read, body))).toEqual([0, 1]);
-    expect(bodies[1]).toEqual(Uint8Array.of(1));
-  });
+  test.each([1, 100, 8_191, 25_000])(
+    'is reassembled from chunks of %i bytes that arrive in one reused buffer',
+    (size) => {
+      const reader = new FrameReader(60_000);
+      const buffer = new Uint8Array(size);
+      const bodies: Uint8Array[] = [];
+      for (const chunk of chopped(bytes, size)) {
+        buffer.set(chunk);
+        reader.push(buffer.subarray(0, chunk.length), (_, read) => {
+          expect(read.buffer.byteLength).toBeLessThanOrEqual(75_000);
+          return bodies.push(new Uint8Array(read)) > 0;
+        });
+      }
+      expect(bodies.map((read) => Buffer.compare(read, body))).toEqual([0, 1]);
+      expect(bodies[1]).toEqual(Uint8Array.of(1));
+    },
+  );
 
-  test('stays in its chunk, without a copy', () => {
+  test('that arrives in one chunk is passed on without a copy', () => {
     const buffers: unknown[] = [];
     new FrameReader(60_000).push(bytes, (_, read) => buffers.push(read.buffer) > 0);
     expect(buffers[0]).toBe(bytes.buffer);
@@ -180,7 +183,7 @@ test('a large frame in small pieces is read in linear time', () => {
   expect(frames.map(([type, hex]) => [type, hex.length / 2])).toEqual([[17, 1_048_576]]);
 });
 
-test('a handler that allocates a slab does not get the one holding a frame from two chunks', () => {
+test('the buffer of a frame that was reassembled from two chunks is not returned to the pool while its handler runs', () => {
   const reader = new FrameReader(512);
   for (const chunk of chopped(frame(FRAME.data, Uint8Array.of(7, 7)), 6)) {
     reader.push(chunk, (_, body) => {

@@ -6,13 +6,16 @@ test.each([
   [1, 1_048_576, 640],
   [3_000, 1_048_576, 5_120],
   [66_000, 70_000, 87_500],
-])('%i bytes of at most %i reserve at most %i', (bytes, maxBytes, reserved) => {
-  const buffer = new GrowingBuffer();
-  buffer.add(new Uint8Array(bytes), maxBytes);
-  expect(buffer.bytes.buffer.byteLength).toBeLessThanOrEqual(reserved);
-});
+])(
+  'a `GrowingBuffer` with %i bytes and a limit of %i allocates at most %i bytes',
+  (bytes, maxBytes, reserved) => {
+    const buffer = new GrowingBuffer();
+    buffer.add(new Uint8Array(bytes), maxBytes);
+    expect(buffer.bytes.buffer.byteLength).toBeLessThanOrEqual(reserved);
+  },
+);
 
-test('a buffer is reused after the bytes have outgrown it, and after `clear`', () => {
+test('a `GrowingBuffer` returns its memory to the pool when it outgrows it, and on `clear`', () => {
   const buffer = new GrowingBuffer();
   const [first, second] = [1_024, 3_072].map((bytes) => {
     buffer.add(new Uint8Array(bytes), 4_096);

@@ -16,9 +16,12 @@ test.each([
     'Test Using Larger Than Block-Size Key - Hash Key First',
     '60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54',
   ],
-])('matches the MAC that the standard gives for the key %s', (key, message, code) => {
-  expect(hex(mac(Buffer.from(key, 'hex'), Buffer.from(message)))).toBe(code);
-});
+])(
+  '`mac` matches the HMAC-SHA-256 test vector of RFC 4231 for the key %s',
+  (key, message, code) => {
+    expect(hex(mac(Buffer.from(key, 'hex'), Buffer.from(message)))).toBe(code);
+  },
+);
 
 test('the parts of a message have the MAC of their concatenation', () => {
   const parts = ['what do ya ', '', 'want for nothing?'].map((part) => Buffer.from(part));

@@ -50,7 +50,7 @@ test('bytes of any length are reassembled unchanged', () => {
   );
 });
 
-test('tiny and empty pieces may cost no more than the message', () => {
+test('a message is dropped if it arrives in too many tiny or empty pieces', () => {
   // 64 pieces of any size, and one more for each 128 bytes of the largest message.
   const pieces = new Pieces(12_800);
   const add = (count: number) => {

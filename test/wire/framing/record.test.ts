@@ -16,8 +16,8 @@ function open(records: readonly Uint8Array[], key: Uint8Array | null = KEY): (st
   return records.map((record) => hex(opener.open(...opened(record))));
 }
 
-describe('sealed records', () => {
-  test('open in order', () => {
+describe('with authenticated records', () => {
+  test('records that arrive in order are verified and returned', () => {
     const records = sealed(BODY, new Uint8Array(0), Uint8Array.of(9));
     expect(open(records)).toEqual(['010203', '', '09']);
   });
@@ -45,12 +45,12 @@ describe('sealed records', () => {
     }
   });
 
-  test('bytes moved from the tag to the body are detected', () => {
+  test('an appended byte, which shifts the boundary between body and tag, is detected', () => {
     const [record = BODY] = sealed(BODY);
     expect(open([Buffer.concat([record, Uint8Array.of(0)])])).toEqual([null]);
   });
 
-  test('the key of the other direction opens nothing', () => {
+  test('a record fails verification with the key of the other direction', () => {
     expect(open(sealed(BODY), new Uint8Array(32).fill(0x4c))).toEqual([null]);
   });
 
@@ -62,10 +62,10 @@ describe('sealed records', () => {
   });
 });
 
-describe('a record in pieces', () => {
+describe('an authenticated part of a large message', () => {
   const body = new Uint8Array(100).map((_, at) => at);
 
-  test('is the same as one in a single piece', () => {
+  test('has the same bytes from `sealApart` as from `seal`', () => {
     for (const key of [KEY, null]) {
       const [whole, apart] = [new Sealer(key), new Sealer(key)];
       for (const type of [19, 20]) {
@@ -74,7 +74,7 @@ describe('a record in pieces', () => {
     }
   });
 
-  test('opens, but not with a flipped bit in any byte', () => {
+  test('passes verification, but not with a flipped bit in any byte', () => {
     const record = new Sealer(KEY).seal(19, body).subarray(5);
     const read = new Opener(KEY).open(19, record);
     expect(read && hex(read)).toBe(hex(body));
@@ -85,8 +85,8 @@ describe('a record in pieces', () => {
   });
 });
 
-describe('the next key', () => {
-  test('restarts the counter on both sides', () => {
+describe('rotating the record key', () => {
+  test('restarts the sequence number on both sides', () => {
     const sealer = new Sealer(KEY);
     const opener = new Opener(KEY);
     opener.open(...opened(sealer.seal(16, BODY)));
@@ -98,27 +98,27 @@ describe('the next key', () => {
     expect(hex(opener.open(...opened(sealer.seal(16, BODY))))).toBe('010203');
   });
 
-  test('does not open what the old one sealed', () => {
+  test('makes records from the old key fail verification', () => {
     const opener = new Opener(KEY);
     opener.ratchet();
     expect(opener.open(...opened(sealed(BODY)[0] ?? BODY))).toBe(null);
   });
 });
 
-describe('without a key', () => {
-  test('records carry no tag', () => {
+describe('when a sender has no key', () => {
+  test('its records carry no authentication tag', () => {
     const record = new Sealer(null).seal(16, BODY);
     expect(hex(record)).toBe('0000000310010203');
     expect(open([record], null)).toEqual(['010203']);
   });
 
-  test('a reader with a key accepts no plain record', () => {
+  test('a reader with a key refuses its records', () => {
     expect(open([new Sealer(null).seal(16, new Uint8Array(40))])).toEqual([null]);
   });
 });
 
 // Computed by a separate program, from the description of the format.
-test('the format matches a reference vector, bit for bit', () => {
+test('the record format matches a reference vector, bit for bit', () => {
   const sealer = new Sealer(KEY);
   expect(hex(sealer.seal(16, BODY))).toBe(
     '000000231001020334c5c4390917c2d9d0ba3280c0ceab02e4ab2e2114159028f1a31d6fa9f2343a',

@@ -2,16 +2,16 @@ import { describe, expect, test } from 'vitest';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
 import { acceptor, configOf, dialer, isAgreed, opened, raw, run } from '../nodes.ts';
 
-describe('bytes that are not a greeting', () => {
+describe('when an acceptor checks a handshake greeting,', () => {
   test.each([
     ['another type', FRAME.prove, Buffer.from('CMSH')],
     ['another magic', FRAME.hello, Buffer.from(`CMSX${'\x01'.repeat(200)}`, 'latin1')],
     ['nothing', FRAME.hello, raw('')],
-  ])('get no reply: %s', (_, type, body) => {
+  ])('input that is not a greeting (%s) gets no reply', (_, type, body) => {
     expect(acceptor().hello(type, body)).toEqual({ ok: false, failure: 'protocol', send: null });
   });
 
-  test('are refused at every length', () => {
+  test('a greeting that is truncated at any length, or has a trailing byte, is refused', () => {
     const [type, body] = opened(dialer().hello());
     for (let length = 0; length < body.length; length += 1) {
       expect(acceptor().hello(type, body.subarray(0, length)).ok).toBe(false);
@@ -24,7 +24,7 @@ describe('bytes that are not a greeting', () => {
     ['an id with a line break', { id: 'a@10.0.0.1\n:4369' }],
     ['an id beyond ASCII', { id: 'á@10.0.0.1:4369' }],
     ['an id too long', { id: `a@${'h'.repeat(324)}:4369` }],
-  ])('are refused: %s', (_, change) => {
+  ])('a greeting with %s is refused', (_, change) => {
     const self = { ...configOf('a').self, ...change };
     // No hint, since no real node greets like this.
     expect(run(dialer({ self }), acceptor())).toMatchObject({
@@ -33,7 +33,7 @@ describe('bytes that are not a greeting', () => {
     });
   });
 
-  test('the longest id passes', () => {
+  test('a greeting with the longest allowed node id is accepted', () => {
     const self = { ...configOf('a').self, id: `a@${'h'.repeat(323)}:4369` };
     expect(isAgreed(run(dialer({ self }), acceptor()))).toBe(true);
   });
@@ -50,7 +50,7 @@ describe('bytes that are not a greeting', () => {
   });
 });
 
-describe('extensions', () => {
+describe('extensions in a handshake greeting', () => {
   const withExt = (ext: string): [number, Uint8Array] => {
     const [type, body] = opened(dialer().hello());
     return [type, Buffer.concat([body.subarray(0, -2), raw(ext)])];
@@ -68,12 +68,12 @@ describe('extensions', () => {
     ['cut off after its tag', '0001f0'],
     ['that comes twice', '000401000100'],
     ['longer than 256 bytes', `0101${'f0ff'}${'00'.repeat(255)}`],
-  ])('%s are refused', (_, ext) => {
+  ])('are refused if one is malformed (%s)', (_, ext) => {
     expect(acceptor().hello(...withExt(ext))).toMatchObject({ ok: false, failure: 'protocol' });
   });
 });
 
-describe('input that a peer could send only on purpose', () => {
+describe('the handshake refuses deliberately altered input:', () => {
   const withHex = (bytes: Uint8Array, from: string, to: string): [number, Uint8Array] =>
     opened(raw(Buffer.from(bytes).toString('hex').replace(from, to)));
   const answering = (from: string, to: string) => {
@@ -95,12 +95,12 @@ describe('input that a peer could send only on purpose', () => {
   test.each([
     ['a wanted peer without @', '00026240', '00026262'],
     ['a cluster name that is no UTF-8', '000764656661756c74', '0007ff656661756c74'],
-  ])('a greeting with %s', (_, from, to) => {
+  ])('a greeting with %s fails with `protocol`', (_, from, to) => {
     const greeted = acceptor().hello(...withHex(dialer().hello(), from, to));
     expect(greeted).toMatchObject({ ok: false, failure: 'protocol' });
   });
 
-  test('a known incarnation that is not a safe integer', () => {
+  test('an answer whose known incarnation is not a safe integer fails with `protocol`', () => {
     const [d, a] = [dialer(), acceptor()];
     const greeted = a.hello(...opened(d.hello()));
     d.challenged(...opened(greeted.send ?? raw('')));

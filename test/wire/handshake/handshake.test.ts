@@ -16,9 +16,9 @@ import {
   SECRET,
 } from '../nodes.ts';
 
-describe('two nodes with one secret', () => {
+describe('in a handshake, two nodes with the same secret', () => {
   // Computed by a separate program, from the description of the protocol.
-  test('exchange these messages and keys, bit for bit', () => {
+  test('produce the messages and keys of the reference vector, bit for bit', () => {
     const outcome = run(dialer(), acceptor());
     expect(outcome.frames.map(hex)).toEqual([
       '0000008301434d534801010100000005000764656661756c74d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1' +
@@ -57,7 +57,7 @@ describe('two nodes with one secret', () => {
     });
   });
 
-  test('exchange keys only for a proof, since many dials end earlier', () => {
+  test('postpone the key agreement until the proof is needed, since many dials end earlier', () => {
     let exchanges = 0;
     const pair = keyPairOf(1);
     const agree = (publicKey: Uint8Array) => {
@@ -97,7 +97,7 @@ describe('two nodes with one secret', () => {
   });
 });
 
-describe('a guest', () => {
+describe('in a handshake, a guest', () => {
   const features = 0b111;
 
   test('is distinguished from a member', () => {
@@ -115,7 +115,7 @@ describe('a guest', () => {
   });
 });
 
-describe('an authenticated refusal', () => {
+describe('an authenticated refusal of a handshake', () => {
   test('carries its status and the known incarnation', () => {
     const [d, a] = [dialer(), acceptor()];
     const greeted = a.hello(...opened(d.hello()));
@@ -130,14 +130,14 @@ describe('an authenticated refusal', () => {
   });
 });
 
-describe('secrets', () => {
-  test('a wrong one is refused, and both sides know why', () => {
+describe('in a handshake', () => {
+  test('a wrong secret fails with `auth` on both sides', () => {
     const outcome = run(dialer({ psks: [OTHER_SECRET] }), acceptor());
     expect(outcome).toMatchObject({ dialer: 'auth', acceptor: 'auth' });
     expect(hex(outcome.frames.at(-1))).toBe('000000010501');
   });
 
-  test('the first one signs, and all are accepted', () => {
+  test('the dialer proves its first secret, and the acceptor accepts any secret of its list', () => {
     const rotating = run(
       dialer({ psks: [OTHER_SECRET, SECRET] }),
       acceptor({ psks: [SECRET, OTHER_SECRET] }),
@@ -155,7 +155,7 @@ describe('secrets', () => {
     expect(outcome).toMatchObject({ dialer: 'auth', acceptor: 'auth' });
   });
 
-  test('without any, both sides agree on plain records', () => {
+  test('two nodes without a secret agree on unauthenticated records', () => {
     const outcome = run(dialer({ psks: [] }), acceptor({ psks: [] }));
     const plain = { send: null, receive: null, psk: null, features: 5, wire: 1 };
     expect(outcome).toMatchObject({ dialer: plain, acceptor: plain });
@@ -164,7 +164,7 @@ describe('secrets', () => {
   test.each([
     ['dialer', [SECRET], []],
     ['acceptor', [], [SECRET]],
-  ])('one on the %s alone is refused on both sides', (_, dialerPsks, acceptorPsks) => {
+  ])('a secret on the %s alone fails with `auth` on both sides', (_, dialerPsks, acceptorPsks) => {
     const outcome = run(dialer({ psks: dialerPsks }), acceptor({ psks: acceptorPsks }));
     expect(outcome).toMatchObject({ dialer: 'auth', acceptor: 'auth' });
   });
@@ -179,7 +179,7 @@ describe('secrets', () => {
     });
   });
 
-  test('offering only a suite of a later release is a version mismatch', () => {
+  test('offering only a cipher suite of a later release fails with `version`', () => {
     const [type, body] = opened(dialer().hello());
     const later = new Uint8Array(body);
     later[6] = 2;
@@ -189,20 +189,20 @@ describe('secrets', () => {
   });
 });
 
-describe('incompatible nodes', () => {
-  test('another cluster', () => {
+describe('the compatibility checks of the handshake:', () => {
+  test('different cluster names fail with `cluster_name` on both sides', () => {
     const outcome = run(dialer({ clusterName: 'staging' }), acceptor());
     expect(outcome).toMatchObject({ dialer: 'cluster_name', acceptor: 'cluster_name' });
   });
 
-  test('another version, with any other fields', () => {
+  test('disjoint protocol versions fail with `version`, whatever the rest of the greeting contains', () => {
     const outcome = run(dialer({ wireMin: 2, wireMax: 9 }), acceptor());
     expect(outcome).toMatchObject({ dialer: 'version', acceptor: 'version' });
     const odd = Buffer.from('CMSH\x02\x09whatever', 'latin1');
     expect(acceptor().hello(FRAME.hello, odd)).toMatchObject({ failure: 'version' });
   });
 
-  test('an acceptor that chooses a version outside the offer', () => {
+  test('the dialer fails with `version` if the acceptor chooses a version that was not offered', () => {
     const tamper = (bytes: Uint8Array, at: number) => (at === 1 ? flip(bytes, 9 * 8 + 1) : bytes);
     expect(run(dialer(), acceptor(), tamper).dialer).toBe('version');
   });
@@ -211,17 +211,20 @@ describe('incompatible nodes', () => {
     [Uint8Array.of(1), Uint8Array.of(2)],
     [Uint8Array.of(1), null],
     [null, Uint8Array.of(2)],
-  ])('different channel bindings, %j and %j: a man in the middle', (mine, yours) => {
-    const outcome = run(dialer({ channelBinding: mine }), acceptor({ channelBinding: yours }));
-    expect(outcome).toMatchObject({ dialer: 'auth', acceptor: 'auth' });
-  });
+  ])(
+    'the different TLS channel bindings %j and %j, as with a man in the middle, fail with `auth`',
+    (mine, yours) => {
+      const outcome = run(dialer({ channelBinding: mine }), acceptor({ channelBinding: yours }));
+      expect(outcome).toMatchObject({ dialer: 'auth', acceptor: 'auth' });
+    },
+  );
 
-  test('the same channel binding', () => {
+  test('equal TLS channel bindings are accepted', () => {
     const channelBinding = new Uint8Array(32).fill(3);
     expect(isAgreed(run(dialer({ channelBinding }), acceptor({ channelBinding })))).toBe(true);
   });
 
-  test('a rejected certificate, as reported to either side', () => {
+  test("a message that the peer has rejected this node's certificate fails with `certificate` on either side", () => {
     const mistrust = [FRAME.reject, Uint8Array.of(8)] as const;
     const heard = { ok: false, failure: 'certificate' };
     expect(acceptor().hello(...mistrust)).toEqual({ ...heard, send: null });
@@ -232,13 +235,13 @@ describe('incompatible nodes', () => {
     expect(refused('certificate').send).toEqual(frame(...mistrust));
   });
 
-  test('TLS on only one side, as reported to a dialer', () => {
+  test('a message that only one side uses TLS fails with `plaintext` on the dialer', () => {
     const hint = [FRAME.reject, Uint8Array.of(9)] as const;
     expect(dialer().challenged(...hint)).toEqual({ ok: false, failure: 'plaintext' });
     expect(acceptor().hello(...hint)).toMatchObject({ failure: 'protocol' });
   });
 
-  test('a key of small order', () => {
+  test('a public key of small order fails with `protocol`', () => {
     const zero = { ...keyPairOf(1), publicKey: new Uint8Array(32) };
     const outcome = run(dialer({}, { keyPair: zero }), acceptor());
     expect(outcome).toMatchObject({ dialer: null, acceptor: 'protocol' });
@@ -247,15 +250,15 @@ describe('incompatible nodes', () => {
   });
 });
 
-describe('out of order', () => {
-  test('nothing is proven before the greeting', () => {
+describe('with unexpected handshake messages,', () => {
+  test('a proof before the greeting is a protocol error', () => {
     expect(acceptor().proved(FRAME.prove, new Uint8Array(32))).toMatchObject({
       failure: 'protocol',
     });
     expect(() => acceptor().answer(0, 0)).toThrow('nobody has proven anything yet');
   });
 
-  test('nothing is accepted before the challenge', () => {
+  test('an acceptance before the challenge is a protocol error', () => {
     expect(dialer().accepted(FRAME.accept, new Uint8Array(41))).toEqual({
       ok: false,
       failure: 'protocol',
@@ -263,7 +266,7 @@ describe('out of order', () => {
     expect(() => dialer().prove()).toThrow('there is no challenge to answer');
   });
 
-  test('an unknown hint is a protocol error', () => {
+  test('a rejection with an unknown or malformed reason code is a protocol error', () => {
     const reject = (body: Uint8Array) => dialer().challenged(...opened(frame(FRAME.reject, body)));
     expect(reject(raw('05'))).toEqual({ ok: false, failure: 'busy' });
     expect(reject(raw('63'))).toEqual({ ok: false, failure: 'protocol' });

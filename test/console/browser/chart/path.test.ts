@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { pathOf } from '../../../../src/console/browser/chart/path.ts';
 
-test('a state has the transition that last entered it, its visits and the time in it', () => {
+test('`pathOf` gives each visited state the transition that last entered it, its number of visits and the time spent in it', () => {
   const taken = [
     [0, ['open'], []],
     [100, ['paying', 'paying.card'], [0]],

@@ -18,20 +18,23 @@ test.each([
   ['entity:orders', "it's", "'orders/it'\\''s'"],
   ['entity:orders', 'a\u202eb', "'orders/a'$'\\u202e''b'"],
   ['actor:cart', '16', 'cart/16@web'],
-])('the command for %s %s has its target as a single shell word', (machine, key, target) => {
-  const command = commandFor({ machine, key, status: 'active', nodeName: 'web' });
-  expect(command).toBe(`npx chartmesh send ${target} EVENT`);
-});
+])(
+  'the `send` command that the console shows for %s %s quotes its target as a single shell word',
+  (machine, key, target) => {
+    const command = commandFor({ machine, key, status: 'active', nodeName: 'web' });
+    expect(command).toBe(`npx chartmesh send ${target} EVENT`);
+  },
+);
 
 test.each([
   ['{ id: 1 }', 'The changes cannot be read as JSON'],
   ['{ "id": 12345678901234567890 }', 'a long integer would be rounded'],
   ['[1]', 'The changes must be a JSON object'],
-])('the typed value %s is refused', (text, message) => {
+])('the console refuses the typed changes %s with an explanation', (text, message) => {
   expect(() => parseObject(text, 'The changes')).toThrow(message);
 });
 
-test('only milliseconds in a field that is named as a time are shown as a date', () => {
+test('the console shows a number as a date only if it is a plausible timestamp in a field with a name such as `filedAt`', () => {
   const noon = new Date(2027, 0, 5, 12).getTime();
   expect(dateIn('filedAt', noon)).toBe('5 Jan 2027, 12:00:00');
   expect([dateIn('format', noon), dateIn('retryAt', 3)]).toEqual([undefined, undefined]);

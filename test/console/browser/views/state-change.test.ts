@@ -9,6 +9,6 @@ test.each([
   ['new', 'check.id.open, check.bank.open', 'check (id.open, bank.open)'],
   ['new', 'check.a.x, check.b.x, check.c.x, check.d.x', 'check (4 regions)'],
   [undefined, 'id.open, bank.open', 'id.open, bank.open'],
-])('from %s to %s, an entry says %j', (before, after, text) => {
+])('the timeline summarizes a transition from %s to %s as %j', (before, after, text) => {
   expect(enteredText(before, after)).toBe(text);
 });

@@ -2,13 +2,17 @@
 
 export interface HelpTopic {
   readonly title: string;
-  /** The commands whose help includes the topic. Missing: all commands. */
+  /**
+   * The commands whose help includes the topic. If omitted, the help of every command includes it.
+   */
   readonly commands?: readonly string[];
-  /** Plain text for a terminal, from its first line break on. */
+  /** Plain text for a terminal. It begins with a line break, which ends the line of the title. */
   readonly text: string;
 }
 
-/** The topics of single commands come last, where a terminal leaves them in view. */
+/**
+ * The topics of single commands come last, so that they stay on the screen when the output scrolls.
+ */
 export const HELP_TOPICS: readonly HelpTopic[] = [
   {
     title: 'Connecting',

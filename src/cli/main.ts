@@ -4,8 +4,9 @@ import { run } from './run.ts';
 import type { Output } from './terminal/printer.ts';
 
 /**
- * A reader that has seen enough, such as `head`, closes the pipe. The command then ends with its
- * own code: one that only prints ends early, and one that acts goes on to its end.
+ * Wraps a stream whose consumer, such as `head`, may close the pipe early. The command then keeps
+ * its normal exit code. A command that only prints stops early, while a command that changes
+ * something runs to completion.
  */
 function outputOf(stream: NodeJS.WriteStream): Output {
   const unread = new AbortController();
@@ -32,7 +33,8 @@ process.exitCode = await run(args, {
     return process.stdin;
   },
 });
-// These import a module of the user, whose pools and timers would keep the process alive.
+// These commands import a module of the user, whose connection pools and timers would keep the
+// process alive.
 if (args.includes('check') || args.includes('migrate')) {
   process.stdout.write('', () => process.stderr.write('', () => process.exit()));
 }

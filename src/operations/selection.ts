@@ -20,7 +20,7 @@ export function typableCause(text: string): string {
   return text.replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069\ufffd]/gu, ' ');
 }
 
-/** Whether an error has a cause, whose parts around each `…` must occur in their order. */
+/** Whether an error message matches `cause`, in which `…` is a wildcard for any text. */
 export function hasCause(error: string, cause: string): boolean {
   const text = typableCause(error);
   let from = 0;
@@ -33,7 +33,10 @@ export function hasCause(error: string, cause: string): boolean {
     });
 }
 
-/** The index values that a typed text may mean: `17` is the string, and the number. */
+/**
+ * The index values that a user's input may mean. For example, `17` means both the string and the
+ * number.
+ */
 export function meaningsOf(text: string): readonly unknown[] {
   const isLiteral =
     /^(true|false|null)$/.test(text) ||
@@ -41,13 +44,17 @@ export function meaningsOf(text: string): readonly unknown[] {
   return isLiteral ? [text, JSON.parse(text)] : [text];
 }
 
-/** The `stillMatches` of a bulk action, if its status is one that changes as jobs run. */
+/**
+ * Builds the `stillMatches` check of a bulk action that selects by `queued`, `running` or
+ * `delayed`, since those change as jobs run. Returns undefined for any other status.
+ */
 export function statusCheck(handle: Handle, wanted: string | undefined, options: AskOptions) {
   const status = ACTIVITIES.find((each) => each === wanted);
   if (status === undefined) return undefined;
   const search: KeyCheck = async (key) =>
     (await handle.list({ status, keyPrefix: key, limit: 1 }, options))[0]?.key === key;
-  // A node of 0.6.0 ignores `keys`. It lists other entities, or fails on a large one.
+  // Resolves to null if the node ignores `keys`, as release 0.6.0 does. Such a node lists other
+  // entities, or fails because one of them is too large.
   const matchingAmong = async (keys: readonly string[]): Promise<readonly string[] | null> => {
     const filter = { status, limit: keys.length, internal: { keys } };
     try {
@@ -65,7 +72,10 @@ export function statusCheck(handle: Handle, wanted: string | undefined, options:
 }
 
 export interface IndexQuery {
-  /** They are listed one after the other. No entity may match two of them. */
+  /**
+   * The `where` conditions, whose results are listed one after the other. No entity may match two
+   * of them.
+   */
   readonly searches: readonly Where[];
   /** The other arguments of `list`. */
   readonly filter: object;
@@ -79,7 +89,10 @@ export interface IndexedEntity {
   readonly key: string;
   readonly since: number;
   readonly value: StateValue;
-  /** Only the secrets that it quotes from the entity are hidden. */
+  /**
+   * The error that has halted the entity. It is redacted only where it quotes the entity's own
+   * secret values.
+   */
   readonly halted: string | null;
   /** The step and the error of a failed job. */
   readonly failure?: string;
@@ -94,7 +107,10 @@ export interface IndexedPage {
   readonly next: string | null;
 }
 
-/** Reads a page with the public `list`. Only the last page, whose `next` is null, is short. */
+/**
+ * Reads a page with the public `list`. Only the last page, whose `next` is null, has fewer than
+ * `limit` entities.
+ */
 export async function listIndexed(
   handle: Handle,
   query: IndexQuery,

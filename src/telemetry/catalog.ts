@@ -125,15 +125,19 @@ export const GAUGES = {
  */
 export const STORE_GAUGES = {
   /**
-   * A key of `keepAwake` that cannot start counts from 10 s after the start of its kind. It has no
-   * record, so no list finds it; `doctor` names one such key, and its `retry` prints the error.
+   * An entity in `keepAwake` that fails to start is counted from 10 s after its kind has started.
+   * It has no record, so no list finds it. `doctor` names one such key, and `retry` for that key
+   * prints the error.
    */
   'chartmesh.entity.halted': {
     unit: '{entity}',
     description: 'Entities that wait for retry',
     attributes: ['entity'],
   },
-  /** An entity counts once a node has tried to load it. `chartmesh check` finds all at once. */
+  /**
+   * An entity is counted only after a node has tried to load it. To find all of them, run
+   * `chartmesh check`.
+   */
   'chartmesh.entity.unreadable': {
     unit: '{entity}',
     description: 'Records that are incompatible with their machine',
@@ -155,8 +159,8 @@ export const STORE_GAUGES = {
     attributes: ['entity'],
   },
   /**
-   * It needs a scan of the kind, from its version 2 on. The gauge is missing until the first scan
-   * ends, and may be many minutes old with a million entities.
+   * This count needs a scan of the kind, which runs only if its `version` is 2 or higher. The gauge
+   * is missing until the first scan ends, and may be many minutes old with a million entities.
    */
   'chartmesh.entity.outdated': {
     unit: '{entity}',
@@ -184,8 +188,8 @@ export const STORE_GAUGES = {
     attributes: ['entity', 'feed'],
   },
   /**
-   * The nodes that serve other kinds of the same store report it. It is 1 for a kind with messages
-   * and no entities, such as a misspelt one.
+   * This gauge is reported by the nodes that serve other kinds of the same store. It is 1 for a
+   * kind with messages but no entities, such as a misspelt one.
    */
   'chartmesh.entity.unserved': {
     unit: '{entity}',
@@ -193,9 +197,9 @@ export const STORE_GAUGES = {
     attributes: ['entity'],
   },
   /**
-   * It is 1 if the store does not answer within 3 s, and the other gauges then keep their values. A
-   * node that has stopped a kind, or was drained, reports 1, and 0 for the other gauges of that
-   * kind.
+   * This gauge is 1 if the store does not answer within 3 s, and the other gauges then keep their
+   * last values. A node that has stopped a kind, or was drained, reports 1 here, and 0 for the
+   * other gauges of that kind.
    */
   'chartmesh.entity.uncounted': {
     unit: '{kind}',

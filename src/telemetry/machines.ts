@@ -1,9 +1,9 @@
-/** What the machines of a node do, as numbers with attributes. */
+/** Computes the values of the metrics that describe a node's running machines. */
 import type { Inventory, MachineCounts } from '../inventory/inventory.ts';
 
 export type Report = (value: number, attributes: Readonly<Record<string, string>>) => void;
 
-/** Entities by kind. Sleeping ones do not count. */
+/** Reports the number of awake entities of each kind. */
 export function reportActive(inventory: Inventory, report: Report): void {
   const sums = new Sums();
   for (const counts of inventory.counts()) {
@@ -13,7 +13,10 @@ export function reportActive(inventory: Inventory, report: Report): void {
   sums.report(report);
 }
 
-/** The same by state, in nested states and in their parents. */
+/**
+ * Reports the number of awake entities in each state. An entity in a nested state also counts for
+ * the parents of that state.
+ */
 export function reportStates(inventory: Inventory, report: Report): void {
   const sums = new Sums();
   for (const counts of inventory.counts()) {
@@ -27,7 +30,10 @@ export function reportStates(inventory: Inventory, report: Report): void {
   sums.report(report);
 }
 
-/** Steps between the states of the charts of peers. */
+/**
+ * Reports how often each transition was taken by the `node:peer` machines, which manage the
+ * connections to other nodes.
+ */
 export function reportTransitions(inventory: Inventory, report: Report): void {
   const sums = new Sums();
   for (const { machine, edges } of inventory.counts()) {
@@ -43,20 +49,27 @@ export function reportTransitions(inventory: Inventory, report: Report): void {
   sums.report(report);
 }
 
-/** Of entities; undefined for other machines, and for those inside an entity. */
+/**
+ * The kind of an entity's machine. Undefined for any other machine, including the child machines of
+ * an entity.
+ */
 function kindOf({ machine, chart }: MachineCounts): string | undefined {
-  // After a change of the program, the second machine of a kind has its hash at the end.
+  // If a node has run two different charts under one name, the name of the second ends with `~` and
+  // its hash.
   const end = `~${chart}`;
   const id = machine.endsWith(end) ? machine.slice(0, -end.length) : machine;
   return /^entity:([^/]+)$/.exec(id)?.[1];
 }
 
-/** The id of a state without that of its machine. */
+/** Removes the machine's id, `root`, from the beginning of a state's id. */
 export function below(root: string, state: string): string {
   return state.startsWith(`${root}.`) ? state.slice(root.length + 1) : state;
 }
 
-/** Attributes may come several times, and a metric takes one value for each. */
+/**
+ * Adds up the values that have the same attributes, because a metric accepts only one value for
+ * each set of attributes.
+ */
 class Sums {
   readonly #sums = new Map<string, number>();
 

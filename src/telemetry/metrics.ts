@@ -22,12 +22,18 @@ export interface MeasuredCluster {
 
 const MS_PER_SECOND = 1_000;
 
-/** In seconds, from an ask on this node to its default time limit. */
+/**
+ * The bucket boundaries of the histograms, in seconds. They range from the duration of a local ask
+ * to the default timeout of an ask.
+ */
 const BOUNDARIES = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
 
-/** After a downtime, delays are late by minutes or days. A backlog takes as long. */
+/**
+ * The boundaries for the lateness of delays and the wait for permits. After a downtime or with a
+ * backlog, these can be minutes or days.
+ */
 const LATE_BOUNDARIES = [...BOUNDARIES, 30, 60, 300, 900, 3_600, 14_400, 86_400];
 
 const DURATIONS = {
@@ -167,9 +173,13 @@ export class Metrics {
     this.#ends.push(deadLetters.add(({ count, reason }) => dead.add(count, { reason })));
   }
 
-  /** Returns the attributes that have had a value so far. */
+  /**
+   * Registers `read` as the instrument's callback. Returns a map, kept up to date, of all attribute
+   * sets that it has reported.
+   */
   #observe(instrument: Observable, read: Read): Known {
-    // The SDK would repeat the last value of attributes that do not come any more.
+    // Attribute sets that `read` stops reporting are set to 0, because the SDK would otherwise
+    // repeat their last value.
     const known = new Map<string, Attributes | undefined>();
     const callback: ObservableCallback = async (result) => {
       const gone = new Map(known);
@@ -189,11 +199,15 @@ export class Metrics {
 
 type Known = ReadonlyMap<string, Attributes | undefined>;
 
-/** The SDK repeats the last value of a gauge for ever, also after its callback is gone. */
+/**
+ * Reports 0 once for each series of a gauge. Otherwise the SDK would repeat its last value forever,
+ * even after the callback is removed.
+ */
 function endWithZeros(gauge: Observable, known: Known): void {
   const callback: ObservableCallback = (result) => {
     for (const attributes of known.values()) result.observe(0, attributes);
-    // The SDK is walking along its callbacks, and would skip the next one.
+    // Remove the callback later, because the SDK is iterating over its callbacks, and would skip
+    // the next one.
     void Promise.resolve().then(() => gauge.removeCallback(callback));
   };
   gauge.addCallback(callback);

@@ -15,9 +15,9 @@ import { ClusterError, ReasonError } from '../errors.ts';
 import type { AskTarget, Clock, Probe, Work } from '../ports.ts';
 import type { Metrics } from './metrics.ts';
 
-/** Version, trace, span and flags, as hexadecimal numbers. */
+/** A W3C `traceparent`: version, trace id, span id and flags, as hexadecimal numbers. */
 const TRACEPARENT = /^[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})/;
-/** W3C asks to pass on so many characters of a `tracestate`. */
+/** W3C Trace Context recommends propagating at least this many characters of a `tracestate`. */
 const MAX_STATE_LENGTH = 512;
 /** The `error.type` of OpenTelemetry for a failure without a name. */
 const OTHER = '_OTHER';
@@ -109,13 +109,16 @@ export class NodeProbe implements Probe {
   }
 }
 
-/** The failure of an ask, from a short list of names: the reason of the error, else its code. */
+/**
+ * The `outcome` attribute of a failed ask: the error's reason, or else its code. Both come from
+ * short lists, which keeps the number of series small.
+ */
 function outcomeOf(error: unknown): string {
   if (error instanceof ReasonError) return error.reason;
   return ClusterError.is(error) ? error.code.toLowerCase() : 'failed';
 }
 
-/** Keys and contents never become attributes. */
+/** The attributes of a span. They never include the key of an entity or the payload of an event. */
 function attributesOf(to: AskTarget, name: string, event: string | undefined): Attributes {
   if (to !== 'entity') return { 'chartmesh.to': to, 'chartmesh.event.type': name };
   return { 'chartmesh.to': to, 'chartmesh.entity.kind': name, 'chartmesh.event.type': event };
@@ -161,7 +164,10 @@ function wholeEntries(state: string): string {
   return state.slice(0, Math.max(0, state.lastIndexOf(',', MAX_STATE_LENGTH)));
 }
 
-/** Undefined for what is no trace: another node may send anything. */
+/**
+ * Parses a trace context. Returns undefined if it is invalid, since another node may send any
+ * string.
+ */
 function read(text: string): SpanContext | undefined {
   const [parent = '', traceId = '', spanId = '', flags = ''] = TRACEPARENT.exec(text) ?? [];
   const span = { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };

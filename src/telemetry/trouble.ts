@@ -1,4 +1,7 @@
-/** The trouble of the kinds that this node serves, as numbers of their whole stores. */
+/**
+ * Gauges for the problems of the kinds that this node serves, such as halted entities. They are
+ * counted in the store, and so cover the entities of all nodes.
+ */
 import { atMost } from '../durable/support/timers.ts';
 import type { Inventory } from '../inventory/inventory.ts';
 import type { StoredInstances, StoredTrouble } from '../inventory/stored.ts';
@@ -6,18 +9,26 @@ import type { Clock } from '../ports.ts';
 import type { MetricName } from './catalog.ts';
 import { below, type Report } from './machines.ts';
 
-/** A slow store must not hold up the other metrics: Prometheus gives a scrape 10 s. */
+/**
+ * How long to wait for the store. A slow store must not hold up the other metrics, because
+ * Prometheus aborts a scrape after 10 s.
+ */
 const WAIT_MS = 3_000;
 
 interface Counted {
   readonly entity: string;
-  /** Null before the first answer of the store. After a failure it has the last one. */
+  /**
+   * Null until the store has first answered. If a later count fails, this keeps the last answer.
+   */
   readonly trouble: StoredTrouble | null;
-  /** By state. */
+  /** The number of stuck entities in each state. */
   readonly stuck: readonly (readonly [string, number])[];
-  /** The last count has failed or has yet to end, or the node serves the kind no more. */
+  /**
+   * True if the last count has failed or is still running, or if the node has stopped serving the
+   * kind.
+   */
   readonly isUncounted: boolean;
-  /** The date of `trouble`. */
+  /** When `trouble` was counted. */
   readonly at: number;
 }
 
@@ -44,10 +55,13 @@ const lagByFeed: Read = ({ entity, trouble, at }, report) => {
   }
 };
 
-/** The other kinds of a store report the same number, which a gauge takes once. */
+/**
+ * Every served kind of a store reports the same unserved kinds. The duplicates do no harm, because
+ * a gauge keeps one value for each series.
+ */
 const unserved: Read = ({ entity, trouble }, report) => {
   if (trouble) report(0, { entity });
-  // Messages without entities have at least one receiver, and must raise the alert, too.
+  // A kind with waiting messages but no entities is reported as 1, so that it raises the alert too.
   for (const { kind, count } of trouble?.unserved ?? [])
     report(Math.max(1, count), { entity: kind });
 };
@@ -97,13 +111,15 @@ export class TroubleWatch {
     const entity = machine.slice(machine.indexOf(':') + 1);
     const unknown = { entity, trouble: null, stuck: [], at: 0, isUncounted: true };
     const stored = this.#inventory.stored.get(machine);
-    // The SDK keeps the series of a drained node, where a 0 would pass for a count of the store.
+    // Mark a kind that this node has stopped serving as uncounted. The SDK keeps exporting its
+    // series, and their zeros could be mistaken for real counts.
     if (stored === undefined) return unknown;
     const before = this.#counted.get(stored);
     await atMost(this.#clock, WAIT_MS, this.#count(machine, entity, stored));
     const counted = this.#counted.get(stored);
     if (counted && counted !== before) return counted;
-    // Zeros would end the alerts just when the true numbers are unknown.
+    // Keep the previous values, because zeros would clear the alerts just when the true numbers are
+    // unknown.
     return { ...unknown, ...before, isUncounted: true };
   }
 

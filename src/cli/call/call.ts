@@ -1,4 +1,6 @@
-/** The options of a command, and the input of one call. */
+/**
+ * The types that define a command of the command line, and the input that it gets when it is run.
+ */
 import type { AskOptions } from '../../actors/association/association.ts';
 import type { LocalCluster } from '../../api/cluster.ts';
 import type { EntityStore, StoreSession } from '../../durable/store/entity-store.ts';
@@ -16,7 +18,7 @@ export interface Surroundings {
   readonly stdin?: Input | undefined;
 }
 
-/** What each command gets, with or without a cluster. */
+/** The input that every command gets, whether or not it joins a cluster. */
 export interface BaseCall {
   /** The first argument. */
   readonly target: string;
@@ -27,13 +29,13 @@ export interface BaseCall {
   readonly options: AskOptions;
   readonly printer: Printer;
   readonly around: Surroundings;
-  /** Reports what does not keep the command from going on. With `--strict` it then ends with 1. */
+  /** Reports a problem that does not stop the command. With `--strict`, the exit code is then 1. */
   warn(error: ClusterError): void;
-  /** The same for what is no fault. */
+  /** Like `warn`, but for information that is not a fault. It never changes the exit code. */
   note(error: ClusterError): void;
 }
 
-/** While no node runs. */
+/** The input of a command that reads the store directly, because no node is running. */
 export interface StoreCall extends BaseCall {
   readonly session: StoreSession;
   readonly reader: Reader;
@@ -54,13 +56,13 @@ export interface Call extends BaseCall {
 }
 
 interface Usage {
-  /** The arguments after the name of the command, as the help calls them. */
+  /** The names that the help uses for the command's positional arguments. */
   readonly takes: readonly string[];
-  /** How many of these may be left out. Default: none. */
+  /** How many of the positional arguments may be left out. Default: none. */
   readonly optional?: number | undefined;
   /** Whether ENTITY may also be written as two arguments, KIND KEY. */
   readonly takesKeyApart?: boolean | undefined;
-  /** Beside the options that all commands take. */
+  /** The options that this command accepts in addition to the general ones. */
   readonly own?: readonly OwnOption[] | undefined;
   /** The default of `--timeout`. */
   readonly seconds?: string | undefined;
@@ -70,19 +72,25 @@ export interface Command extends Usage {
   /** Validates and reads the input before connecting, so that bad input fails at once. */
   read?(call: BaseCall): Promise<unknown>;
   run(call: Call): Promise<void>;
-  /** In place of `run`, when no node of the given store answers. */
+  /** Runs instead of `run` when no node of the given store answers. */
   fromStore?(call: StoreCall): Promise<void>;
-  /** The same for a command that changes something. After false, it fails for the lack of nodes. */
+  /**
+   * Like `fromStore`, for a command that changes something. If it resolves to false, the command
+   * fails because no node answers.
+   */
   withoutNodes?(call: BaseCall & Pick<Call, 'entityStore'>): Promise<boolean>;
 }
 
-/** Works on the store, and joins no cluster. */
+/** A command that works directly on the store, and does not join a cluster. */
 export interface StoreCommand extends Usage {
-  /** Resolves to the exit code. `store` is for `openStore`. */
+  /** Resolves to the exit code. `store` is the file or URL to pass to `openStore`. */
   onStore(call: BaseCall & { readonly store: string | undefined }): Promise<number>;
 }
 
-/** Joins the cluster itself, since that may be what fails. */
+/**
+ * A diagnostic command. It joins the cluster by itself, so that it can also diagnose a failure to
+ * join.
+ */
 export interface Examination extends Usage {
   /** Resolves to the exit code. */
   examine(

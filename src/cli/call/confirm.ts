@@ -1,4 +1,4 @@
-/** Asks before a change that cannot be taken back. */
+/** Asks the user for confirmation before a change that cannot be undone. */
 import { ClusterError } from '../../errors.ts';
 import { UsageError } from '../terminal/failures.ts';
 import { printable } from '../terminal/printer.ts';
@@ -19,10 +19,14 @@ export class RecreatedError extends ClusterError {
   }
 }
 
-/** Shows what is about to happen, also with `--yes`. @throws UsageError, DeclinedError */
+/**
+ * Prints what is about to happen, and asks for confirmation. `--yes` skips only the question.
+ * @throws UsageError, DeclinedError
+ */
 export async function confirm(call: BaseCall, lines: readonly string[]): Promise<void> {
   const { flags, around } = call;
-  // With --json standard error is for JSON, unless a person has to answer.
+  // With `--json`, standard error contains only JSON, unless a person has to read the plan to
+  // confirm it.
   if (!(flags.json && flags.yes)) {
     around.stderr.write(lines.map((line) => `${printable(line)}\n`).join(''));
   }

@@ -1,6 +1,9 @@
-/** The inventory of the nodes names the machine of a kind of entities `entity:KIND`. */
+/**
+ * Reads the names under which the nodes list their machines. The machine of an entity kind is named
+ * `entity:KIND`.
+ */
 
-/** Undefined for the machine of an actor, and for an inner machine of an entity. */
+/** Returns undefined for the machine of an actor, and for a child machine of an entity. */
 export function kindOfMachine(machine: string): string | undefined {
   return /^entity:([^/]+)$/.exec(machine)?.[1];
 }

@@ -1,4 +1,4 @@
-/** Finds a node, and asks it about itself. */
+/** Finds the node that an argument names, and sends it service requests such as `diagnose`. */
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
 import type { ServiceAsk } from '../../actors/association/service-messages.ts';
@@ -9,13 +9,16 @@ import type { NodeId } from '../../membership/node-id.ts';
 import { isCalled } from '../../operations/inventory/ids.ts';
 import { NotFoundError } from '../terminal/failures.ts';
 
-/** The node lets guests only read, send and ask. */
+/** The node has refused a management request, because it lets guests only read, send and ask. */
 class NotAllowedError extends ClusterError {
   readonly code = 'NOT_ALLOWED';
   readonly hint = 'Start the node with the option `guestsMayManage`.';
 }
 
-/** Undefined when there is none. */
+/**
+ * Finds the node with this name, address or id. Returns undefined if there is none, and throws if
+ * several match.
+ */
 export function lookForNode(guest: LocalCluster, text: string): NodeId | undefined {
   const found = guest.getNodeIds().filter((id) => isCalled(id, text));
   if (found.length < 2) return found[0];

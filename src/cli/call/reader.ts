@@ -1,4 +1,7 @@
 import type { InventoryReader } from '../../operations/inventory/reader.ts';
 
-/** Tells what exists: the nodes, or their store while none of them runs. */
+/**
+ * The source from which commands read machines and instances: the nodes, or their store while no
+ * node is running.
+ */
 export type Reader = Pick<InventoryReader, 'counts' | 'running' | 'list' | 'find' | 'chart'>;

@@ -12,7 +12,10 @@ export interface RoomTarget {
   readonly rooms: Rooms;
 }
 
-/** Ends a command that takes no rooms. The others catch it with `orRoom`. */
+/**
+ * Thrown when a target turns out to be a room. Commands that support rooms catch it with `orRoom`,
+ * and all others fail with it.
+ */
 export class IsRoomError extends NotFoundError {
   readonly #target: RoomTarget;
 
@@ -42,7 +45,10 @@ export function missingRoom(target: string): NotFoundError {
   );
 }
 
-/** The kinds that a guest has found to be rooms. `rooms` takes each name only once. */
+/**
+ * Caches the handles of the room kinds that each guest has found, because `rooms` may be called
+ * only once for each name.
+ */
 const foundKinds = new WeakMap<LocalCluster, Map<string, Rooms>>();
 
 /** The handle of a kind for which `findRoom` has reached a node. */
@@ -65,7 +71,7 @@ export async function findRoom(
     foundKinds.set(guest, (foundKinds.get(guest) ?? new Map()).set(name, all));
     return target;
   } catch (error) {
-    // Some names are valid only for entities.
+    // Some names are valid for a kind of entities, but not for a kind of rooms.
     if (error instanceof InvalidShardingOptionError) return undefined;
     if (!EntityError.is(error)) throw error;
     return error.delivered !== 'no' || error.reason === 'overloaded' ? target : undefined;

@@ -1,4 +1,7 @@
-/** Hides in whole values what the nodes hide in their views. */
+/**
+ * Redacts secrets in the values that a command receives unredacted, by the same rules that the
+ * nodes apply to their own reports.
+ */
 
 import { fieldsOf } from '../../fields.ts';
 import { failureIn } from '../../inventory/failed-jobs.ts';
@@ -12,13 +15,18 @@ export interface Hide {
   /** Whether the values of a field are hidden. Null with `--reveal`. */
   readonly isSecret: IsSecret | null;
   value(value: unknown): unknown;
-  /** For the text of an error. */
+  /** Redacts the text of an error. */
   text(text: string): string;
   /** The step and the error of a failed job. Undefined for the snapshot of any other entity. */
   failure(snapshot: unknown): string | undefined;
-  /** For a `by`, which keeps its email address. */
+  /**
+   * Redacts the sender of an event (its `by`). Unlike `text`, it leaves an email address visible.
+   */
   sender(by: string): string;
-  /** Also hides the secret values of this snapshot, where an error quotes them. */
+  /**
+   * Returns a `Hide` that also redacts the secret values of this snapshot wherever an error quotes
+   * them.
+   */
   about(snapshot: unknown): Hide;
 }
 
@@ -31,7 +39,10 @@ const REVEALING: Hide = {
   about: () => REVEALING,
 };
 
-/** Changes nothing with `--reveal`. Otherwise all nodes report their `secretNames`. */
+/**
+ * Asks all nodes for their `secretNames`, and returns a `Hide` for those names. With `--reveal`,
+ * the result hides nothing.
+ */
 export async function hiding({
   guest,
   options,
@@ -43,7 +54,8 @@ export async function hiding({
       if (!guest.isNodeConnected(id)) await guest.connect(id, options);
       return await askNode(guest, id, ['diagnose'], options);
     } catch {
-      // The command meets a silent node itself, if it needs that node.
+      // If the command needs this node, its own request will fail and report that the node does not
+      // answer.
       return null;
     }
   });
@@ -51,7 +63,9 @@ export async function hiding({
   return hidingNames(flags, names);
 }
 
-/** Hides the default `secretNames` and these, unless `--reveal` is set. */
+/**
+ * Hides the fields with the default `secretNames` or with one of `names`, unless `--reveal` is set.
+ */
 export function hidingNames(flags: Call['flags'], names: readonly unknown[]): Hide {
   if (flags.reveal) return REVEALING;
   const isSecret = (name: string) => isSecretName(name) || names.includes(name);

@@ -1,4 +1,7 @@
-/** Answers `ls` and `show` from the store alone, while no node runs. It has no machines. */
+/**
+ * Answers `ls` and `show` from the store alone, while no node runs. The definitions of the machines
+ * are not available to it.
+ */
 
 import { keptOutputsIn } from '../../durable/admin/kept-output-views.ts';
 import { KindHealth } from '../../durable/admin/kind-health.ts';
@@ -37,7 +40,9 @@ import type { Reader } from './reader.ts';
 const PREFIX = 'entity:';
 const NO_NODES = { chart: '', running: 0, ended: 0, edges: {}, shards: {}, nodes: [] };
 
-/** People see a reference by its parts, such as `orders/o-17`. */
+/**
+ * Decodes records for display. A stored reference becomes its joined parts, such as `orders/o-17`.
+ */
 const form = new RecordForm({
   toParts: () => null,
   fromParts: (parts) => ({ id: parts.join('/') }),
@@ -50,7 +55,9 @@ export class StoreReader implements Reader {
   readonly #kinds: readonly string[];
   readonly #isSecret: (name: string) => boolean;
 
-  /** `secretNames` are those of the nodes that answer, if any. */
+  /**
+   * `secretNames` are the names of secret fields that the nodes have reported, if any node answers.
+   */
   constructor(store: StoreSession, kinds: readonly string[], secretNames: readonly unknown[] = []) {
     this.#isSecret = (name) => isSecretName(name) || secretNames.includes(name);
     this.#store = store;
@@ -69,7 +76,8 @@ export class StoreReader implements Reader {
     const machines: MachineTotal[] = [];
     for (const name of this.#kinds) {
       const { states: rows, halted } = await this.#store.count(name);
-      // Only a machine knows its present version. With version 1, none counts as old.
+      // The current version of the kind is unknown without its machine. Assuming version 1 means
+      // that no record is counted as outdated.
       const kind = { name, version: 1, feeds: [] };
       const trouble = await new KindHealth(kind, this.#store, systemClock).get();
       const states: Record<string, MachineTotal['states'][string]> = {};

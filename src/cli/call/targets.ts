@@ -1,4 +1,6 @@
-/** Finds what a command is for: an actor by its name or number, or an entity by kind and key. */
+/**
+ * Resolves the target of a command: an actor by its name or number, or an entity by kind and key.
+ */
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
 import { isActorName } from '../../actors/names/entry.ts';
@@ -23,7 +25,7 @@ import { findRoom, IsRoomError } from './room-target.ts';
 
 export interface Target {
   readonly ref: Ref | EntityRef;
-  /** Resolves when the event has arrived, for an entity when it is stored. */
+  /** Resolves when the event has reached the actor's node, or, for an entity, when it is stored. */
   deliver(event: unknown, options: EntityAskOptions): Promise<void>;
   /** Missing for an actor. */
   readonly entity?: { readonly ref: EntityRef };
@@ -48,7 +50,8 @@ export async function findTarget(
     ref,
     deliver: async (event, { timeoutMs }) => {
       ref.send(event);
-      // The node reads the request after the event.
+      // The node reads messages in order, so the reply to this dummy request proves that the event
+      // has arrived.
       await guest.actors.whereis('any name', { on: ref.nodeId, timeoutMs });
     },
   };
@@ -60,7 +63,10 @@ async function isKeyed(guest: LocalCluster, text: string, options: AskOptions): 
   return machines.some(({ machine }) => (KEYED + text).startsWith(`${machine}/`));
 }
 
-/** A name comes first, then a kind of entities, whose keys may be numbers, too. */
+/**
+ * A registered name takes precedence. `KIND/NUMBER` is taken for an actor only if no entity kind
+ * has that name, because the key of an entity may be a number too.
+ */
 async function findActor(guest: LocalCluster, text: string, options: AskOptions) {
   const named = isActorName(text) ? guest.actors.whereis(text) : undefined;
   const numbered = readNumbered(text);
@@ -69,7 +75,10 @@ async function findActor(guest: LocalCluster, text: string, options: AskOptions)
   return isEntity ? undefined : findNumbered(guest, numbered, options);
 }
 
-/** An actor of `spawn` by the id in `ls actors`. Undefined when no node has actors of the kind. */
+/**
+ * Finds a spawned actor by the id that `ls actors` prints. Resolves to undefined when no node has
+ * actors of the kind.
+ */
 async function findNumbered(
   guest: LocalCluster,
   { kind, number, at }: Numbered,
@@ -80,7 +89,8 @@ async function findNumbered(
   const { machines, nodes } = await reader.running(options);
   if (!machines.some((each) => each.machine === machine)) return undefined;
   const only = at === undefined ? undefined : findNode(guest, at);
-  // A silent node may have that number, too, and the event be meant for its actor.
+  // A node that did not answer may have an actor with the same number, and the event may be meant
+  // for that actor.
   const silent = silentIn(nodes).filter((node) => node === (only ?? node));
   if (silent.length > 0) throw new NotKnownError(id, silent);
   const views = await reader.find(number, { ...options, machines: [machine], node: only });
@@ -107,7 +117,10 @@ export function entityIn(text: string): { readonly kind: string; readonly key: s
   return { kind: text.slice(0, slash), key: checkKey(text.slice(slash + 1)) };
 }
 
-/** For commands that take no actors. @throws UsageError, InvalidEntityOptionError */
+/**
+ * Checks that `text` has the form KIND/KEY, for commands that do not accept actors. @throws
+ * UsageError, InvalidEntityOptionError
+ */
 export function checkEntity(text: string, command: string): void {
   if (text.indexOf('/') < 1) {
     throw new UsageError(`${command} takes an entity, such as orders/o-17, got ${preview(text)}`);
@@ -128,7 +141,10 @@ export async function findEntity(guest: LocalCluster, text: string, lookup?: Ask
   };
 }
 
-/** Who acts, for the history. The program has only the word of its environment for that. */
+/**
+ * The author that the history records for an operation. The user name comes from environment
+ * variables, and is not verified.
+ */
 export function operatorOf({ around: { env } }: BaseCall): string {
   const user = env.SUDO_USER || env.USER || env.USERNAME;
   return user ? `chartmesh:${shortened(user, 64)}` : 'chartmesh';

@@ -8,7 +8,10 @@ export interface VisitConfig extends GuestConfig {
   readonly secretAsSaved?: Uint8Array | undefined;
 }
 
-/** Joins the cluster. The error of a refused guest says what the warnings would. */
+/**
+ * Joins the cluster as a guest, without printing warnings. If the guest is refused, the error
+ * contains the cause that they would report.
+ */
 export async function visit({ secretAsSaved, ...config }: VisitConfig): Promise<LocalCluster> {
   // A command prints its own errors.
   const silent = { warn: () => {}, print: undefined };

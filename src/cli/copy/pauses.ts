@@ -1,6 +1,6 @@
 /**
- * Carries the pauses of limits into the target. The rest of `chartmesh_limit` stays behind: the
- * permits belong to the nodes of the source.
+ * Selects the pauses of limits for copying to the target. The rest of `chartmesh_limit` is not
+ * copied, because its permits belong to the nodes of the source.
  */
 import { EMPTY_LEDGER } from '../../durable/permits/ledger-state.ts';
 import { decodeLedger, encodeLedger } from '../../durable/permits/stored-ledger.ts';

@@ -1,12 +1,16 @@
-/** Where the rows of the two stores differ, and a digest that tells whether a table has arrived. */
+/**
+ * Converts rows from SQLite to PostgreSQL, and computes a digest to verify that a table was copied
+ * correctly.
+ */
 import { createHash } from 'node:crypto';
 import { storableRelayRow } from '../../durable/store/postgres/sanitize.ts';
 import { parseBatch } from '../../durable/store/sqlite/sqlite-inbox.ts';
 import type { SourceRow } from './source.ts';
 
-/** The row as PostgreSQL keeps it. */
+/** Converts a row from SQLite to the form in which PostgreSQL stores it. */
 export function translated(table: string, row: SourceRow): SourceRow {
-  // A node that was killed has not ended its life. Its shards are free at once.
+  // A node that was killed has not ended its lease. Marking all leases as ended frees their shards
+  // immediately.
   if (table === 'chartmesh_life') return { ...row, gone: 1 };
   if (table === 'chartmesh_relay' && typeof row.cargo === 'string') {
     const { rows, origin = null } = parseBatch(row.cargo);
@@ -22,12 +26,12 @@ export function translated(table: string, row: SourceRow): SourceRow {
   return { ...row, body: storable.body, event: storable.event };
 }
 
-/** Takes the rows of a table in any order. */
+/** A checksum of the rows of a table, which does not depend on their order. */
 export class Digest {
   rows = 0;
   #sum = 0n;
 
-  /** `cells`: as `cellOf` gives them. */
+  /** Adds one row, whose `cells` are results of `cellOf`. */
   add(cells: readonly (string | null)[]): void {
     this.rows += 1;
     this.#sum += BigInt(`0x${sha256(JSON.stringify(cells))}`);
@@ -38,14 +42,19 @@ export class Digest {
   }
 }
 
-/** A value in a form that is the same from both databases. Bytes become their hash. */
+/**
+ * Normalizes a value, so that it is the same whichever database it was read from. Bytes are
+ * replaced by their hash.
+ */
 export function cellOf(value: SourceRow[string] | undefined, type: string): string | null {
   if (value === null || value === undefined) return null;
   if (value instanceof Uint8Array) return sha256(value);
   return type === 'jsonb' ? JSON.stringify(JSON.parse(String(value)), sorted) : String(value);
 }
 
-/** `jsonb` has its own order of fields. */
+/**
+ * A JSON replacer that sorts the fields of objects, because `jsonb` does not preserve their order.
+ */
 function sorted(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));

@@ -10,7 +10,10 @@ import type { Clock } from '../../ports.ts';
 import { CopyError } from './copy-error.ts';
 
 const LOOK_MS = 200;
-/** A page ends at either limit, so the memory holds a few times its bytes. */
+/**
+ * A page of rows ends when it reaches `PAGE_ROWS` or `PAGE_BYTES`, so memory use stays within a few
+ * times the size of a page.
+ */
 export const PAGE_ROWS = 1_000;
 const PAGE_BYTES = 4 * 1024 * 1024;
 
@@ -49,7 +52,8 @@ export class Source {
         const hint = 'Stop all nodes and all programs that post events, and run the command again.';
         throw new CopyError(`the node ${fresh.node} runs on ${path}`, hint);
       };
-      // A node whose event loop is blocked gives no sign, and may go on until its lease expires.
+      // A node whose event loop is blocked writes no heartbeats, but may resume its work until its
+      // lease expires. So wait for the longest lease.
       const leases = before.map(({ serves }) =>
         serves === null ? FIXED_LEASE_MS : leaseMsOf({ serves: JSON.parse(serves) }),
       );
@@ -57,7 +61,8 @@ export class Source {
         await pause(clock, LOOK_MS);
         checkSilence();
       }
-      // No node can start now, and no program can post an event that the copy would lack.
+      // With the write lock held, no node can start, and no program can post an event that the copy
+      // would miss.
       await patiently(() => connection.exec('begin immediate'));
       checkSilence();
       return new Source(connection);
@@ -78,7 +83,10 @@ export class Source {
     return this.#connection.all<{ format: number }>(latest)[0]?.format ?? 1;
   }
 
-  /** The highest id that a message has ever had. Dead letters keep theirs. */
+  /**
+   * The highest id that a message has ever had. Ids must not be reused, because dead letters keep
+   * the ids of their messages.
+   */
   get lastMessageId(): number {
     if (this.storeId === null) return 0;
     const { schema } = this.#connection;
@@ -120,7 +128,7 @@ export class Source {
   }
 }
 
-/** How many of the rows with these sizes make the next page. */
+/** Given the sizes of the next rows, returns how many of them belong in the next page. */
 export function rowsInPage(sizes: readonly number[]): number {
   let [rows, bytes] = [0, 0];
   for (; rows < sizes.length && bytes < PAGE_BYTES; rows += 1) bytes += sizes[rows] ?? 0;
@@ -136,7 +144,10 @@ function release(connection: Connection | undefined): void {
   connection?.close();
 }
 
-/** Other tables of the file belong to the application. */
+/**
+ * Lists the tables whose names begin with `chartmesh_`. The other tables of the file belong to the
+ * application.
+ */
 export function tablesIn(connection: Connection): readonly SourceTable[] {
   const { schema } = connection;
   const named = `select name from ${schema}.sqlite_schema
@@ -150,7 +161,10 @@ export function tablesIn(connection: Connection): readonly SourceTable[] {
   });
 }
 
-/** Of nodes that have not said goodbye. The `sign` of a running one changes every second. */
+/**
+ * Reads the latest heartbeat (`sign`) of each node that has not shut down cleanly. For a running
+ * node, it changes every second.
+ */
 function signsOfLife(connection: Connection) {
   const names = tablesIn(connection).map(({ name }) => name);
   const statements = {

@@ -15,7 +15,7 @@ select set_config('search_path', coalesce($1, current_setting('search_path')), t
   set_config('synchronous_commit', case current_setting('synchronous_commit')
     when 'off' then 'on' else current_setting('synchronous_commit') end, true)`;
 
-/** Leaves out generated columns, which the server computes. */
+/** Lists the columns of chartmesh's tables, except generated columns, which the server computes. */
 export const COLUMNS = `
 select relname::text, attname::text, format_type(atttypid, atttypmod)
 from pg_class c join pg_attribute on attrelid = c.oid and attnum > 0 and not attisdropped
@@ -36,12 +36,15 @@ export function columnsByTable(rows: readonly (readonly unknown[])[]): Map<strin
 export function insertionSql(table: string, columns: readonly Column[]): string {
   const names = columns.map(({ name }) => quoted(name)).join(', ');
   const values = columns.map(({ name, type }) => `${quoted(name)}::${type}`);
-  // The ids of messages are given, because they are their order.
+  // Messages are inserted with explicit ids, because the ids determine their order.
   return `insert into ${table} (${names}) overriding system value
     select ${values.join(', ')} from ${givenSql(columns, 1)}`;
 }
 
-/** SQL for the table `given`, which has the rows of `listsOf`. `first` numbers the first list. */
+/**
+ * SQL for the table `given`, which contains the rows that `listsOf` has encoded. `first` is the
+ * number of the parameter that holds the first array.
+ */
 export function givenSql(columns: readonly Column[], first: number): string {
   const lists = columns.map(
     ({ type }, at) => `$${first + at}::${type === 'bytea' ? 'bytea' : 'text'}[]`,

@@ -13,7 +13,7 @@ import {
   SETTINGS,
 } from './statements.ts';
 
-/** The used part of a client of `pg`. */
+/** The part of the `pg` client's interface that is used here. */
 export interface SqlClient {
   query(statement: {
     readonly text: string;
@@ -25,10 +25,13 @@ export interface SqlClient {
   }>;
 }
 
-/** Each store has these rows from its beginning. */
+/** The tables that contain rows even in a new, empty store. */
 export const OWN_TABLES: readonly string[] = ['chartmesh_format', 'chartmesh_store'];
 
-/** Bytes come as their hash, and an event is as large as a message at most. */
+/**
+ * The rows of one fetch. Their size is bounded, because bytes are fetched as hashes, and an event
+ * is no larger than a message.
+ */
 const FETCHED_ROWS = 500;
 
 export class Target {
@@ -39,7 +42,10 @@ export class Target {
     this.#client = client;
   }
 
-  /** Keeps nodes away from the tables until the commit. @throws CopyError when they have rows */
+  /**
+   * Begins the transaction, and locks the tables against writes until the commit. @throws CopyError
+   * if the tables are not empty
+   */
   async begin(schema: string | null, sourceId: string | null): Promise<void> {
     await this.#run('begin isolation level read committed');
     await this.#run(SETTINGS, schema === null ? null : quoted(schema));
@@ -55,7 +61,7 @@ export class Target {
     }
   }
 
-  /** @throws CopyError for what only a later release knows */
+  /** @throws CopyError if the target lacks a column, such as one that a later release has added */
   columnsFor(table: string, names: readonly string[]): readonly Column[] {
     return names.map((name) => {
       const column = this.#columns.get(table)?.find((each) => each.name === name);
@@ -74,7 +80,10 @@ export class Target {
     await this.#run(insertionSql(table, columns), ...listsOf(columns, rows));
   }
 
-  /** Reads the whole table back. `read` hears the number of rows so far. */
+  /**
+   * Reads the whole table back to compute its digest. `read` is called with the number of rows read
+   * so far.
+   */
   async digest(table: string, columns: readonly Column[], read: (rows: number) => void) {
     const cells = columns.map(cellSql);
     const digest = new Digest();
@@ -88,7 +97,10 @@ export class Target {
     return digest;
   }
 
-  /** Other stores know by `storeId` which of its batches of messages have arrived. */
+  /**
+   * The target takes over `storeId`, because other stores use that id to recognize the batches of
+   * messages that they have already received from this store.
+   */
   async commit(storeId: string | null, lastMessageId: number): Promise<void> {
     if (storeId !== null) await this.#run('update chartmesh_store set id = $1', storeId);
     if (lastMessageId > 0) {

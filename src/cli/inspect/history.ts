@@ -20,16 +20,22 @@ import { NoEffectError } from '../terminal/failures.ts';
 import { oneLine, type Printer } from '../terminal/printer.ts';
 import { glance, missingEntity } from './no-effect.ts';
 
-/** A history is complete without the chart and the state, so a silent node must not delay it. */
+/**
+ * A short timeout for reading the chart and the current state. The history can be printed without
+ * them, so an unresponsive node must not delay it.
+ */
 const BRIEFLY = { timeoutMs: 2_000 };
 
 interface Source {
-  /** Names the edges of the entries. Undefined if no node provides it. */
+  /**
+   * The chart, used to label the transitions that the entries took. Undefined if no node provides
+   * it.
+   */
   readonly chart: Chart | undefined;
   /** The version of the machine that `chart` describes. */
   readonly version?: number | undefined;
   page(page: { after: number; limit: number }): Promise<readonly HistoryEntry[]>;
-  /** The notes since the last transition, which no entry has yet. */
+  /** The notes since the last transition, which are not yet part of any history entry. */
   pending(): Promise<readonly NoteView[]>;
 }
 
@@ -46,7 +52,8 @@ export const history: Command = {
       page: (page) => ref.history({ ...page, notes: true }) as ReturnType<Source['page']>,
       pending: () => pendingNotes(call, reader),
     };
-    // The history of an entity that cannot be read is needed most, so this read may fail.
+    // A failure to read the snapshot is ignored, because the history is needed most when the entity
+    // cannot be read.
     const snapshot = await ref.snapshot(BRIEFLY).catch(() => undefined);
     if (await print(call, (await hiding(call)).about(snapshot), source)) return;
     call.warn((await glance(ref)) === 'missing' ? missingEntity(call.target) : noSteps(call));
@@ -71,7 +78,10 @@ async function chartFor({ target }: BaseCall, reader: Reader) {
   return { chart: total && (await reader.chart(total, BRIEFLY)), version: total?.version };
 }
 
-/** Any node can read the entries, but only the entity's owner has these notes. */
+/**
+ * Reads the notes since the last transition. Unlike the entries, which any node can read, they must
+ * come from the node that owns the entity.
+ */
 async function pendingNotes({ target, options, note }: BaseCall, reader: Reader) {
   const { kind, key } = entityIn(target);
   try {
@@ -100,7 +110,8 @@ async function print({ printer, flags }: BaseCall, hide: Hide, source: Source): 
     // Read ahead, so that the pending notes share the column widths of the last page.
     const next = last ? await pageAfter(last.seq) : [];
     const { chart } = source;
-    // Scripts take each line of JSON for an entry, so pending notes get no lines there.
+    // Scripts treat each line of JSON as a history entry, so the pending notes are not printed with
+    // `--json`.
     if (flags.json) {
       const entries = stored.map((entry) => ({
         ...hiddenEntry(entry, hide),
@@ -117,7 +128,10 @@ async function print({ printer, flags }: BaseCall, hide: Hide, source: Source): 
   return hasEntries;
 }
 
-/** The nodes have hidden secret fields before the write, but not secrets in error messages. */
+/**
+ * Redacts an entry. The nodes hid its secret fields before they stored it, but not the secrets in
+ * error messages.
+ */
 function hiddenEntry({ notes, ...entry }: HistoryEntry, hide: Hide) {
   return {
     ...entry,

@@ -6,7 +6,10 @@ import type { MachineTotal } from '../../operations/inventory/totals.ts';
 /** Bounds the entities that `doctor` reads. The most frequent causes come first. */
 const MAX_SAMPLES = 50;
 
-/** The causes of halts whose sample entity has a kept output. The store cannot count those. */
+/**
+ * Returns the causes of halts for which one sampled entity has kept the output of a successful
+ * step. Sampling is needed because the store cannot count such entities.
+ */
 export async function causesWithOutputs(
   reader: InventoryReader,
   machines: readonly MachineTotal[],
@@ -18,7 +21,7 @@ export async function causesWithOutputs(
     .sort((a, b) => b.cause.count - a.cause.count)
     .slice(0, MAX_SAMPLES)
     .map(async ({ machine, cause }) => {
-      // `doctor` reports a silent node or store by itself.
+      // Errors are ignored here, because `doctor` reports an unresponsive node or store separately.
       const view = await reader
         .show({ machine, key: cause.keys[0] ?? '' }, options)
         .catch(() => undefined);

@@ -16,7 +16,7 @@ import { NoEffectError, UsageError } from '../terminal/failures.ts';
 import { oneLine } from '../terminal/printer.ts';
 import { counted, ProgressLine } from '../terminal/progress.ts';
 
-/** `text`: a kind, or one entity. */
+/** Gives access to the dead letters of `text`, which names either a kind or one entity. */
 async function lettersOf({ guest, options }: Call, text: string) {
   const { kind, key } = text.includes('/') ? entityIn(text) : { kind: text, key: undefined };
   const calls = await entitiesOf(guest, kind);
@@ -31,7 +31,7 @@ async function lettersOf({ guest, options }: Call, text: string) {
   return { kind, calls, pages };
 }
 
-/** The newest of each kind first. */
+/** Lists the dead letters kind by kind, newest first. */
 export async function letters(call: Call): Promise<void> {
   const { printer } = call;
   const hide = await hiding(call);
@@ -44,11 +44,14 @@ export async function letters(call: Call): Promise<void> {
       if (printer.unread?.aborted) return;
     }
   }
-  // The head of an empty table.
+  // Prints the column headings if no row has been printed.
   print(call, '', []);
 }
 
-/** What a machine has thrown may also quote its context, which a dead letter does not have. */
+/**
+ * Redacts the errors of dead letters. An error that a machine has thrown may quote secrets from its
+ * context, so the entity is read to find them.
+ */
 async function redacted(call: Call, kind: string, page: readonly EntityDeadLetter[], hide: Hide) {
   const keys = new Set(page.filter(({ reason }) => reason === 'threw').map(({ key }) => key));
   const read = async (key: string) => [key, await hidingOf(call, hide, `${kind}/${key}`)] as const;
@@ -86,7 +89,8 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
     run: async (call) => {
       const { target, second: only, options, printer, flags } = call;
       const { calls, pages } = await lettersOf(call, target);
-      // By their ids, so that letters which come during the question stay.
+      // The dead letters are selected by id, so that those which arrive while the user is asked for
+      // confirmation are not affected.
       const ids: string[] = [];
       let [finished, questions] = [0, 0];
       for await (const page of pages()) {

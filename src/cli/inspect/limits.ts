@@ -132,8 +132,9 @@ function noteUnstored({ target: name, note }: BaseCall): void {
 }
 
 /**
- * Changes the limit in the store if no node lists it, or else rethrows `error`. If the unknown
- * limit is a scheduled kind, it adds the command for that.
+ * Handles the `error` of a pause or resume. If no node lists the limit, it changes the limit
+ * directly in the store, and otherwise rethrows. If the name is that of a scheduled kind, the error
+ * suggests the command for its schedule.
  */
 async function changeUnlisted(
   call: Call,

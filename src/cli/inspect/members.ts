@@ -13,7 +13,8 @@ type Reported = Pick<Diagnosis, 'storeLinks' | 'waiting'>;
 export const members: Command = {
   takes: [],
   run: async ({ guest, options, printer }) => {
-    // Each node reports its numbers itself.
+    // Connect to every node, because a node's uptime and actor count come only from the node
+    // itself.
     const missing = guest.getNodeIds().filter((id) => !guest.isNodeConnected(id));
     await Promise.allSettled(missing.map((id) => guest.connect(id, options)));
     const nodes = await Promise.all(

@@ -1,4 +1,7 @@
-/** Finds out that a command has done nothing, and why. Such a command warns, and ends with 0. */
+/**
+ * Detects that a command has had no effect, and explains why. Such a command prints a warning, and
+ * exits with 0.
+ */
 import { existsSync } from 'node:fs';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { EntityError } from '../../errors/durable.ts';
@@ -11,10 +14,16 @@ import type { Call } from '../call/call.ts';
 import { NoEffectError } from '../terminal/failures.ts';
 import { findViews } from './show.ts';
 
-/** A look for the sake of a warning must not hold the command up for long. */
+/**
+ * A short timeout for reads that serve only to produce a warning, so that they do not delay the
+ * command for long.
+ */
 const GLANCE = { timeoutMs: 2_000 };
 
-/** Null when the state cannot be read now; the command itself then meets the cause. */
+/**
+ * Quickly checks whether an entity exists and is active. Resolves to null if the read fails, since
+ * the command's own request will report the cause.
+ */
 export function glance(ref: EntityRef): Promise<'missing' | 'finished' | 'active' | null> {
   return ref.snapshot(GLANCE).then(
     (state) => {
@@ -48,7 +57,10 @@ function notTaken({ second, target }: Call, message: string, cause?: unknown): N
   return new NoEffectError(message, hint, typeof cause === 'string' ? cause : undefined);
 }
 
-/** To be asked before the event is sent. An actor says nothing of an event that it drops. */
+/**
+ * Returns a warning if the actor's current state has no transition for the event. Call it before
+ * sending, because an actor drops such an event silently.
+ */
 export async function untakenByActor(call: Call): Promise<NoEffectError | null> {
   const { type } = fieldsOf(call.event);
   const reader = new InventoryReader(call.guest);
@@ -61,14 +73,17 @@ export async function untakenByActor(call: Call): Promise<NoEffectError | null> 
   );
 }
 
-/** Any first event begins an entity, also one that its machine does not know. */
+/**
+ * Returns a warning if the kind's machine has no transition for the event. Even such an event
+ * creates the entity, if it is the first for its key.
+ */
 export async function unknownToKind(call: Call, kind: string): Promise<NoEffectError | null> {
   const { type } = fieldsOf(call.event);
   const reader = new InventoryReader(call.guest);
   const { machines } = await reader.running(GLANCE);
   const total = machines.find(({ machine }) => machine === `entity:${kind}`);
   const types = (total && (await reader.chart(total, GLANCE)))?.edges.map(({ event }) => event);
-  // Logic without states has no edges, and takes any event.
+  // Actor logic that is not a state machine has no transitions in its chart, and accepts any event.
   if (!types?.length || typeof type !== 'string' || types.some((each) => covers(each, type)))
     return null;
   const message = `${call.target} was created, but its machine has no event ${preview(type)}`;

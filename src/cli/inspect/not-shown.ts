@@ -1,4 +1,7 @@
-/** Explains why `show` has no view of an entity. It may still be in the store, or in the inbox. */
+/**
+ * Explains why `show` cannot get an entity from the nodes. The entity may still be in the store, or
+ * its creation may wait in the inbox.
+ */
 import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
 import { readOf } from '../../durable/entity/kind/read-of.ts';
 import { isCreationBody } from '../../durable/record/message.ts';

@@ -1,4 +1,4 @@
-/** `show`: one node, actor or entity as a whole. */
+/** `show`: prints the details of one node, actor or entity. */
 
 import type { AskOptions } from '../../actors/association/association.ts';
 import { isActorName } from '../../actors/names/entry.ts';
@@ -67,7 +67,8 @@ export const show: Command = {
     }
     const { machines } = await reader.running();
     const work = await followAwaited(target, view, entityReader(reader, machines, options));
-    // An entry that cannot be decoded is for `history` to report.
+    // An entry that cannot be decoded still counts as a history. The command `history` reports its
+    // error.
     const hasHistory = await storedHistory(session, kind, key, { limit: 1 }).then(
       ({ length }) => length > 0,
       () => true,
@@ -98,7 +99,10 @@ function notFound(target: string, more = ''): NotFoundError {
   return new NotFoundError(`there is no ${target} with states`, hint + more);
 }
 
-/** Without an answer, `show` names the limit and says nothing of a pause. */
+/**
+ * The names of the paused limits. If the request fails, the list is empty, and `show` names the
+ * awaited limit without mentioning a pause.
+ */
 async function pausedIn({ guest, options }: Call): Promise<readonly string[]> {
   const all = await limits(guest)
     .list(options)
@@ -106,7 +110,10 @@ async function pausedIn({ guest, options }: Call): Promise<readonly string[]> {
   return all.flatMap(({ name, paused }) => (paused ? name : []));
 }
 
-/** 0 from nodes of earlier releases, whose stores keep none. */
+/**
+ * Counts the dead letters of an entity, up to `MAX_LETTERS`. The count is 0 on nodes of earlier
+ * releases, which do not store dead letters.
+ */
 async function lettersTo(
   { guest, options, warn }: Call,
   { machine, key }: FoundView,
@@ -153,7 +160,10 @@ function entityReader(
   };
 }
 
-/** Several nodes may have an actor with that number. `only`: the node to ask, if it is known. */
+/**
+ * Finds the instances that the target names. There may be several, because actors on different
+ * nodes can have the same number. `only` is the node to ask, if it is known.
+ */
 export async function findViews(
   { guest, target, options }: Call,
   reader: InventoryReader,
@@ -169,7 +179,7 @@ export async function findViews(
   if (node) {
     const machines = [`actor:${numbered.kind}`];
     const views = await reader.find(numbered.number, { ...options, machines, node });
-    // Otherwise the whole may be the key of an entity.
+    // If no actor matches, `NUMBER@NODE` may instead be the key of an entity.
     if (views.length > 0) return views;
   }
   const slash = target.indexOf('/');
@@ -181,7 +191,7 @@ export async function findViews(
 
 async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<void> {
   const { nodes } = await new InventoryReader(guest).running(options);
-  // A connected node reports its numbers itself.
+  // The uptime and the actor count are known only for a connected node, which reports them itself.
   const { status = 'disconnected', uptimeMs = 0, processCount = 0 } = guest.getNode(id) ?? {};
   const { machines = null, problem } = nodes.find(({ node }) => node === id) ?? {};
   const vitals = ` for ${durationText(uptimeMs)}, ${processCount} actors`;

@@ -1,6 +1,7 @@
 /**
- * `watch`: a line for each transition. `snapshots$` tells only the last of several quick changes,
- * so the steps in between come from the node's record of the last steps.
+ * `watch`: prints a line for each transition. `snapshots$` emits only the last of several quick
+ * changes, so the transitions in between are read from the node's list of recent transitions, which
+ * the code calls `steps`.
  */
 
 import type { StateValue } from 'xstate';
@@ -44,7 +45,10 @@ export const watch: Command = {
   },
 };
 
-/** States that wait for their steps. Beyond these, only the steps of a state are printed. */
+/**
+ * How many snapshots may be queued while the recent transitions are fetched. Beyond that, the
+ * oldest is dropped, and its transition is printed without its context.
+ */
 const MAX_WAITING = 8;
 
 class Lines {
@@ -54,10 +58,10 @@ class Lines {
   readonly #hide: (state: unknown) => unknown;
   /** The node to ask. Undefined: all nodes. */
   #node: NodeId | undefined;
-  /** An entity may move. */
+  /** An entity may move to another node, so its `#node` is updated after each read. */
   readonly #isEntity: boolean;
   readonly #waiting: unknown[] = [];
-  /** The last steps up to the last line. Null before the first line. */
+  /** The recent transitions, up to the one that was printed last. Null before the first line. */
   #known: readonly PastTransition[] | null = null;
 
   constructor(call: Call, node: NodeId | undefined, hide: (state: unknown) => unknown) {
@@ -76,15 +80,16 @@ class Lines {
   async #print(state: unknown): Promise<void> {
     const { printer } = this.#call;
     const value = fieldsOf(state).value as StateValue | undefined;
-    // Only machines have steps.
+    // Only state machines have a list of recent transitions.
     if (value === undefined) return printer.change(this.#hide(state));
     const steps = await this.#steps();
-    // The machine may have gone on since this state.
+    // Find the transition that led to this snapshot. The machine may have taken further ones since.
     const own = steps.findLastIndex((step) => step.state === positionText(value));
     const first = this.#known === null ? own : firstNew(steps, this.#known);
     for (const [index, { event, state: passed }] of steps.entries()) {
       const isStep = event !== '' && event !== INIT_EVENT;
-      // Steps within one state cannot be told from the step of this line.
+      // Of consecutive transitions into the same state, only the last counts, because the others
+      // cannot be distinguished from the one that led to this snapshot.
       const isLeft = passed !== steps[index + 1]?.state;
       const isMissed = index >= first && index < own;
       if (isMissed && isStep && isLeft) printer.change({ event, value: passed });
@@ -93,7 +98,9 @@ class Lines {
     if (own >= first) this.#known = steps.slice(0, own + 1);
   }
 
-  /** Empty while the instance is out of reach, and after its end. */
+  /**
+   * Fetches the recent transitions. The list is empty if the instance is unreachable or has ended.
+   */
   async #steps(): Promise<readonly PastTransition[]> {
     const [view] = await findViews(this.#call, this.#reader, this.#node).catch(() => []);
     if (this.#isEntity) this.#node = NodeId.tryParse(view?.node);
@@ -101,7 +108,10 @@ class Lines {
   }
 }
 
-/** The index of the first step after the known ones. Several steps may have the same time. */
+/**
+ * The index of the first transition in `steps` that is not in `known`. Several transitions may have
+ * the same timestamp.
+ */
 function firstNew(steps: readonly PastTransition[], known: readonly PastTransition[]): number {
   const last = known.at(-1)?.at ?? Number.NEGATIVE_INFINITY;
   const count = (all: readonly PastTransition[]) => all.filter(({ at }) => at === last).length;

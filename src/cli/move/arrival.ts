@@ -1,4 +1,7 @@
-/** The writes of one run to the target. Each fails once another run has taken over the move. */
+/**
+ * Performs the writes of one run of `move` to the target database. Each write fails once another
+ * run of the command has taken over the move.
+ */
 import type { SourceRow } from '../copy/source.ts';
 import type { Part } from './database.ts';
 import { type Mark, swapMark } from './marks.ts';
@@ -11,7 +14,7 @@ export class Arrival {
   readonly #subject: Subject;
   #mark: Mark;
 
-  /** `mark` is stored in the target. */
+  /** `mark` is the record of the move's progress that is currently stored in the target. */
   constructor(database: PostgresDatabase, subject: Subject, mark: Mark) {
     this.database = database;
     this.#subject = subject;
@@ -22,7 +25,7 @@ export class Arrival {
     return this.#mark;
   }
 
-  /** Runs `work` in one transaction with the `progress` of the mark. */
+  /** Runs `work` in a transaction that also stores `progress` in the mark. */
   async write<T>(work: () => Promise<T>, progress: Partial<Mark> = {}): Promise<T> {
     const mark = { ...this.#mark, ...progress };
     const result = await this.database.write(async () => {
@@ -41,7 +44,7 @@ export class Arrival {
     }, progress);
   }
 
-  /** Like `place`, and faster for rows that were placed before. @throws MoveError */
+  /** Like `place`, but faster if the target already contains the rows. @throws MoveError */
   confirm(part: Part, rows: readonly SourceRow[]): Promise<void> {
     return this.write(() => this.#verify(part, rows));
   }

@@ -29,7 +29,8 @@ export async function cancel(
 ): Promise<Cancelled | null> {
   const left = await markIn(source, subject);
   if (left !== null && left.state !== 'copying') throw refusal(subject, left);
-  // A move that begins after the next write changes this mark, and so keeps its copy.
+  // Read the target's mark before releasing the source. If a new move begins afterwards, it changes
+  // that mark, so the swap below fails instead of deleting the new copy.
   const arrived = target && (await markIn(target, subject));
   await source.database.write(() => swapMark(source.database, subject, left, null));
   const isOwn = arrived !== null && isAbandoned(arrived, source);

@@ -1,4 +1,7 @@
-/** What `move` needs of the source and the target, in the same form for PostgreSQL and SQLite. */
+/**
+ * The interface through which `move` accesses its source and its target, whether PostgreSQL or
+ * SQLite.
+ */
 import type { SourceRow } from '../copy/source.ts';
 
 export type Value = SourceRow[string];
@@ -22,13 +25,16 @@ export interface Database {
   read<T>(work: () => Promise<T>): Promise<T>;
   /** Runs `work` in a transaction. No other transaction uses the table `locked` meanwhile. */
   write<T>(work: () => Promise<T>, locked?: string): Promise<T>;
-  /** Empty if the table is missing. */
+  /** The names of the table's columns, or an empty list if the table does not exist. */
   columnsOf(table: string): readonly string[];
-  /** SQL for a column as `insertion` takes it, and for its size in bytes. */
+  /**
+   * The SQL expressions that select a column's value in the form needed to insert it, and its size
+   * in bytes.
+   */
   columnSql(table: string, column: string): { readonly value: string; readonly size: string };
   /** Deletes these rows of the part. Call it in `write`. */
   remove(part: Part, rows: readonly SourceRow[]): Promise<void>;
-  /** No message has had a higher id than this. Call it in a transaction. */
+  /** An upper bound for the ids of all messages so far. Call it in a transaction. */
   lastMessageId(): Promise<number>;
 }
 

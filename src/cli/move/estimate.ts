@@ -4,11 +4,16 @@ import { PAGE_ROWS } from '../copy/source.ts';
 import { conditionOf, type Database } from './database.ts';
 import { inboxOf, partsIn, type Subject } from './parts.ts';
 
-/** The rows of `bench/move` per second of CPU time, rounded down. Its rows are small. */
+/**
+ * How many rows `bench/move` moves per second of CPU time, rounded down. The rows of that benchmark
+ * are small.
+ */
 const ROWS_PER_SECOND = 6_000;
-/** The statements that a page costs in each database, to copy it and to delete it. */
+/** How many statements each database runs to copy and delete one page of rows. */
 const STATEMENTS_PER_PAGE = 14;
-/** The shortest of these statements is taken as the round trip to a database. */
+/**
+ * How many trivial queries are timed. The fastest is taken as the round-trip time to the database.
+ */
 const PROBES = 5;
 
 export interface Estimate {

@@ -1,4 +1,4 @@
-/** Makes sure that no node works on the kind in a database, and that none can begin to. */
+/** Ensures that no node serves the moved kind from a database, and that no node can start to. */
 import { leaseMsOf } from '../../durable/ownership/lease.ts';
 import type { Served } from '../../durable/store/served.ts';
 import { pause } from '../../durable/support/timers.ts';
@@ -16,7 +16,10 @@ export interface Side {
   readonly label: string;
 }
 
-/** The leases that serve the kind, and all leases of releases that would ignore its mark. */
+/**
+ * Lists the leases that prevent the move: those of nodes that serve the kind, and those of nodes
+ * whose release is too old to notice that a kind is being moved.
+ */
 async function obstaclesIn({ database, label }: Side, { cluster, kind }: Subject) {
   const rows = await database.query(
     `select life, name, beat, ${database.columnSql('chartmesh_life', 'serves').value} as serves
@@ -40,7 +43,7 @@ async function obstaclesIn({ database, label }: Side, { cluster, kind }: Subject
   });
 }
 
-/** Call it in a transaction. @throws MoveError */
+/** Checks that no node's lease prevents the move. Call it in a transaction. @throws MoveError */
 export async function checkStopped(side: Side, subject: Subject): Promise<void> {
   const [first] = await obstaclesIn(side, subject);
   if (first) throw first.error;

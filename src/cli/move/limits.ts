@@ -1,4 +1,7 @@
-/** Repeats the pauses of the source in the target, since a limit is counted in each database. */
+/**
+ * Copies the pauses of limits from the source to the target, because each database keeps its own
+ * state for a limit.
+ */
 import { isRowOfChosenLimits } from '../../durable/permits/chosen-limits.ts';
 import { StoredLedger } from '../../durable/permits/stored-ledger.ts';
 import type { LimitSession } from '../../durable/store/limit-session.ts';
@@ -8,7 +11,10 @@ import { pauseIn } from '../copy/pauses.ts';
 import type { Database } from './database.ts';
 import { MoveError } from './move-error.ts';
 
-/** The nodes of the target write the same row. */
+/**
+ * The maximum number of retries of the compare-and-swap, which conflicts when nodes of the target
+ * write the same row.
+ */
 const MAX_SWAPS = 100;
 
 /** The store does not say which kind uses a limit, so this lists all limits of the cluster. */
@@ -21,7 +27,10 @@ export async function limitsIn(source: Database, cluster: string, clock: Clock) 
     .map((row) => ({ name: String(row.name), pause: pauseIn(row, clock.wallNow()) }));
 }
 
-/** Resolves to the names of the paused limits. A longer pause in the target stays. */
+/**
+ * Pauses the limits in the target, unless they already have a longer pause there. Resolves to the
+ * names of the paused limits.
+ */
 export async function carryPauses(
   limits: Awaited<ReturnType<typeof limitsIn>>,
   host: { readonly store: LimitSession; readonly clock: Clock; readonly random: Random },

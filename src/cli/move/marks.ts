@@ -1,4 +1,7 @@
-/** Reads and replaces the mark of a kind (see `store/move-marks.ts`), within a transaction. */
+/**
+ * Reads and replaces the mark of a kind: the row in which each database records the state of the
+ * kind's move (see `store/move-marks.ts`). Call these functions within a transaction.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { MARK_PREFIX, type MoveMark } from '../../durable/store/move-marks.ts';
 import type { Database } from './database.ts';
@@ -7,11 +10,14 @@ import type { Subject } from './parts.ts';
 
 /** A mark with the progress of its move, which only the command reads. */
 export interface Mark extends MoveMark {
-  /** Identifies the run that may write to the target. */
+  /** Identifies the run of the command that may write to the target. */
   readonly run?: string;
   /** Added to the ids of feed entries and deferred events, if the target uses these ids itself. */
   readonly offset?: number;
-  /** The messages that the target has committed, and that the source may still have. */
+  /**
+   * The source ids of the messages that the target has committed, and that may not yet be deleted
+   * from the source.
+   */
   readonly taken?: readonly number[];
 }
 

@@ -1,6 +1,7 @@
 /**
- * Moves the waiting messages, to which senders keep adding in both databases. They get ids from a
- * range that is reserved in the target, below those of all messages that arrive there later.
+ * Moves the messages that wait in the kind's inbox, while senders keep adding messages in both
+ * databases. The moved messages get ids from a range that is reserved in the target, so that they
+ * come before all messages that arrive there later.
  */
 import type { Sessions } from '../../durable/inbox/forwarding.ts';
 import { isFeedKind } from '../../durable/record/transition-entry.ts';
@@ -12,14 +13,21 @@ import { MoveError } from './move-error.ts';
 import { hasRows, INBOX, inboxOf, pageOf, type Subject } from './parts.ts';
 import { type End, markIn } from './plan.ts';
 
-/** More messages than an inbox can hold, and few enough for two million moves within 53 bits. */
+/**
+ * The size of the reserved range. It exceeds what an inbox can hold, yet ids stay within 53 bits
+ * for two million moves.
+ */
 const RESERVED_IDS = 2 ** 32;
-/** A round takes what has arrived during the round before. The nodes relay what is left. */
+/**
+ * Each round moves the messages that arrived during the previous round. The nodes relay any that
+ * are left after the last round.
+ */
 const MAX_ROUNDS = 10;
 
 /**
- * Reserves the ids. Messages that already wait in the target have lower ones, although their
- * senders' earlier messages are in the source. So they are first relayed there, as a node would.
+ * Reserves the range of ids in the target. Messages that already wait in the target have lower ids,
+ * so they would overtake earlier messages of their senders that are still in the source. They are
+ * therefore first relayed to the source, as a node would relay them.
  */
 export async function reserveOrder(
   arrival: Arrival,
@@ -49,7 +57,10 @@ export async function reserveOrder(
   await arrival.write(async () => {}, { lastId });
 }
 
-/** Resolves to the number of moved messages. They keep their time, which deadlines depend on. */
+/**
+ * Resolves to the number of moved messages. They keep their timestamps, because deadlines depend on
+ * them.
+ */
 export async function moveMessages(
   source: Database,
   arrival: Arrival,
@@ -90,12 +101,13 @@ async function take(from: Database, to: Arrival, subject: Subject, rows: readonl
 
 async function removeTaken(source: Database, { mark }: Arrival, { cluster, kind }: Subject) {
   if (!mark.taken?.length) return;
-  // A move of another kind into the source may have brought rows with the ids that are now free.
+  // Match the kind as well as the id, because the move of another kind into the source may have
+  // reused ids that were already deleted.
   const rows = `${INBOX} where id in (${mark.taken.map(Number).join(', ')})
     and (cluster = $1 and kind = $2) is true`;
   await source.write(async () => {
     await source.query(`delete from ${rows}`, cluster, kind);
-    // The next page would take these messages a second time.
+    // If the rows were not deleted, the next page would move these messages a second time.
     if ((await source.query(`select id from ${rows} limit 1`, cluster, kind)).length === 0) return;
     const hint = 'Look for triggers and policies on that table, and run the command again.';
     throw new MoveError(`the source does not delete rows of ${INBOX}`, hint);

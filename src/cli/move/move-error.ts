@@ -11,7 +11,10 @@ export class MoveError extends ClusterError {
   }
 }
 
-/** Another process has changed a mark that this run relies on. */
+/**
+ * The error for a run of `move` that finds that another process has changed the stored state of the
+ * move.
+ */
 export function overtaken(): MoveError {
   const hint = 'Wait until the other command ends. If it does not succeed, run this one again.';
   return new MoveError('another run of the command has taken over this move', hint);

@@ -11,7 +11,10 @@ export interface Subject {
 
 export const INBOX = 'chartmesh_inbox';
 
-/** The waiting messages of a kind, or one of its queues. The condition selects the index. */
+/**
+ * The waiting messages of a kind, or of one of its queues. The `where` condition lets the database
+ * use the inbox's partial index.
+ */
 export const inboxOf = ({ cluster, kind }: Subject): Part => ({
   table: INBOX,
   fixed: { cluster, kind },
@@ -20,8 +23,9 @@ export const inboxOf = ({ cluster, kind }: Subject): Part => ({
 });
 
 /**
- * All rows that only a node of the kind adds or changes. That leaves out the waiting messages, the
- * shards, and a batch that this database relays to the kind. `chartmesh_erase` is emptied in place.
+ * Lists all rows that only a node serving the kind adds or changes. That excludes the waiting
+ * messages, the shards, and a batch that this database relays to the kind. `chartmesh_erase` is not
+ * moved either, but emptied in the source.
  */
 export async function partsIn(database: Database, subject: Subject): Promise<readonly Part[]> {
   const { cluster, kind } = subject;
@@ -63,7 +67,10 @@ async function queuesIn(database: Database, { cluster, kind }: Subject, part: Pa
   }
 }
 
-/** Reads the rows that follow `after`, a prefix of the part's order, as PostgreSQL keeps them. */
+/**
+ * Reads the page of rows that follows the cursor `after`, which holds values for the leading
+ * columns of `part.order`. The rows are returned in PostgreSQL's form.
+ */
 export function pageOf(database: Database, part: Part, after: readonly Value[] = []) {
   const { table, order } = part;
   const fixed = Object.values(part.fixed);
@@ -99,7 +106,7 @@ export async function* pagesOf(database: Database, part: Part) {
   }
 }
 
-/** Call it in a transaction. */
+/** Whether the part contains any row. Call it in a transaction. */
 export async function hasRows(database: Database, part: Part): Promise<boolean> {
   const text = `select 1 as one from ${part.table} where ${conditionOf(part)}
     order by ${orderOf(part)} limit 1`;

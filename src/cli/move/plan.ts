@@ -20,7 +20,10 @@ export interface Route {
 }
 
 export interface Plan {
-  /** The marks in the source and in the target. */
+  /**
+   * `left` is the mark (the stored state of the move) in the source, and `arrived` is the mark in
+   * the target.
+   */
   readonly left: Mark | null;
   readonly arrived: Mark | null;
   /** The target has the rows that earlier runs of this move have copied. */
@@ -31,7 +34,7 @@ export interface Plan {
 export const markIn = ({ database }: End, subject: Subject) =>
   database.read(() => readMark(database, subject));
 
-/** Changes nothing. @throws MoveError */
+/** Determines how far the move has got, without changing either database. @throws MoveError */
 export async function planOf(route: Route): Promise<Plan> {
   const { source, target, subject } = route;
   const kind = preview(subject.kind);
@@ -78,7 +81,10 @@ function lostRows({ label }: End): MoveError {
   return new MoveError(`${label} no longer has the rows that were copied to it`, hint);
 }
 
-/** The mark of a move from this source, which has not deleted anything. */
+/**
+ * Whether a mark in the target belongs to a move from `source` that has not yet deleted anything
+ * there, so that its copy can be discarded.
+ */
 export const isAbandoned = ({ state, other, lastId }: Mark, source: End) =>
   state === 'arriving' && other.id === source.session.id && lastId === undefined;
 
@@ -96,8 +102,9 @@ async function checkKnown({ source, subject }: Route): Promise<void> {
 }
 
 /**
- * Returns a check, for a transaction of the target, that it has no data of the kind. A node that
- * has served the kind there without any entity leaves only settings, which the move replaces.
+ * Returns a function that checks that the target contains no data of the kind. Call that function
+ * in a transaction of the target. Settings do not count as data: a node leaves them even if it has
+ * served no entity there, and the move replaces them.
  */
 export async function vacancyCheck({ target: { database, label }, subject }: Route) {
   const tables = ['chartmesh_entity', 'chartmesh_dead', INBOX];

@@ -21,13 +21,22 @@ import type { Database, Part, Value } from './database.ts';
 import { isStoredSql, lookUpSql } from './look-up.ts';
 import { MoveError } from './move-error.ts';
 
-/** As in the store's own statements, `order by` selects the index, whatever the statistics say. */
+/**
+ * Planner settings that make `order by` determine which index is used, regardless of the table's
+ * statistics. The store's own statements do the same.
+ */
 const BY_INDEX = `${SETTINGS}, set_config('enable_sort', 'off', true),
   set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)`;
 
-/** The statements of nodes queue behind a lock that is waited for, and time out after a second. */
+/**
+ * The wait for a table lock is short, because the statements of running nodes queue behind it, and
+ * they time out after a second.
+ */
 const LOCK_MS = 300;
-/** The server ends the session of a command that is suspended or cut off while it has the lock. */
+/**
+ * After this idle time, the server ends the session of a command that was suspended or disconnected
+ * while holding the lock.
+ */
 const LOCKED_IDLE_MS = 5_000;
 const LOCK_ATTEMPTS = 40;
 const LOCK_TIMEOUT = '55P03';
@@ -155,7 +164,10 @@ export class PostgresDatabase implements Database {
     return Number(row?.count) === rows.length;
   }
 
-  /** A page is sent twice, to insert it and to verify it, and encoding it is the main cost. */
+  /**
+   * Caches the encoded rows, because encoding is the main cost, and each page is sent twice: to
+   * insert it and to verify it.
+   */
   #listsOf(table: string, rows: readonly SourceRow[]): readonly Buffer[] {
     const lists = this.#lists.get(rows) ?? listsOf(this.#columnsIn(table, rows), rows);
     this.#lists.set(rows, lists);

@@ -1,4 +1,7 @@
-/** A SQLite file as the source of a move. Nodes of other kinds write between its transactions. */
+/**
+ * A SQLite file as the source of a move. Nodes that serve other kinds can keep writing to the file
+ * between the move's transactions.
+ */
 import { Connection } from '../../durable/store/sqlite/connection.ts';
 import { loadDriver } from '../../durable/store/sqlite/driver.ts';
 import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';

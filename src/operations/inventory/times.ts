@@ -1,4 +1,4 @@
-/** Times of other nodes, by the clock of this process. */
+/** Converts the timestamps in other nodes' answers to the clock of this process. */
 import type { FailingStep } from '../../inventory/failing-steps.ts';
 import type { InstanceRow } from '../../inventory/instances.ts';
 import type { MachineCounts } from '../../inventory/inventory.ts';
@@ -7,19 +7,27 @@ import type { InstanceView, Invocation, PastTransition } from '../../inventory/v
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock } from '../../ports.ts';
 
-/** The way of a message varies; a larger difference means that a clock was set. */
+/**
+ * Changes of a clock offset below this are treated as variation in network latency. A larger change
+ * means that a clock was set.
+ */
 const STEADY_MS = 500;
 
 export class NodeTimes {
   readonly #clock: Clock;
-  /** The difference to add. Steady, or the age of a state would tremble. */
+  /**
+   * The offset to add to each node's timestamps. It is kept stable, because the displayed age of a
+   * state would otherwise jitter.
+   */
   readonly #offsets = new Map<NodeId, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** `now`: the time in an answer of the node. */
+  /**
+   * Returns the offset of a node's clock. `now` is the node's current time, as given in its answer.
+   */
   offsetOf(node: NodeId, now: number): number {
     const offset = Math.round(this.#clock.wallNow() - now);
     const known = this.#offsets.get(node);

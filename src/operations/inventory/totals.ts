@@ -1,4 +1,4 @@
-/** The counts of all nodes together. */
+/** Adds up the counts of machine instances that the individual nodes report. */
 import { mergedFailing } from '../../inventory/failing-steps.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import type { MachineCounts, ServedKind, StateCounts } from '../../inventory/inventory.ts';
@@ -17,33 +17,41 @@ export interface NodeCounts {
   /** Null when the node has not answered. */
   readonly machines: readonly MachineCounts[] | null;
   readonly problem?: string;
-  /** The cluster goes on without the node. */
+  /** Whether the cluster considers the node lost, and continues without it. */
   readonly isLost?: boolean;
 }
 
-/** Nodes out of reach: the totals lack their instances. */
+/**
+ * The nodes that have not answered but are not lost. Their instances are missing from the totals.
+ */
 export function silentIn(nodes: readonly NodeCounts[]): readonly NodeId[] {
   return nodes.flatMap(({ node, machines, isLost }) => (machines || isLost ? [] : [node]));
 }
 
 export interface MachineTotal extends MachineCounts {
   /**
-   * The number of instances, sleeping entities included, as in `states`. Null without an answer of
-   * the store: `states` then has only awake entities.
+   * The number of instances, including sleeping entities, as counted in `states`. Null if the store
+   * has not answered, in which case `states` counts only awake entities.
    */
   readonly total: number | null;
   readonly states: Readonly<
     Record<string, StateCounts & Pick<StoredState, 'isStuckCut' | 'isCapped'>>
   >;
-  /** Set if the store has not answered for a while: its counts are those of this time. */
+  /**
+   * Set if the store has not answered for a while: the time at which the reported counts were
+   * taken.
+   */
   readonly countedAt?: number | undefined;
   /** Set while `total` is null only because the first count waits behind those of other kinds. */
   readonly isCounting?: true;
-  /** Entities that stand still: halted or unreadable. */
+  /** The number of entities that are halted or unreadable. */
   readonly halted: number;
-  /** Only of entities, and only with an answer of their store through a node of this release. */
+  /**
+   * The problems that were found in the store. Set only for entities, and only if the store has
+   * answered through a node whose release reports them.
+   */
   readonly trouble?: StoredTrouble | undefined;
-  /** The names of the indexed fields, in the same case. */
+  /** The names of the indexed fields. Set under the same conditions as `trouble`. */
   readonly fields?: readonly string[] | undefined;
   readonly sorts?: StoredTotals['sorts'];
   readonly queue?: StoredTotals['queue'];
@@ -53,7 +61,7 @@ export interface MachineTotal extends MachineCounts {
   readonly schedules?: Readonly<Record<string, readonly NodeId[]>>;
   /** How each node serves the kind. A node of 0.4.0 reports only its version. */
   readonly serving?: readonly (Partial<ServedKind> & { readonly node: NodeId })[];
-  /** Those with the highest `version` come first. */
+  /** The nodes that report this machine, those with its highest `version` first. */
   readonly nodes: readonly NodeId[];
 }
 
@@ -62,7 +70,11 @@ export function storeOf({ serving }: MachineTotal): string {
   return serving?.find(({ storeId }) => storeId !== undefined)?.storeId ?? '';
 }
 
-/** `more`: from a store itself. A node may lack its link to the nodes of a kind that is served. */
+/**
+ * Lists the kinds that no node serves. `more` adds kinds that were read directly from a store.
+ * Kinds in `machines` are removed, because a node may report a kind as unserved merely for lack of
+ * a link to its nodes.
+ */
 export function unservedOf(
   machines: readonly MachineTotal[],
   more: readonly Unserved[] = [],
@@ -72,7 +84,10 @@ export function unservedOf(
   );
 }
 
-/** Whether more may be stuck: a store looks at a limited number, in released nodes at a page. */
+/**
+ * Whether the number of stuck entities in a state is only a lower bound. A store examines a limited
+ * number of entities, which on nodes of earlier releases is one page.
+ */
 export function isAtLeast({ machine, states }: MachineTotal, state: string): boolean {
   const { count = 0, stuck = 0, isStuckCut = stuck >= MAX_ROWS } = states[state] ?? {};
   return isStored(machine) && isStuckCut && stuck < count;
@@ -85,7 +100,10 @@ export function hasCap({ states }: MachineTotal): boolean {
 
 const NOT_STORED = { halted: 0, shards: {} };
 
-/** Sorted by their names. During a deploy, a kind has the chart of its highest `version`. */
+/**
+ * Adds up the counts of each machine, and sorts the totals by name. During a deploy, a kind gets
+ * the chart of its highest `version`.
+ */
 export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] {
   const totals = new Map<string, MachineTotal>();
   for (const { node, counts } of newestFirst(nodes)) {
@@ -129,7 +147,10 @@ function newestFirst(nodes: readonly NodeCounts[]) {
     .sort((a, b) => (b.counts.version ?? 0) - (a.counts.version ?? 0));
 }
 
-/** `stored`: null when the store has not answered. */
+/**
+ * Replaces the counts of awake entities by those of the store. `stored` is null if the store has
+ * not answered.
+ */
 export function withStored(machine: MachineTotal, stored: StoredTotals | null): MachineTotal {
   if (stored === null) return { ...machine, total: null };
   const states = Object.entries(stored.states).map(([id, state]) => {
@@ -150,7 +171,10 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
   };
 }
 
-/** Nodes up to 0.3.0 also count the instances that stay longer than usual, which is a guess. */
+/**
+ * The number of stuck instances, or 0 unless the state declares `stuckAfterMs`. Nodes up to 0.3.0
+ * also report instances that merely stay longer than usual, which is only a guess.
+ */
 function declaredStuck({ stuck, declaredMs }: Pick<StateCounts, 'stuck' | 'declaredMs'>): number {
   return declaredMs === undefined ? 0 : stuck;
 }
@@ -167,7 +191,8 @@ function sumOf(total: MachineCounts, counts: MachineCounts): MachineCounts {
     running: total.running + counts.running,
     ended: total.ended + counts.ended,
     states: joined(total.states, counts.states, statesTogether),
-    // In another version of the machine other edges have these indexes.
+    // Edge counts are added only for the same chart, because another version of the machine numbers
+    // its edges differently.
     edges:
       total.chart === counts.chart
         ? joined(total.edges, counts.edges, (a, b) => a + b)

@@ -120,7 +120,7 @@ export class TestClock implements Clock {
    * were any.
    */
   settle(): boolean {
-    // Within an event, the turn continues.
+    // While an event is running, its end-of-tick callbacks have to wait until it ends.
     const isEnd = !this.#isFiring && this.#endOfTurnQueue.length > 0;
     if (isEnd) this.#endTurn();
     return isEnd;

@@ -2,7 +2,10 @@ import type { Clock, Timer } from '../../ports.ts';
 import type { Due } from './event-heap.ts';
 import { assertValid, SHIFT } from './simulation-schema.ts';
 
-/** After a pause, a process runs its timers before reading its sockets. */
+/**
+ * Timers are distinguished from I/O because a thawed process runs its timers before it reads its
+ * sockets.
+ */
 export type EventKind = 'timer' | 'io';
 
 export interface ClockEvent extends Due {
@@ -31,10 +34,16 @@ export class NodeClock implements Clock {
   readonly #clock: SharedClock;
   #wallOffsetMs: number;
   #state: 'running' | 'frozen' | 'stopped' = 'running';
-  /** Numbers instead of sets, because sets would cost more time than the rest of the clock. */
+  /**
+   * The pending timers and deliveries are only counted, because keeping them in sets would cost
+   * more time than the rest of the clock.
+   */
   #timers = 0;
   #deliveries = 0;
-  /** Deliveries readable now: the rest of the data after one read. */
+  /**
+   * The number of deliveries that are due now but have not run, such as the data left after a read.
+   * `afterPoll` waits for them.
+   */
   #unread = 0;
   #held: ClockEvent[] = [];
   #heldTurns: (() => void)[] = [];
@@ -173,7 +182,7 @@ export class NodeClock implements Clock {
   }
 }
 
-/** Real timers accept an invalid delay as the shortest delay. */
+/** Replaces a negative or invalid delay by 1 ms, as Node.js does. */
 export function timerDelayMs(delayMs: number): number {
   return delayMs >= 0 ? delayMs : 1;
 }

@@ -17,7 +17,10 @@ function count(highest: number, alternative = '') {
   return number(rule, (value) => Number.isInteger(value) && value >= 1 && value <= highest);
 }
 
-/** An object without unknown options. A misspelt option must not silently mean the default. */
+/**
+ * A schema for an object that rejects unknown options, so that a misspelt option does not silently
+ * fall back to its default.
+ */
 export function options<E extends v.ObjectEntries>(entries: E, rule = 'must be an object') {
   const names = Object.keys(entries);
   return v.strictObject(entries, ({ expected, input }) => {

@@ -1,7 +1,8 @@
 /**
- * Decides that a `result()` will never end. Any entity may still cause the result, so the wait goes
- * on while one with work ahead has had few deadlines. A poller thus does not end the wait for a
- * long delay beside it.
+ * Detects that a `result()` will never resolve because entities keep setting new deadlines. Any
+ * entity may still cause the result, so the wait continues while some entity with pending work has
+ * had only a few deadlines. An entity that polls forever thus does not abort the wait for another
+ * entity's long delay.
  */
 import { TEST_ENTITIES } from '../../limits/explore.ts';
 import type { TestNode } from './test-node.ts';
@@ -12,7 +13,7 @@ const CHECK_EVERY = 100;
 
 export class EndlessWait {
   readonly #node: TestNode;
-  /** The deadlines of each entity before the wait. */
+  /** How many deadlines each entity had already had when the wait began. */
   readonly #before: ReadonlyMap<string, number>;
   #rounds = 0;
 

@@ -1,4 +1,7 @@
-/** Follows the ledgers of a simulated node, and so knows when a waiting step can get a permit. */
+/**
+ * Watches the stored state (ledger) of each limit on a simulated node, to compute when a waiting
+ * step can get a permit.
+ */
 import { rateRoom } from '../../durable/permits/rate-log.ts';
 import { decodeLedger } from '../../durable/permits/stored-ledger.ts';
 import type { StoreSession } from '../../durable/store/entity-store.ts';

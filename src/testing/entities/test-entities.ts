@@ -104,7 +104,8 @@ function driven<T extends object>(target: T, driver: TimeDriver): T {
       if (typeof member !== 'function' || name === 'constructor') return member;
       return (...args: unknown[]) => {
         const value: unknown = Reflect.apply(member, target, args);
-        // `send` returns no promise. An error of the loop also fails the test's next call.
+        // `send` returns no promise, so drive the time for it separately. An error can be ignored
+        // here, because it also fails the test's next call.
         if (name === 'send') driver.call(Promise.resolve()).catch(() => {});
         if (!(value instanceof Promise)) return wrap(value);
         if (name !== 'result') return driver.call(value).then(wrap);

@@ -28,7 +28,7 @@ const { awakeMs, wakeMs } = TEST_ENTITIES;
 
 interface Attempt {
   readonly name: string;
-  /** The real time until which virtual time waits for the fake. */
+  /** Until this moment in real time, virtual time stands still so that the fake can settle. */
   readonly patientUntil: number;
 }
 
@@ -84,7 +84,10 @@ export class TestNode {
     return !Number.isFinite(this.#idleMs);
   }
 
-  /** The name of a fake that ignores its abort, if entities can only wait for a permit. */
+  /**
+   * The name of a fake that has ignored its abort and still holds a permit, if waiting for a permit
+   * is all that the entities have left to do.
+   */
   get blockingFake(): string | undefined {
     const [abandoned] = this.#abandoned;
     const onlyWaits = this.#attempts.size === 0 && this.#queued.size > 0;
@@ -175,8 +178,9 @@ export class TestNode {
   }
 
   /**
-   * A jump makes the node lose its lease. That aborts attempts, so no time is idle while one runs.
-   * Queued steps get their places back from the store.
+   * How much time can be skipped. A jump makes the node lose its lease, which aborts attempts, so
+   * this is 0 while an attempt runs. Queued steps are not harmed, because their positions in the
+   * queue are stored.
    */
   get #idleMs(): number {
     for (const call of this.#lateCalls) if (!call.isLate) this.#lateCalls.delete(call);

@@ -1,6 +1,7 @@
 /**
- * Moves the virtual time of a `TestNode` while the test waits for something. One loop serves all
- * waits, since calls may overlap and a simulation can move its time only once at a time.
+ * Advances the virtual time of a `TestNode` while the test waits for something. One loop serves all
+ * waits, because the test's calls may overlap, while a simulation allows only one call at a time to
+ * advance its clock.
  */
 import { TEST_ENTITIES } from '../../limits/explore.ts';
 import { systemClock } from '../../system/clock.ts';
@@ -30,7 +31,10 @@ export class TimeDriver {
     this.#node = node;
   }
 
-  /** Settles like the promise, once the entities have done what the call has caused. */
+  /**
+   * Settles like the promise, but only after the entities have finished the work that the call has
+   * caused.
+   */
   async call<T>(promise: Promise<T>): Promise<T> {
     await this.#wait({
       type: 'call',

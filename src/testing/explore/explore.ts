@@ -81,7 +81,10 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   return { runs: searched.runs, ...searched.findings.lists, refused: [...refused], fallback };
 }
 
-/** An invariant such as `!state(orders, key)?.matches('lost')` holds for any expired entity. */
+/**
+ * Warns if an invariant has read an expired entity. An invariant such as
+ * `!state(orders, key)?.matches('lost')` is then true without having tested anything.
+ */
 function warnOfExpired({ expiredReads }: Findings): void {
   for (const [kind, invariant] of expiredReads) {
     const message =

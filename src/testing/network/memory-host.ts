@@ -11,7 +11,10 @@ export class MemoryMachine implements PathEnd {
   address: string;
   readonly processes = new Set<MemoryHost>();
   readonly listeners = new Map<number, MemoryListener>();
-  /** False until the first process. Until then, nothing can reach the address. */
+  /**
+   * False until the first process is created on this machine. Until then, the address is
+   * unreachable.
+   */
   isKnown = false;
   isPowered = true;
   pace: ReadPace | null = null;
@@ -39,7 +42,7 @@ interface MemoryListener {
   readonly handlers: ListenHandlers;
 }
 
-/** The network around a host, by IP addresses. */
+/** Looks up the paths and machines of the simulated network by IP address. */
 interface HostNetwork {
   path(from: string, to: string): Path;
   machine(address: string): MemoryMachine;

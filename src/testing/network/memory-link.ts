@@ -3,7 +3,7 @@ import type { NodeClock } from '../clock/node-clock.ts';
 import type { Path } from './memory-path.ts';
 import { Pipe, type PipeEnd } from './memory-pipe.ts';
 
-/** With more queued bytes, `write` returns false. */
+/** When more than this many bytes are queued, `write` returns false. */
 const HIGH_WATER_BYTES = 65_536;
 
 interface MemoryLinkInput extends Pick<MemoryLink, 'remote' | 'local' | 'clock' | 'pace'> {
@@ -43,7 +43,10 @@ export class MemoryLink implements Link, PipeEnd {
     return null;
   }
 
-  /** Joins both ends of a new connection. `there` leads to the other end. */
+  /**
+   * Joins both ends of a new connection. `there` is the path to the other end, and `back` is the
+   * return path.
+   */
   connect(other: MemoryLink, there: Path, back: Path): void {
     const outward = new Pipe(there, back, this, other);
     const inward = new Pipe(back, there, other, this);
@@ -79,7 +82,8 @@ export class MemoryLink implements Link, PipeEnd {
     if (this.#ended || this.#state !== 'alive') return;
     this.#ended = true;
     this.#pipes?.out.end();
-    // Only a reading link sees the remote FIN. A link without handlers discards the data.
+    // The link has to read in order to see the remote FIN. If it has no handlers, it discards the
+    // data before the FIN.
     this.#pipes?.in.planRead();
   }
 
@@ -99,7 +103,7 @@ export class MemoryLink implements Link, PipeEnd {
     this.#pipes?.in.stopReading();
   }
 
-  /** The directions of this link that lead over the path. */
+  /** The pipes of this link (one for each direction) that use `path`. */
   pipesOver(path: Path): readonly Pipe[] {
     return Object.values(this.#pipes ?? {}).filter((pipe) => pipe.path === path);
   }
@@ -162,7 +166,7 @@ export class MemoryLink implements Link, PipeEnd {
   }
 }
 
-/** An error as Node.js reports it for a call of the system. */
+/** Creates an error in the form that Node.js uses for a failed system call. */
 export function systemError(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }

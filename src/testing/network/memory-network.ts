@@ -9,7 +9,7 @@ import { type MemoryLink, systemError } from './memory-link.ts';
 import { Path, type PathConditions } from './memory-path.ts';
 import { ReadPace } from './segment.ts';
 
-/** The conditions apply to every path without its own conditions. */
+/** The conditions given here are the defaults for all paths between machines. */
 export interface MemoryNetworkOptions extends PathConditions {
   /** The virtual clock on which packets travel. */
   readonly clock: TestClock;
@@ -190,7 +190,10 @@ class SimulatedNetwork {
     return this.#machines.get(address)?.links.length ?? 0;
   }
 
-  /** A resolver for the names in `hosts`. Later changes of the record take effect, as in DNS. */
+  /**
+   * Creates a resolver for the names in `hosts`. Later changes to that object take effect, like
+   * changes in DNS.
+   */
   resolver(
     hosts: Readonly<Record<string, readonly string[]>>,
     clock: NodeClock = this.#clock.node(),
@@ -230,7 +233,10 @@ class SimulatedNetwork {
     machine.processes.clear();
   }
 
-  /** Connections over these paths hang for ever. Later connections get new paths. */
+  /**
+   * Cuts and discards all paths to and from an address. Existing connections over them hang
+   * forever, and later connections get new paths.
+   */
   #abandonPaths(address: string): void {
     for (const [key, path] of this.#paths) {
       if (path.from.address !== address && path.to.address !== address) continue;

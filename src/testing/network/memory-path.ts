@@ -1,4 +1,7 @@
-/** One direction between two machines, with the fate of each packet. */
+/**
+ * A `Path` is one direction between two simulated machines. It decides whether each packet is
+ * delayed, lost, duplicated or reordered.
+ */
 import type { Random } from '../../ports.ts';
 import type { TestClock } from '../clock/clock.ts';
 
@@ -17,7 +20,7 @@ export interface PathConditions {
 
 const LATENCY_MS = { min: 0.1, max: 2 };
 
-/** A delayed packet takes at most this time longer, plus twice the highest latency. */
+/** A reordered packet is delayed by at most this time plus twice the highest latency. */
 const REORDER_MS = 10;
 
 /** Headers of Ethernet, IP and TCP. */
@@ -44,7 +47,10 @@ export class Path {
   #isFaultless = true;
   #isCut = false;
   #isStalled = false;
-  /** Number of events with the loss of all packets under way. */
+  /**
+   * Increases each time all packets in flight are dropped. A packet that was sent in an earlier
+   * epoch is lost.
+   */
   #epoch = 0;
   #freeAtMs = 0;
   #waiting: Packet[] = [];
@@ -56,12 +62,18 @@ export class Path {
     this.random = random;
   }
 
-  /** False during a cut, and without power at one end. An open path may still lose packets. */
+  /**
+   * False during a cut, or if the machine at either end has no power. An open path may still lose
+   * packets.
+   */
   get isOpen(): boolean {
     return !this.#isCut && this.from.isPowered && this.to.isPowered;
   }
 
-  /** True without faults. Then all data arrives in order, and single packets need no simulation. */
+  /**
+   * True if the path has no faults. All data then arrives in order, so individual packets need not
+   * be simulated.
+   */
   get isSmooth(): boolean {
     return this.#isFaultless && this.isOpen && !this.#isStalled;
   }
@@ -79,7 +91,7 @@ export class Path {
     return min + this.random.float() * (max - min);
   }
 
-  /** Runs in a kernel, which continues while a process is frozen. */
+  /** Schedules work of the simulated kernel, which runs even while a process is frozen. */
   later(run: () => void, delayMs: number): void {
     this.#clock.schedule(run, delayMs, 'io', null);
   }
@@ -115,7 +127,7 @@ export class Path {
     if (!isStalled) for (const packet of this.#waiting.splice(0)) this.#send(packet);
   }
 
-  /** Loses all packets under way. */
+  /** Drops all packets in flight. */
   drop(): void {
     this.#epoch += 1;
     for (const { lose } of this.#waiting.splice(0)) lose();

@@ -3,10 +3,13 @@ import type { Path } from './memory-path.ts';
 import { Retransmission } from './retransmission.ts';
 import { type ReadPace, readFrom, type Segment } from './segment.ts';
 
-/** Buffer of both kernels for one direction. With a full buffer the writer has to wait. */
+/**
+ * The combined size of the send and receive buffers for one direction. When they are full, the
+ * writer has to wait.
+ */
 const WINDOW_BYTES = 65_536;
 
-/** Data of one packet. A smooth path needs no packets. */
+/** The payload of one packet. Data is split into packets only on a path with faults. */
 const PACKET_BYTES = 1_448;
 
 const NO_BYTES = new Uint8Array(0);
@@ -14,16 +17,19 @@ const NO_BYTES = new Uint8Array(0);
 /** The sender or the receiver of a pipe. */
 export interface PipeEnd {
   readonly clock: NodeClock;
-  /** False without handlers: the data stays in the kernel, and the writer has to wait. */
+  /**
+   * False while the link has no handlers. The data then stays in the kernel, and the writer has to
+   * wait.
+   */
   readonly reading: boolean;
   /** The current read speed of the machine; null without a limit. */
   pace(): ReadPace | null;
   receiveData(bytes: Uint8Array): void;
   receiveFin(): void;
   receiveReset(): void;
-  /** The queue is empty. With `ended`, the FIN has been sent. */
+  /** Called when the send queue has become empty. `ended` is true if the FIN has been sent too. */
   flushed(ended: boolean): void;
-  /** The kernel gives up after a long time without an acknowledgement. */
+  /** Called when the kernel gives up, after a long time without an acknowledgement. */
   timedOut(): void;
 }
 
@@ -46,7 +52,7 @@ export class Pipe {
   #queue: Uint8Array[] = [];
   #segments: Segment[] = [];
   #unackedBytes = 0;
-  /** Bytes read while acknowledgements could not return. */
+  /** Bytes that were read, but not acknowledged because the return path was cut or stalled. */
   #unsentAckBytes = 0;
   #lastArrivalMs = 0;
   #ending = false;
@@ -81,14 +87,17 @@ export class Pipe {
     this.#pump();
   }
 
-  /** Sends a RST once. Data under way still arrives first. Queued and lost data is gone. */
+  /**
+   * Sends a RST, at most once. Data in flight still arrives before it, while queued and lost data
+   * is discarded.
+   */
   reset(): void {
     if (this.#isReset) return;
     this.discard();
     this.#send('reset', NO_BYTES);
   }
 
-  /** The writer has gone: drops queued data, and repeats nothing. */
+  /** Called when the writer has closed or died. Drops the queued data, and stops retransmitting. */
   discard(): void {
     this.#over = true;
     this.#isReset = true;
@@ -98,20 +107,21 @@ export class Pipe {
     if (gap >= 0) this.#segments.length = gap;
   }
 
-  /** The reader has gone. */
+  /** Called when the reader has closed or died. */
   stopReading(): void {
     this.#hasNoReader = true;
     const unread = this.#segments;
     this.#segments = [];
-    // A reset answers data under way without a reader.
+    // Unread data must cause a reset, so send an empty packet that the reader's kernel answers with
+    // one.
     if (!this.#isReset && unread.length > 0) this.#send('data', NO_BYTES);
   }
 
-  /** The path was cut or has stalled, so data under way did not arrive in time. */
+  /** Called when the path is cut or stalled. Segments in flight are then lost or held back. */
   interrupt(): void {
     const nowMs = this.#to.clock.now();
     for (const segment of [...this.#segments]) {
-      // Other segments are packets, tracked by the path itself.
+      // Skip segments that have arrived, and those sent as packets, which the path tracks itself.
       if (segment.atMs <= nowMs || segment.atMs === Number.POSITIVE_INFINITY) continue;
       segment.atMs = Number.POSITIVE_INFINITY;
       const [arrive, lose] = [() => this.#packetArrived(segment), () => this.#packetLost(segment)];
@@ -187,7 +197,7 @@ export class Pipe {
     for (const segment of this.#segments.filter(({ isLost }) => isLost)) this.#transmit(segment);
   }
 
-  /** A kernel resets connections unknown to it. */
+  /** Answers a packet with a reset, as a kernel does for a connection that it does not know. */
   #resetUnknown(segment: Segment): void {
     const reset = () => this.#from.clock.deliver(() => this.#from.receiveReset());
     this.#back.carry(0, reset, () => this.#packetLost(segment));
@@ -212,7 +222,8 @@ export class Pipe {
     const isData = next.kind === 'data';
     const bytes = isData ? readFrom(this.#segments, next, nowMs, pace, this.path.random) : null;
     if (!bytes) this.#segments = [];
-    // Must come first, since the reader may write, end or destroy the link.
+    // Schedule the next read before calling the reader, which may write to the link, end it or
+    // destroy it.
     this.planRead();
     if (bytes) {
       this.#acknowledge(bytes.length);

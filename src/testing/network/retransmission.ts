@@ -1,13 +1,15 @@
 import type { Path } from './memory-path.ts';
 
-/** The smallest variance assumed by Linux, on top of the round trip. */
+/** The least time that Linux adds to the round-trip time before it retransmits. */
 const MIN_WAIT_MS = 200;
 const MAX_WAIT_MS = 120_000;
 
 /** The value of `tcp_retries2` in Linux, equal to about 15 minutes. */
 const MAX_ATTEMPTS = 15;
 
-/** So many later packets show the loss of an earlier packet. */
+/**
+ * After this many duplicate acknowledgements, the sender retransmits without waiting for its timer.
+ */
 const DUPLICATE_ACKS = 3;
 
 interface Sending {

@@ -1,4 +1,4 @@
-/** Pieces of a stream under way, and the reads of a process. */
+/** The segments of a TCP stream that are in flight, and how a process reads them. */
 import type { Random } from '../../ports.ts';
 
 export interface Segment {
@@ -19,7 +19,10 @@ export class ReadPace {
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** Number of bytes to read now, out of `available`. Full reads happen ten times a second. */
+  /**
+   * Returns how many of the `available` bytes to read now. One read takes at most the bytes of a
+   * tenth of a second.
+   */
   take(nowMs: number, available: number): number {
     const most = Math.max(1, Math.floor(this.#bytesPerSecond / 10));
     const taken = Math.min(available, most);
@@ -32,7 +35,10 @@ export class ReadPace {
 const SPLIT_CHANCE = 0.1;
 const JOIN_CHANCE = 0.7;
 
-/** Reads a random amount of the received data, like one read of a socket. `first` holds data. */
+/**
+ * Reads a random amount of the received data, like one read of a socket. `first` is `segments[0]`,
+ * and must be a data segment.
+ */
 export function readFrom(
   segments: Segment[],
   first: Segment,

@@ -25,7 +25,9 @@ export class MachineSet {
     throw this.#record.error('unknown_node', `there is no node ${name}, only ${known}`);
   }
 
-  /** The names of all nodes at the addresses of the named nodes. These nodes share machines. */
+  /**
+   * The names of all nodes that share an address, and thus a machine, with one of the named nodes.
+   */
   atSameAddresses(names: NodeNames): readonly string[] {
     const addresses = new Set(this.select(names).map(({ address }) => address));
     return this.all.filter(({ address }) => addresses.has(address)).map(({ name }) => name);
@@ -59,10 +61,10 @@ export class MachineSet {
     return complaints.length === 0 ? null : complaints.join('; ');
   }
 
-  /** The same check as a boolean, fast enough to run after every event. */
+  /** Whether `disagreement` would return null. This is fast enough to run after every event. */
   agree(among: NodeNames | undefined): boolean {
     const nodes = this.#expected(among);
-    // The node of the last disagreement probably still disagrees.
+    // First check the node that failed the last check, because it probably still fails.
     if (this.#lastDisagreeing && nodes.includes(this.#lastDisagreeing)) {
       if (disagreementOf(this.#lastDisagreeing, nodes) !== null) return false;
     }
@@ -78,7 +80,10 @@ export class MachineSet {
     });
   }
 
-  /** If no node is expected, agreement means nothing. */
+  /**
+   * Throws if there is no node to wait for, because the check for convergence would then pass
+   * trivially.
+   */
   assertAnyExpected(among: NodeNames | undefined): void {
     if (this.#expected(among).length > 0) return;
     const all = this.all.map(

@@ -17,7 +17,7 @@ import type { SimulatedNode } from './simulated-node.ts';
 import type { SimulatedConfig, StartOptions } from './simulation-options.ts';
 import type { SimulationRecord } from './simulation-record.ts';
 
-/** The services of the simulation for a machine. */
+/** What the simulation provides to each of its machines. */
 export interface MachineHost {
   readonly random: SeededRandom;
   readonly network: MemoryNetwork;
@@ -59,7 +59,7 @@ export class SimulatedMachine implements SimulatedNode {
   #address: string;
   #runCount = 0;
   #startError: unknown = null;
-  /** The node was asked to stop, and first has to thaw, or to hand over its entities. */
+  /** True if the node was asked to stop, but first has to thaw or to hand over its entities. */
   #isLeaving = false;
   /** The address at the last start. The id of a node stays when the address changes. */
   #startAddress: string;
@@ -67,7 +67,7 @@ export class SimulatedMachine implements SimulatedNode {
   #wallOffsetMs = 0;
   /** Number of starts and stops. A late failure of an earlier start must not set `startError`. */
   #attempt = 0;
-  /** A start waiting for the node's stop, or for a thaw. */
+  /** The options of a start that is postponed until the node has stopped or thawed. */
   #pendingStart: StartOptions | null = null;
   #config: SimulatedConfig;
 
@@ -120,7 +120,10 @@ export class SimulatedMachine implements SimulatedNode {
     return this.#run?.clock.frozen ?? false;
   }
 
-  /** Whether other nodes wait for this node: it runs or starts, or its start has failed. */
+  /**
+   * Whether `waitForConvergence` waits for this node: it is not frozen, and it is running, is
+   * starting or has failed to start.
+   */
   get isExpected(): boolean {
     if (this.isFrozen) return false;
     return this.#pendingStart !== null || this.#startError !== null || this.#isUp;
@@ -175,7 +178,7 @@ export class SimulatedMachine implements SimulatedNode {
     this.#attempt += 1;
     const run = this.#run;
     if (!run) return;
-    // Like a signal, which a frozen process handles after the thaw.
+    // A stop behaves like a signal: a frozen process handles it only after the thaw.
     if (!run.clock.frozen) this.#stopNode(run);
     else if (!this.#isLeaving) {
       this.#isLeaving = true;
@@ -208,7 +211,7 @@ export class SimulatedMachine implements SimulatedNode {
     this.#host.connectivityChanged();
   }
 
-  /** The offset applies to all later processes too. */
+  /** Shifts the machine's wall clock. Later processes on the machine keep the offset. */
   jumpWall(byMs: number): void {
     if (this.#run) this.#run.clock.jumpWall(byMs);
     else this.#wallOffsetMs += byMs;
@@ -248,7 +251,7 @@ export class SimulatedMachine implements SimulatedNode {
       this.#createCluster(run, source);
       return run;
     } catch (error) {
-      // Like a program with an error before the start of its node.
+      // The process exits, as a program does that throws before it starts its node.
       this.kill(true);
       throw error;
     }

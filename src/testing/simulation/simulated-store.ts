@@ -35,7 +35,7 @@ export interface RestartOptions {
 }
 
 const LATENCY_MS = { min: 0.5, max: 1 };
-/** Of late requests, after their node has given up. */
+/** A late request reaches the store at most this long after its node has given up on it. */
 const MAX_LATE_MS = 1_000;
 /** Enough for a thawed node to read the retention, and for its sweep to begin deleting. */
 const SWEEP_MS = 20_000;
@@ -44,7 +44,10 @@ export interface StoreEnvironment {
   readonly clock: TestClock;
   readonly random: SeededRandom;
   readonly record: Pick<SimulationRecord, 'check' | 'note'>;
-  /** Checks names of nodes. All nodes without an argument. */
+  /**
+   * Validates node names, and returns them as a list. For undefined, it returns the names of all
+   * nodes.
+   */
   namesOf(names: NodeNames | undefined): readonly string[];
 }
 
@@ -56,7 +59,7 @@ export class SimulatedStore implements EntityStore {
   readonly name = 'memory';
   /** Hooks through which entities interact with the simulation. */
   readonly simulation: SimulationHooks;
-  /** The next delays of entities with running code. */
+  /** For each entity that is running code, the date of its next delay. */
   readonly #planned = new Map<string, number>();
   readonly #environment: StoreEnvironment;
   readonly #original: StoreConditions;
@@ -70,7 +73,7 @@ export class SimulatedStore implements EntityStore {
   #downUntilMs = 0;
   #lastWriteAtMs = 0;
 
-  /** `createTables`: for tests of single statements. */
+  /** Tests of single statements pass `createTables` to supply the store's tables. */
   constructor(
     environment: StoreEnvironment,
     original: StoreConditions = {},
@@ -188,8 +191,9 @@ export class SimulatedStore implements EntityStore {
   }
 
   /**
-   * How long until an entity has work due, by any of these wall-clock times. Work that became due
-   * in the last `graceMs` counts, since it may not have started. Used by `Simulation.skip`.
+   * The time until an entity next has work due, by whichever of the nodes' wall clocks (`dates`)
+   * reaches it first. Work that became due in the last `graceMs` counts, since it may not have
+   * started. Used by `Simulation.skip`.
    */
   idleMs(dates: readonly number[], graceMs = 0): number {
     const after = Math.min(...dates) - graceMs;
@@ -207,7 +211,8 @@ export class SimulatedStore implements EntityStore {
   untilSweepMs(leftMs: number): number {
     const now = this.#environment.clock.wallNow();
     const kinds = this.#store.changedRetentions().flatMap((body) => schedulesIn(body) ?? []);
-    // A node removes a shortening from its row when it ends, which is before the sweep.
+    // Remember the end of each grace period here, because a node removes it from the store when it
+    // ends, before the sweep that deletes the data.
     for (const { shortening } of kinds.flatMap(({ entities, history }) => [entities, history])) {
       if (shortening) this.#graceEnds.add(shortening.until);
     }
@@ -233,7 +238,10 @@ export class SimulatedStore implements EntityStore {
   }
 }
 
-/** Clocks of other clusters have no names: `cut` and `degrade` do not affect these. */
+/**
+ * The name of the node that owns this clock. Clocks from outside the simulation have none, so `cut`
+ * and `degrade` do not affect their nodes.
+ */
 function nameOf(clock: Clock): string {
   return clock instanceof NodeClock ? clock.name : '';
 }

@@ -44,7 +44,9 @@ export class SimulatedWorld {
   readonly store: SimulatedStore;
   readonly nodes: readonly SimulatedNode[];
   protected readonly machines: MachineSet;
-  /** Weak, because clocks end with their processes. */
+  /**
+   * A `WeakMap`, because each process has its own clock, which is discarded when the process ends.
+   */
   readonly #machinesByClock = new WeakMap<NodeClock, SimulatedMachine>();
   readonly #hosts: Record<string, readonly string[]>;
   protected readonly record: SimulationRecord;
@@ -290,7 +292,8 @@ export class SimulatedWorld {
       this.#hosts[machine.name] = [machine.address];
     }
     this.record.watch(machine.name, machine.cluster);
-    // Listing the connected nodes at every event would cost more than a needless check.
+    // Treat every cluster event as a possible change of connections. Finding out whether it is one
+    // would cost more than a needless convergence check.
     machine.cluster.events$.subscribe(() => {
       this.hasMoved = true;
     });
@@ -311,7 +314,9 @@ export class SimulatedWorld {
     this.#guard('a callback', () => this.clock.settle());
   }
 
-  /** Runs code of the user, or code with callbacks of the user. */
+  /**
+   * Runs code that may call the user's callbacks, and reports an exception as a failure of `who`.
+   */
   #guard<T>(who: string, run: () => T): T {
     return this.record.guard(() => who, run);
   }

@@ -87,6 +87,7 @@ export function convergenceLimitMs(config: SimulatedConfig): number {
 
 /** The longest time until all resources of a stopped node are released. */
 export function shutdownLimitMs({ leaveTimeoutMs }: SimulatedConfig): number {
-  // The drain and the goodbye each have this limit.
+  // A stop has two phases, draining the node and notifying its peers, and each may take
+  // `leaveTimeoutMs`.
   return 2 * (leaveTimeoutMs ?? CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS) + SLACK_MS;
 }

@@ -7,7 +7,10 @@ import { problemOf, type Rules } from '../clock/simulation-schema.ts';
 import { catchingSubscribers } from './subscriber-errors.ts';
 
 const ERROR_TRACE_LINES = 20;
-/** Characters that are hashed at once. A call for each line would cost more than the hash. */
+/**
+ * Trace lines are hashed in batches of this many characters, because a call for each line would
+ * cost more than the hashing itself.
+ */
 const HASHED_AT_ONCE = 65_536;
 
 /** The trace of a simulation, its fingerprint, and the first failure. */
@@ -16,7 +19,7 @@ export class SimulationRecord {
   readonly #seed: number;
   readonly #maxLines: number;
   #lines: string[] = [];
-  /** Includes the dropped lines. */
+  /** The hash of all trace lines, including those that were dropped from `#lines`. */
   readonly #hash = createHash('sha256');
   #unhashed = '';
   #failure: SimulationError | null = null;
@@ -108,7 +111,7 @@ export class SimulationRecord {
     this.#keepFailure(`a callback of ${name} (${event.observer})`, event.error);
   }
 
-  /** The next step of the clock throws the first failure. */
+  /** Remembers the first failure, which the simulation throws when it next advances the clock. */
   #keepFailure(who: string, error: unknown): void {
     this.#failure ??= this.#failureOf(who, error);
   }

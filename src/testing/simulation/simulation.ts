@@ -46,7 +46,10 @@ export function createSimulation(options: SimulationOptions = {}): Simulation {
   return new Simulation(options);
 }
 
-/** Before and after each skipped time: entities finish their work, and nodes recover. */
+/**
+ * How long `skip` lets the nodes run before and after each jump, so that entities can finish their
+ * work and nodes can recover from the freeze.
+ */
 const AWAKE_MS = 10_000;
 
 export interface WaitOptions {
@@ -247,7 +250,9 @@ export class Simulation extends SimulatedWorld {
     }
   }
 
-  /** Returns the time at the end of the move. */
+  /**
+   * Checks that no other call is advancing the clock, and returns the virtual time `byMs` from now.
+   */
   #beginMoving(byMs: number): number {
     this.record.check('the time to pass', SPAN, byMs);
     if (this.#isMoving) throw this.record.error('busy', 'time is being moved already');

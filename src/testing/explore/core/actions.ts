@@ -1,4 +1,7 @@
-/** Turns the actions of `will` and `may` into moves. */
+/**
+ * Turns the actions that a scenario adds with `will` and `may` into moves: outside events that a
+ * run can schedule, delay or repeat.
+ */
 import { EntityError } from '../../../errors/durable.ts';
 import type { Agenda, Move } from './agenda.ts';
 import { formatError } from './format.ts';
@@ -12,7 +15,10 @@ export class Actions {
   failure: ScenarioFailure | null = null;
   /** The names of the actions whose events an entity has refused. */
   readonly refused = new Set<string>();
-  /** The actions that have not settled, each as the move that repeats it and its name. */
+  /**
+   * The actions that have not settled. Each key is the move that would repeat the action, and each
+   * value is the action's name.
+   */
   readonly #running = new Map<Move, string>();
   readonly #agenda: Agenda;
   readonly #trace: TraceEntry[];
@@ -32,13 +38,19 @@ export class Actions {
     return [...this.#running.values()];
   }
 
-  /** A caller that gets no response tries again, as a browser or a webhook does. */
+  /**
+   * Schedules the actions that a crash has interrupted again, as a browser or a webhook retries
+   * when it gets no response.
+   */
   repeatAfterCrash(): void {
     this.#agenda.next.push(...this.#running.keys());
     this.#running.clear();
   }
 
-  /** `post` and `send` report no refusal to their caller, so it is blamed on the latest action. */
+  /**
+   * Marks the latest action as refused. `post` and `send` do not report a refusal to their caller,
+   * so the action that caused it has to be guessed.
+   */
   blameLatest(): void {
     if (this.#latest !== null) this.refused.add(this.#latest);
   }

@@ -1,4 +1,4 @@
-/** What the world outside the node has yet to do in a run. */
+/** The outside events (moves) that are still to happen in a run of `explore`. */
 import type { Parties, TraceEntry } from './trace.ts';
 
 /** One thing that happens outside the node, such as a click or the response to a call. */
@@ -22,13 +22,13 @@ export interface Move extends Parties {
 }
 
 export class Agenda {
-  /** These happen in order, before any time passes. */
+  /** Moves that happen in order, before any time passes. */
   next: Move[] = [];
-  /** These happen at any moment, and at the latest when nothing else can. */
+  /** Delayed moves. They can happen at any moment, and at the latest when nothing else can. */
   late: Move[] = [];
-  /** These happen at any moment, or never. */
+  /** Moves that can happen at any moment, or never. */
   optional: Move[] = [];
-  /** Each of these joins `next` once its condition holds. */
+  /** Moves with a condition. Each is added to `next` once its condition is true. */
   readonly waiting = new Map<Move, () => boolean>();
 
   remove(isDone: (move: Move) => boolean | undefined): void {

@@ -1,4 +1,7 @@
-/** Turns each attempt of a faked step into two moves: its request and its response. */
+/**
+ * Turns each attempt of a faked step into two moves that a run schedules separately: the request
+ * and the response.
+ */
 import type { RunArgs } from '../../../durable/machine/attempts.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
@@ -41,16 +44,19 @@ export interface CallHost {
 }
 
 export class Calls {
-  /** Whether the run has delayed a response that its step may take after the timeout. */
+  /** Whether the run has delayed a response that its step may still accept after the timeout. */
   hasAllowedLateSuccess = false;
   #mistake: ScenarioFailure | null = null;
   /** The fakes that have not settled, each with the signal of its attempt. */
   readonly #running = new Set<{ readonly name: string; readonly signal: AbortSignal }>();
   /** The attempts that wait for their response. */
   readonly #open = new Set<OpenCall>();
-  /** The calls that have timed out, and whose delayed response the step may still take. */
+  /** The calls that have timed out, but whose delayed response the step may still accept. */
   readonly #late = new Set<OpenCall>();
-  /** For each idempotency key in an outage, the number of attempts that have yet to fail. */
+  /**
+   * For each idempotency key whose provider is in a simulated outage, how many more attempts will
+   * fail.
+   */
   readonly #outages = new Map<string, number>();
   readonly #host: CallHost;
 
@@ -62,7 +68,10 @@ export class Calls {
     return this.#outages.size > 0;
   }
 
-  /** The first mistake of a fake. Read it only while the node is idle. */
+  /**
+   * The first bug that was found in a fake, such as a `TypeError` or a failure to return. Read it
+   * only while the node is idle.
+   */
   get failure(): ScenarioFailure | null {
     const stuck = [...this.#running].find(({ signal }) => hasTimedOut(signal));
     if (stuck === undefined) return this.#mistake;
@@ -107,7 +116,8 @@ export class Calls {
     const retries = step.atMostOnce ? 0 : Math.min(step.retries, EXPLORE.maxOutageRetries);
     const retriesLeft = retries + 1 - (attempt - uncounted);
     if (failures !== undefined) {
-      // A checkpoint of the outage's first attempt has given the step further retries.
+      // If the first attempt of the outage reported a checkpoint, it did not use up a retry, so
+      // more attempts have to fail.
       this.#setOutage(key, uncounted > 0 ? retriesLeft : failures - 1);
       return Promise.reject(noResponse());
     }
@@ -206,7 +216,7 @@ export function hasTimedOut({ reason }: AbortSignal): boolean {
   return fieldsOf(reason).reason === 'timeout';
 }
 
-/** Why nobody waits for the response to a request any more. */
+/** Describes why the caller has stopped waiting for the response to a request. */
 function endOf(signal: AbortSignal): string {
   if (!signal.aborted) return 'its process has crashed';
   return hasTimedOut(signal) ? 'its attempt has timed out' : 'its attempt was cancelled';

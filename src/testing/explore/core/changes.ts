@@ -14,8 +14,9 @@ export interface Write {
   /** Inbox rows that the entity has read, among them those that the write refuses. */
   readonly inbox: readonly InboxRow[];
   /**
-   * The revision that the write replaces, if other runs share the write. They reach it after more
-   * or fewer writes, so only the difference to the new revision holds for all.
+   * The revision that the write replaces. It is set when several runs share a cached write. They
+   * reach it after different numbers of writes, so only the difference between this and the new
+   * revision is valid in all of them.
    */
   readonly replaces?: number;
 }
@@ -25,7 +26,7 @@ export interface Changes {
   readonly entries: readonly TraceEntry[];
   /** Set if the entity halts with this write. */
   readonly halt: { readonly where: string; readonly error: string } | null;
-  /** The refused events whose senders are not told. */
+  /** The refused events whose senders get no notice of the refusal. */
   readonly deadLetters: readonly DeadLetter[];
 }
 

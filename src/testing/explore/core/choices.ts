@@ -1,18 +1,29 @@
-/** The decisions of one run. A run follows its plan, and takes the default everywhere else. */
+/**
+ * Makes the decisions of one run of `explore`, such as whether the process crashes at a write. A
+ * run takes the default at every decision, except where its plan lists a deviation.
+ */
 import { hashOf } from './keys.ts';
 import type { TraceEntry } from './trace.ts';
 
-/** A deviation from the default. */
+/** A way in which a run can deviate from the default at a decision, such as a crash or a delay. */
 export interface Alternative {
   /** Identifies the alternative in a replay token, together with its index. */
   readonly label: string;
-  /** Identifies it in the option `only`, at whichever decision it occurs. */
+  /**
+   * Identifies the alternative in the option `only`, regardless of the decision at which it occurs.
+   */
   readonly name: string;
-  /** Null if a fault was counted earlier, as for the moment at which a late event arrives. */
+  /**
+   * The budget that the alternative counts against. Null if it is free, as is the choice of when a
+   * delayed event arrives, since the delay has already counted as a fault.
+   */
   readonly cost: TraceEntry['cost'];
 }
 
-/** The deviations of a run: the last one, and in `before` those that lead to it. */
+/**
+ * The deviations of a run, as a linked list: this object describes the last one, and `before` the
+ * earlier ones.
+ */
 export interface Plan {
   readonly before: Plan | null;
   /** The number of the decision at which the run deviates. */
@@ -40,16 +51,25 @@ export const NO_FAULTS: Plan = {
 
 /** Selects the runs that belong to a search. */
 export interface Scope {
-  /** Whether a run may add this deviation to `plan`. `place` is computed only on demand. */
+  /**
+   * Whether a run may add this deviation to `plan`. `place` describes the alternative and the state
+   * in which it occurs, and is computed only on demand.
+   */
   admits(plan: Plan, alternative: Alternative, place: () => string): boolean;
-  /** Runs at different stages have different futures, so they do not prune each other. */
+  /**
+   * How far the plan has advanced through the deviations that the scope prescribes. Runs at
+   * different stages continue differently, so they must not prune each other.
+   */
   stageOf(plan: Plan): number;
 }
 
 export interface Offer<T> {
   /** The planned alternative, or undefined for the default. */
   readonly chosen: T | undefined;
-  /** Adds the selected alternatives to the search, each at most once. */
+  /**
+   * Adds a further run to the search for each alternative that `isWanted` accepts, at most once for
+   * each.
+   */
   fork(isWanted: (alternative: T) => boolean): void;
 }
 
@@ -77,7 +97,10 @@ export class Choices {
   readonly plan: Plan;
   /** The plans that continue this one with one more deviation. */
   readonly forks: Plan[] = [];
-  /** Where each deviation was taken, in terms that do not depend on the engine. */
+  /**
+   * For each deviation taken, its alternative and the state in which it occurred. The quick search
+   * and the full simulation describe these in the same way.
+   */
   readonly places: string[] = [];
   /** The names of the faults and choices that were taken. */
   readonly names: string[] = [];
@@ -85,7 +108,10 @@ export class Choices {
   digest = 0;
   readonly #scope: Scope;
   readonly #situation: () => string;
-  /** The deviations that are still to come, the next one last. */
+  /**
+   * The planned deviations that have not been taken yet, as a stack whose last element is the next
+   * one.
+   */
   readonly #ahead: Plan[] = [];
   #count = 0;
   #hasDiverged = false;
@@ -107,7 +133,7 @@ export class Choices {
     return typeof this.plan.pick === 'string';
   }
 
-  /** `hash` is a result of `hashOf`. */
+  /** Mixes `hash`, a result of `hashOf`, into the digest. */
   observe(hash: string): void {
     this.digest = (Math.imul(this.digest, 31) + Number.parseInt(hash.slice(0, 7), 16)) | 0;
   }
@@ -146,8 +172,9 @@ export class Choices {
   }
 
   /**
-   * Whether the run has followed its plan so far. `choose` cannot throw, since the node and the
-   * fakes that call it would take the error for their own.
+   * Whether the run has followed its plan so far. This is a separate check because `choose` cannot
+   * throw: the node and the fakes that call it would handle the exception as a failure of their
+   * own.
    */
   hasFollowed(isOver: boolean): boolean {
     return !this.#hasDiverged && (this.isPastPlan || !isOver);

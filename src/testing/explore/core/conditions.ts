@@ -7,7 +7,10 @@ export interface Verdict {
   readonly holds: boolean;
   /** The failed assertion, if the condition threw one. */
   readonly assertion?: unknown;
-  /** Set if the condition itself is wrong. */
+  /**
+   * Set if the condition has a bug: it threw something other than a failed assertion, or did not
+   * return a boolean.
+   */
   readonly mistake?: ScenarioFailure;
 }
 

@@ -1,4 +1,7 @@
-/** Decodes records and messages without a node. Many runs can share their bytes, so it caches. */
+/**
+ * Decodes stored records and messages without a node. The results are cached, because many runs
+ * share the same byte arrays.
+ */
 import { RecordForm } from '../../../durable/executor/record-form.ts';
 import { unwrapped } from '../../../durable/record/child-message.ts';
 import type { EntityRecord } from '../../../durable/record/entity-record.ts';
@@ -41,7 +44,7 @@ export function stateOf(body: Uint8Array): object {
 interface Content {
   /** What a trace calls the message: the type of its event, or `the reply`. */
   readonly name: string;
-  /** Equal for messages that have the same effect. */
+  /** A string for comparing messages, which is equal for messages that have the same effect. */
   readonly key: string;
   /** The entity that sent the event, or the option `by` of a `post`. */
   readonly from: string | null;

@@ -90,7 +90,10 @@ function quoted(text: string): string {
   return /['\\\p{Cc}]/u.test(text) ? JSON.stringify(text) : `'${text}'`;
 }
 
-/** `difference` is the first line in which the two runs differ, from each of them. */
+/**
+ * The error for two runs with the same faults that differ. `difference` contains the first
+ * differing line of each run.
+ */
 export function notDeterministic(
   entries: readonly TraceEntry[],
   difference: readonly string[] = [],

@@ -1,4 +1,7 @@
-/** Collects what the runs of a search have reached, and what went wrong without a violation. */
+/**
+ * Collects the states and transitions that the runs of a search have reached, and the problems that
+ * violate no invariant, such as halts and dead letters.
+ */
 import { enqueueActions } from 'xstate';
 import { fieldsOf } from '../../../fields.ts';
 import type { StateNode } from '../../../xstate/machines.ts';
@@ -18,15 +21,20 @@ export class Findings {
   /** For each action with `when`, whether that condition has held in some run. */
   readonly #conditions = new Map<string, boolean>();
 
-  /** Adds actions to a state that report its entry and its transitions. Pass a copy's state. */
+  /**
+   * Adds actions to a state that report when it is entered and when its transitions are taken. This
+   * mutates `state`, so it must belong to a copy of the user's machine.
+   */
   watch(name: string, state: StateNode): void {
     if (state.parent && state.type !== 'history') {
       this.#states.add(name);
-      // An entry action also sees the states that are left within one write.
+      // Unlike the stored state, an entry action also reveals a state that is entered and left
+      // within one write.
       state.entry.push(enqueueActions(() => void this.#states.delete(name)));
     }
     for (const transition of [...state.transitions.values(), state.always ?? []].flat()) {
-      // An action would change what `can()` says of a transition that does nothing.
+      // Skip a transition without a target or actions, because adding an action would change the
+      // result of `can()`.
       if (transition.target === undefined && transition.actions.length === 0) continue;
       this.#transitions.set(transition, `${name}: ${describe(transition)}`);
       // The array may be that of the user's config, so it is replaced and not changed.
@@ -66,7 +74,7 @@ export class Findings {
   }
 }
 
-/** A transition as in `onError [isDefiniteFailure] -> cancelled`. */
+/** Formats a transition, for example as `onError [isDefiniteFailure] -> cancelled`. */
 function describe({ eventType, guard, target = [] }: Transition): string {
   const name = typeof guard === 'function' ? guard.name : (fieldsOf(guard).type ?? guard);
   const targets = target.map(({ path }) => path.join('.')).join(', ');

@@ -13,8 +13,8 @@ export function coarse(ms: number): number {
 }
 
 /**
- * A string that differs for different values. It is several times as fast as `serialize`, to which
- * it leaves all that is not plain data.
+ * Returns a string that differs for different values. It handles plain data itself, which is
+ * several times as fast as `serialize`, and calls `serialize` for everything else.
  */
 export function keyOf(value: unknown, ancestors: object[] = []): string {
   if (typeof value === 'string') return `"${value.length}:${value}`;

@@ -1,4 +1,7 @@
-/** Delays messages between entities. Those from one sender to one receiver keep their order. */
+/**
+ * Injects delays into the messages between entities. Messages from one sender to one receiver keep
+ * their order.
+ */
 import { isFeedKind } from '../../../durable/record/transition-entry.ts';
 import type { SentRow, WriteRequest } from '../../../durable/store/entity-store.ts';
 import type { Agenda } from './agenda.ts';

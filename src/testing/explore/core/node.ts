@@ -1,4 +1,7 @@
-/** What a run needs of the node on which its entities live. */
+/**
+ * The interface between a run of `explore` and the node that hosts its entities. Both the full
+ * simulation and the quick search implement it.
+ */
 import type { EntitiesOf } from '../../../durable/entity-types.ts';
 import type { AnyKind } from '../../../durable/kind.ts';
 import type { SentRow } from '../../../durable/store/entity-store.ts';
@@ -8,7 +11,7 @@ import type { Hold } from './restart-order.ts';
 import type { StoredEntities } from './stored-entities.ts';
 import type { TraceEntry } from './trace.ts';
 
-/** The run, as its node sees it. */
+/** The parts of a run that its node uses. */
 export interface NodeHost {
   readonly stored: StoredEntities;
   readonly calls: Calls;
@@ -18,7 +21,10 @@ export interface NodeHost {
   /** Intercepts each write of an entity. `commit` stores it, with the messages in `sent`. */
   write(write: Write, commit: (sent: readonly SentRow[]) => Promise<boolean>): Promise<boolean>;
   crashed(): void;
-  /** Decides the order of a restart, given the entities (`kind/key`) whose work is due. */
+  /**
+   * Decides in which order the entities resume after a restart, given those (`kind/key`) whose work
+   * is due.
+   */
   restarting(due: readonly string[]): Hold | null;
   /** Reports a refused `send`. */
   dropped(entity: string, event: unknown, error: unknown): void;
@@ -30,32 +36,42 @@ export interface RunNode {
   readonly idleMs: number;
   /** The time until the run ends; Infinity without `forMs`. */
   readonly leftMs: number;
-  /** All that decides what the entities do next. Times are relative, and rounded. */
+  /**
+   * Everything that determines what the entities do next, for comparing states. Times are relative,
+   * and rounded.
+   */
   readonly fingerprint: unknown;
-  /** The time, as far as the rest of the run can depend on it. */
+  /**
+   * The part of the fingerprint that represents the current time. It contains only what the rest of
+   * the run can depend on.
+   */
   readonly timeprint: unknown;
   /** Whether `fingerprint` lacks the messages that wait for a halted entity. */
   readonly hidesInbox: boolean;
   of(kind: string): EntitiesOf<AnyKind>;
   start(): Promise<void>;
-  /** Lets the node work until the value has settled, and settles in the same way. */
+  /**
+   * Lets the node work until the promise `value` has settled, and then resolves or rejects like it.
+   */
   settle(value: unknown): Promise<unknown>;
   /**
-   * Ends the process, and returns the result for the write that it was waiting for. With `isLong`,
-   * the next process starts only after the next deadline.
+   * Simulates a crash of the process, and returns what the interrupted write should return. With
+   * `isLong`, the next process starts only after the next deadline.
    */
   crash(isLong: boolean): Promise<boolean>;
   stop(): void;
   /** Lets the node work, and restarts it after a crash. False if it never becomes idle. */
   runUntilIdle(): Promise<boolean>;
   /**
-   * Lets time pass until the next write, or until `isOver` holds. Timers that the store does not
-   * know of fire within `awakeMs`. Returns false if nothing is to come.
+   * Lets time pass until the next write, or until `isOver` returns true. `awakeMs` is the time
+   * within which any timers that are only in memory will fire. Returns false if nothing more will
+   * happen.
    */
   waitForWrite(awakeMs: number, isOver: () => boolean): Promise<boolean>;
   /**
-   * Lets time pass until just before a deadline. It ends early if a queued step gets its permit,
-   * whose call would otherwise time out unanswered. `hasOpenCalls` is true while an attempt runs.
+   * Lets time pass until just before a deadline. It returns early if a queued step gets its permit,
+   * because that step's call would otherwise time out unanswered. `hasOpenCalls` is true while an
+   * attempt runs.
    */
   approach(deadlineInMs: number, hasOpenCalls: boolean): Promise<void>;
   /** Inserts delayed messages into the inbox of one entity, which then reads them. */

@@ -1,12 +1,16 @@
 /**
- * After a restart, an entity resumes its step or its overdue delay while others already send it
- * messages. Either may come first on a real node, so the search tries both orders, at no cost.
+ * After a restart, an entity resumes its step or its overdue delay while other entities already
+ * send it messages. Either may come first on a real node, so the search tries both orders, without
+ * counting a fault.
  */
 import type { SentRow, WriteRequest } from '../../../durable/store/entity-store.ts';
 import type { Alternative, Choices } from './choices.ts';
 import { entryOf, type TraceEntry } from './trace.ts';
 
-/** Whether the entity `kind/key` must wait until all that do not wait are idle. */
+/**
+ * Returns true if the entity `kind/key` is held back after a restart, until all entities that are
+ * not held back are idle.
+ */
 export type Hold = (id: string) => boolean;
 
 interface Order extends Alternative {
@@ -29,7 +33,10 @@ export class Restarts {
     this.#host = host;
   }
 
-  /** `due` lists the entities that have work to resume. Null leaves the order to the node. */
+  /**
+   * Chooses the order of a restart. `due` lists the entities that have work to resume. A result of
+   * null leaves the order to the node.
+   */
   begin(due: readonly string[]): Hold | null {
     const { choices, trace, normalize } = this.#host;
     const orders = due.flatMap((id) =>
@@ -45,7 +52,10 @@ export class Restarts {
     return (id) => (chosen.isFirst ? id !== chosen.id : id === chosen.id);
   }
 
-  /** Only an entity that gets a message has a race, so other restarts add no runs. */
+  /**
+   * Adds both orders to the search for each resuming entity that gets one of these messages. An
+   * entity that gets no message has no race, and so needs no further runs.
+   */
   noteMessages(sender: WriteRequest, rows: readonly SentRow[]): void {
     for (const { kind, key } of rows) {
       if (kind === sender.kind && key === sender.key) continue;
@@ -53,7 +63,7 @@ export class Restarts {
     }
   }
 
-  /** Call it when the node is idle. */
+  /** Marks the end of the restart. Call it when the node is idle. */
   end(): void {
     this.#fork = null;
   }

@@ -4,7 +4,7 @@ import type { EntitiesOf, StateOf } from '../../../durable/entity-types.ts';
 import type { AnyKind } from '../../../durable/kind.ts';
 import type { StepArgs } from '../../../durable/machine/attempts.ts';
 
-/** The current run, as invariants see it. */
+/** The view of the current run that invariants receive. */
 export interface RunState<TWorld, TKinds extends AnyKind = AnyKind> {
   /** This run's copy of the scenario's `world`. */
   readonly world: TWorld;
@@ -15,7 +15,7 @@ export interface RunState<TWorld, TKinds extends AnyKind = AnyKind> {
   state<TKind extends TKinds>(kind: TKind, key: string): StateOf<TKind> | undefined;
 }
 
-/** The current run, as `start` and the fakes see it. */
+/** The view of the current run that `start` and the fakes receive. */
 export interface Play<TWorld, TKinds extends AnyKind = AnyKind> extends RunState<TWorld, TKinds> {
   /** The entities of a kind. Call it at each use, because a crash replaces the node. */
   of<TKind extends TKinds>(kind: TKind): EntitiesOf<TKind>;
@@ -55,8 +55,9 @@ type ActorsOf<TMachine, TDepth extends readonly unknown[] = []> = TDepth['length
     : never;
 
 /**
- * A fake for each step of the kinds. A function gets `TMore` after the step's arguments. Its
- * `progress` has the type `unknown`, because the type of a machine lacks that of its reports.
+ * A fake for each step of the kinds. A fake function gets the arguments `TMore` after those of the
+ * step. Its `progress` has the type `unknown`, because the type of a machine does not include the
+ * type of a step's progress.
  */
 export type Fakes<TKinds extends AnyKind, TMore extends unknown[]> = FakesOf<
   ActorsOf<TKinds['machine']>,
@@ -86,8 +87,9 @@ type FakeOf<TLogic, TAll, TMore extends unknown[]> = [InputFrom<TAll>] extends [
   : FakeCall<TAll, TMore> | AnnotatedFake<TLogic, TMore>;
 
 /**
- * Admits a fake that is annotated for only one of those steps. TypeScript cannot combine these two
- * signatures, so it does not use them to type the parameters of other fakes.
+ * Accepts a fake whose parameters are annotated for only one of several steps with the same name.
+ * The type has two signatures that TypeScript cannot combine, which keeps it from being used to
+ * infer the parameters of other fakes.
  */
 type AnnotatedFake<TLogic, TMore extends unknown[]> = {
   (args: StepArgs<InputFrom<TLogic>>, ...more: TMore): Returned<TLogic>;
@@ -148,8 +150,8 @@ export interface ExploreOptions {
    */
   readonly maxRuns?: number;
   /**
-   * The token of an `ExploreError`. Only that run is executed. A token counts writes and moves, so
-   * it rarely survives a change of the machine.
+   * The `replay` token of an `ExploreError`. Only that run is executed. A token identifies faults
+   * by counting writes and moves, so it rarely stays valid after a change of the machine.
    */
   readonly replay?: string;
   /**

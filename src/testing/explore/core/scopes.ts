@@ -19,7 +19,10 @@ export function withNames(names: readonly string[]): Scope {
   };
 }
 
-/** The runs that deviate at the same places as a run of another engine. */
+/**
+ * The runs that take the same deviations in the same states as a run of another engine, given that
+ * run's `Choices.places`.
+ */
 export function atPlaces(places: readonly string[]): Scope {
   return {
     admits: ({ deviations }, _, place) =>
@@ -28,5 +31,5 @@ export function atPlaces(places: readonly string[]): Scope {
   };
 }
 
-/** No run but the one that is planned. */
+/** A scope that contains only the planned run. */
 export const ONE_RUN = atPlaces([]);

@@ -33,8 +33,9 @@ export async function search(
   fallback: string | null = null,
 ): Promise<Searched> {
   /**
-   * For each state, the fewest choices with which a run has reached it. That run had no more faults
-   * than the current one, so with no more choices it had at least the same budget left.
+   * For each state, the fewest choices with which a run has reached it. Runs are ordered by their
+   * number of faults, so that run had no more faults than the current one. If it had no more
+   * choices either, it has explored all that the current run could.
    */
   const seen = new Map<string, number>();
   const queue = new PlanQueue();
@@ -50,7 +51,9 @@ export async function search(
     const isSeen = (state: string) =>
       prune && (seen.get(`${stage} ${state}`) ?? Number.POSITIVE_INFINITY) <= plan.choices;
     const { visited, choices, calls } = await engine.run({ plan, scope, isSeen });
-    // Releases up to 0.5.0 try no late successes, and a `maxRuns` that suits them must suffice.
+    // Runs in which a call may succeed after its timeout do not count against `maxRuns`. Releases
+    // up to 0.5.0 did not try such runs, and a `maxRuns` that was enough for them must still be
+    // enough.
     if (!calls.hasAllowedLateSuccess) counted += 1;
     for (const state of prune ? visited : []) {
       if (!isSeen(state)) seen.set(`${stage} ${state}`, plan.choices);

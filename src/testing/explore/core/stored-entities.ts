@@ -1,4 +1,7 @@
-/** Follows the writes of a run, and so knows each entity's stored state without waking it. */
+/**
+ * Records the writes of a run, so that the stored state of each entity can be read without waking
+ * it.
+ */
 import type { StateValue } from 'xstate';
 import { withMatches } from '../../../actors/refs/matches.ts';
 import { isDeferredQueue } from '../../../durable/record/deferred-queue.ts';
@@ -18,12 +21,15 @@ interface Stored {
   readonly hasExpired: boolean;
   /** The idempotency keys of the events that the entity has processed, with their expiry. */
   readonly receipts: readonly StoredReceipt[];
-  /** A hash of the deferred events that have gone to the store, since it last had none. */
+  /**
+   * A hash of the deferred events that have overflowed from the record into the store, since that
+   * overflow queue was last empty.
+   */
   readonly queued: string;
   /** How many entities have had this key. */
   readonly generations: number;
   readonly revision: number;
-  /** The state as invariants see it, once one has asked for it. */
+  /** Caches the state in the form that invariants receive. It is computed on first use. */
   shown?: unknown;
 }
 
@@ -133,7 +139,10 @@ export class StoredEntities {
     return result;
   };
 
-  /** All that decides what the entities do next. Times are relative to `now`, and rounded. */
+  /**
+   * Everything that determines what the entities do next, for comparing states. Times are relative
+   * to `now`, and rounded.
+   */
   fingerprint(now: number): unknown {
     const sorted = [...this.#entities].sort(([a], [b]) => (a < b ? -1 : 1));
     return sorted.map(([id, { write, record, receipts, queued }]) => {
@@ -162,7 +171,7 @@ function withQueued(hash: string, { sent = [] }: WriteRequest): string {
 export function deadlinesOf({ body, due }: WriteRequest): number[] {
   const record = body && recordOf(body);
   const own = record ? [...record.delays.map((delay) => delay.due), ...retriesOf(record.root)] : [];
-  // Smaller values of `due` are no dates, but mark work that is in progress.
+  // Values of `due` up to `AT_ONCE` are not dates, but markers for work in progress.
   return due !== null && due > AT_ONCE ? [...own, due] : own;
 }
 

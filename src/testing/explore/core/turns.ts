@@ -3,7 +3,10 @@ import type { Agenda, Move } from './agenda.ts';
 import type { Alternative } from './choices.ts';
 
 export const DELAYED = 'it is delayed';
-/** Like `DELAYED`, but free. It is offered for a `will` that the run without faults refuses. */
+/**
+ * Like `DELAYED`, but not counted as a fault. It is offered for an action of `will` whose event is
+ * refused in the run without faults.
+ */
 export const POSTPONED = 'it is tried later';
 
 export interface Crash extends Alternative {
@@ -29,12 +32,15 @@ export interface Turn extends Alternative {
 
 interface Situation {
   readonly choiceCost: Alternative['cost'];
-  /** Whether a deadline is ahead with which a move can race. */
+  /** Whether there is an upcoming deadline just before which a move can be tried. */
   readonly mayRace: boolean;
   mayPostpone(move: Move): boolean;
 }
 
-/** The order is part of replay tokens, so new alternatives go to the end. */
+/**
+ * Lists the alternatives to the next default move. Replay tokens depend on their order, so add new
+ * alternatives at the end.
+ */
 export function turnsOf({ next, late, optional }: Agenda, situation: Situation): readonly Turn[] {
   const instead = (cost: Turn['cost']) => (move: Move) => {
     return { move, label: move.name, name: move.subject ?? move.name, cost };

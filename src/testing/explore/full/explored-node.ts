@@ -1,4 +1,7 @@
-/** The simulated node of one run. It can crash at a write, and it moves the virtual time. */
+/**
+ * The node of one run in the full simulation. It can crash at any write, and it advances the
+ * virtual time.
+ */
 import { entities, serviceOf } from '../../../durable/entities.ts';
 import type { EntitiesOf } from '../../../durable/entity-types.ts';
 import type { AnyKind } from '../../../durable/kind.ts';
@@ -24,7 +27,10 @@ const NODE = 'n1';
 const STORE = { latencyMs: { min: 0.5, max: 0.5 } };
 /** Within this time a node starts work that is due, also after a crash or a freeze. */
 const WAKE_MS = 20_000;
-/** A shorter wait is simulated event by event, a longer one skipped. */
+/**
+ * A wait shorter than this is simulated event by event. A longer one is skipped by freezing the
+ * node.
+ */
 const MIN_SKIP_MS = 5_000;
 
 interface HeldRead {
@@ -42,7 +48,10 @@ export class ExploredNode implements RunNode {
   #session: StoreSession | null = null;
   /** The inbox rows that each entity has read. */
   readonly #inboxes = new Map<string, readonly InboxRow[]>();
-  /** During a restart: the entities that must wait, and their reads that do so. */
+  /**
+   * Set during a restart. `hold` selects the entities that are held back, and `reads` are their
+   * suspended reads of the store.
+   */
   #held: { readonly hold: Hold; readonly reads: HeldRead[] } | null = null;
   #writes = 0;
   #deliveries = 0;
@@ -58,11 +67,12 @@ export class ExploredNode implements RunNode {
       ports: (_, { random }) => ({
         storeOfKinds: {
           ...observedStore(this.#sim.store, (session) => this.#intercept(session)),
-          // Fakes take no time, so a turn would never end. That would hide a crash between one
-          // job's outcome and the next job's permit.
+          // Fakes take no time, so a time slice in which a permit passes from job to job would
+          // never end. The search could then not try a crash between one job's outcome and the next
+          // job's permit.
           simulation: { ...this.#sim.store.simulation, forbidsTurns: true },
         },
-        // Backoffs get no jitter, so that equal states have equal futures.
+        // Backoffs get no jitter, so that runs in equal states continue in the same way.
         random: { bytes: (length) => random.bytes(length), float: () => 0 },
       }),
       onStart: ({ cluster }) => {
@@ -184,7 +194,8 @@ export class ExploredNode implements RunNode {
       return this.#session?.post({ ...row, callId: `late ${this.#deliveries}`, until });
     });
     await this.#sim.settle(Promise.all(posts));
-    // Without a notification, the messages would wait for the next poll, and so lose their race.
+    // Without a notification, the messages would wait for the next poll of the inbox, and so arrive
+    // later than the run has chosen.
     const { mesh } = serviceOf(this.#sim.node(NODE).cluster).router;
     for (const node of mesh?.routes.nodes ?? []) mesh?.notifyKind(node, kind);
     if (!before?.columns.halted) await this.#pass(WAKE_MS, () => latestWrite() !== before);
@@ -252,7 +263,8 @@ export class ExploredNode implements RunNode {
     const [read, commit] = [session.read.bind(session), session.write.bind(session)];
     session.read = async (request) => {
       const [id, held] = [idOf(request), this.#held];
-      // An entity begins with a read. One that reads its deferred events is already running.
+      // Loading an entity begins with a read, so suspending that read holds the entity back. Reads
+      // of deferred events pass, because their entity is already running.
       if (held?.hold(id) && !isDeferredQueue(request.kind)) {
         await new Promise<void>((resume) => held.reads.push({ id, resume }));
       }

@@ -1,4 +1,7 @@
-/** Executes each run on a simulated node. Every trace that `explore` reports comes from here. */
+/**
+ * The full simulation: the engine that executes each run on a real node with a simulated clock and
+ * store. Every trace that `explore` reports comes from this engine.
+ */
 import { EXPLORE } from '../../../limits/explore.ts';
 import { NO_FAULTS } from '../core/choices.ts';
 import { ExploreError, notDeterministic } from '../core/explore-error.ts';
@@ -19,7 +22,7 @@ export class FullEngine implements Engine {
   readonly maxRuns = EXPLORE.maxRuns;
   readonly #rules: RunRules;
   readonly #faked: FakedKinds;
-  /** The reactions of entities that runs have shown so far, as lines of their traces. */
+  /** The trace lines for transitions, sends and notes that have occurred in any run so far. */
   readonly #reactions = new Set<string>();
   #withoutFaults: Outcome | null = null;
   #current: Run | null = null;
@@ -34,8 +37,9 @@ export class FullEngine implements Engine {
   }
 
   /**
-   * Each run checks that it repeats the run from which it was forked. A run is also executed twice
-   * if it fails, or if it is the first to show some transition, whose code may use random values.
+   * Executes a run, and checks that the scenario is deterministic. Each run must match the run from
+   * which it was forked, up to the fork. A run is also executed twice if it fails, or if it is the
+   * first to take some transition, because that transition's code may use random values.
    *
    * @throws ExploreError
    */

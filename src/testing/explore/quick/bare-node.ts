@@ -1,10 +1,11 @@
 /**
- * Stands in for the simulated node in the quick search. It has no leases, routing or polls, and
- * only keeps the time.
+ * Replaces the simulated node in the quick search. It has no leases, routing or polls, and only
+ * keeps the time.
  *
- * Work takes no time here, so that runs meet the same edges again. The time that the simulated node
- * would have spent is summed up in `driftMs`. It decides the order of timers that are close to each
- * other, and lets a short delay fire between two moves, as it does there.
+ * Work takes no time here, so that runs reach identical states and can reuse cached transitions.
+ * The time that the simulated node would have spent is added up in `driftMs`. That sum decides the
+ * order of timers that are close together, and lets a short delay fire between two moves, as it
+ * does in the full simulation.
  */
 import type { EntitiesOf } from '../../../durable/entity-types.ts';
 import { type AnyKind, definitionOf } from '../../../durable/kind.ts';
@@ -153,7 +154,7 @@ export class BareNode implements RunNode {
     const due = this.#kinds.flatMap(({ name }) =>
       dispatcher.cells.filter((cell) => cell.graph.kind.name === name && cell.isDue(this.nowMs)),
     );
-    // It finds those that only wait for a permit afterwards.
+    // Entities that only wait for a permit are loaded after the others.
     const queued = due.filter(({ state }) => isQueuedDue(state.disk.write?.due));
     const resumed = due.filter((cell) => !queued.includes(cell));
     dispatcher.hold = this.#host.restarting(resumed.map(({ id }) => id));
@@ -167,7 +168,9 @@ export class BareNode implements RunNode {
     await this.#pass(EXPLORE.restartMs);
   }
 
-  /** Lets time pass, but not beyond a crash or the timer after which `isOver` holds. */
+  /**
+   * Lets `ms` pass. It stops early after a crash, or after a timer that makes `isOver` return true.
+   */
   async #pass(ms: number, isOver = () => false): Promise<void> {
     const endMs = this.nowMs + Math.max(0, ms);
     while (!this.#isStopped && !isOver()) {
@@ -180,7 +183,8 @@ export class BareNode implements RunNode {
       }
       if (cell === undefined) {
         this.nowMs = Math.max(this.nowMs, endMs);
-        // The next timer is as far away as `nowMs` says, however much work was done before.
+        // Limit the accumulated drift, so that it does not make the next timer fire earlier than
+        // `nowMs` says.
         const next = this.#earliest((each) => Number.isFinite(each.timerAtMs));
         if (next) this.driftMs = Math.min(this.driftMs, next.driftedTimerAtMs - next.timerAtMs);
         return;
@@ -222,7 +226,8 @@ export class BareNode implements RunNode {
   }
 
   #fire(cell: Cell): void {
-    // On a real node, a delay's transition reads a date after the deadline, and a guard can tell.
+    // On a real node, the date is already past the deadline when a delay fires, and a guard can
+    // notice that. So a kind that reads the date gets its timer 1 ms late.
     const lateMs = Number(this.#environment.traits.dated.has(cell.graph.kind.name));
     const driftedMs = Math.max(this.nowMs + this.driftMs, cell.driftedTimerAtMs + lateMs);
     this.nowMs = Math.max(this.nowMs, cell.timerAtMs + lateMs);
@@ -231,8 +236,9 @@ export class BareNode implements RunNode {
   }
 
   /**
-   * A `post` takes no time here. On a real node, the next call may overtake its event, and a crash
-   * may interrupt the action between the two.
+   * Falls back to the full simulation if an action makes another call after a `post`. A `post`
+   * takes no time here, whereas on a real node the next call may overtake its event, and a crash
+   * may come between the two.
    */
   #noteCall(isPost: boolean): void {
     if (this.#hasPosted) this.#environment.traits.fallBack('an action makes a call after a post()');

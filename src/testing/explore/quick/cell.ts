@@ -1,4 +1,7 @@
-/** One entity in one run: its position in its graph, and the calls and attempts that are open. */
+/**
+ * One entity in one run of the quick search: its current state in its `EntityGraph`, and its
+ * unfinished calls and attempts.
+ */
 import type { CallState } from '../../../durable/machine/attempts.ts';
 import { coarse } from '../core/keys.ts';
 import type { EntityGraph, EntityState } from './entity-graph.ts';
@@ -17,7 +20,9 @@ export class Cell {
   sinceMs = 0;
   callers: (((reply: Reply) => void) | undefined)[] = [];
   attempts: (OpenAttempt | undefined)[] = [];
-  /** For the time of each timer and deadline, the node's `driftMs` when it was set. */
+  /**
+   * Maps the time of each timer and deadline to the node's `driftMs` at the moment when it was set.
+   */
   readonly #drifts = new Map<number, number>();
 
   constructor(id: string, graph: EntityGraph) {
@@ -43,7 +48,10 @@ export class Cell {
     }
   }
 
-  /** The time until the next stored deadline. A halted entity misses its deadlines. */
+  /**
+   * The time until the next stored deadline. The overdue deadlines of a halted entity are ignored,
+   * since they do not fire.
+   */
   idleMs(nowMs: number): number {
     const isHalted = Boolean(this.state.disk.write?.columns.halted);
     let idleMs = Number.POSITIVE_INFINITY;

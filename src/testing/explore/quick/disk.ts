@@ -1,4 +1,7 @@
-/** A store for one entity, as an immutable value. */
+/**
+ * A `Disk` is the stored data of one entity (its record, receipts and inbox) as an immutable value.
+ * It replaces the store in the quick search.
+ */
 import type {
   InboxRow,
   ReadRequest,
@@ -8,14 +11,17 @@ import type {
   WriteRequest,
 } from '../../../durable/store/entity-store.ts';
 
-/** Starts the id of each call. */
+/** The prefix of the id of each call. */
 export const CALL_PREFIX = 'call~';
 
 export interface Disk {
   readonly write: WriteRequest | null;
   readonly receipts: readonly StoredReceipt[];
   readonly inbox: readonly InboxRow[];
-  /** Numbers the rows, calls and writes. */
+  /**
+   * A counter that increases with each inbox row, call and write, and from which their ids are
+   * derived.
+   */
   readonly serial: number;
   readonly deletions: number;
 }
@@ -28,7 +34,10 @@ export const EMPTY: Disk = {
   deletions: 0,
 };
 
-/** The fields of reads and writes that this module implements, or that only lists depend on. */
+/**
+ * The fields of read and write requests that this module implements, or can ignore because they
+ * affect only lists.
+ */
 const KNOWN_FIELDS = new Set<string>([
   ...(['kind', 'key', 'shard', 'life', 'was', 'once', 'inbox'] satisfies (keyof ReadRequest)[]),
   ...([
@@ -74,7 +83,8 @@ export function read({ write, receipts, inbox }: Disk, request: ReadRequest): Re
 export function withWrite(disk: Disk, write: WriteRequest): Disk {
   const gone = [...(write.ran ?? []), ...(write.refused ?? []).map(({ id }) => id)];
   const kept = disk.receipts.filter(({ id }) => !write.once.some((each) => each.id === id));
-  // No call is sent twice here, so the receipt of a call without an idempotency key has no reader.
+  // Calls are never resent here, so the receipt of a call without an idempotency key would never be
+  // read.
   const added = write.once.filter(({ id }) => !id.startsWith(CALL_PREFIX));
   const erased = (receipt: StoredReceipt) => ({ ...receipt, answer: new Uint8Array() });
   return {

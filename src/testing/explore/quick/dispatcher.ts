@@ -101,7 +101,7 @@ export class Dispatcher {
   async work(isOver: () => boolean): Promise<void> {
     while (!this.#time.isDown && !isOver()) {
       this.#grantPermits();
-      // An entity that waits for its write takes nothing else.
+      // An entity whose write is pending accepts no input except the commit of that write.
       const task = this.#tasks.find(
         ({ type, cell }) => type === 'commit' || !(cell.state.pending || this.hold?.(cell.id)),
       );
@@ -110,7 +110,8 @@ export class Dispatcher {
       const inputs = this.#take(task);
       if (task.type === 'commit') await this.#write(task.cell);
       if (this.#time.isDown || inputs.length === 0) continue;
-      // An attempt frees its permit before it passes on its result, so the next one writes first.
+      // An attempt frees its permit before it passes on its result. So the attempt that gets the
+      // permit writes before the finished one does.
       const writesFirst = task.type === 'grant' && isLocal(task.place.request.semaphore);
       const found = this.#follow(task.cell, inputs, writesFirst);
       const outputs = found instanceof Promise ? await found : found;
@@ -119,7 +120,10 @@ export class Dispatcher {
     }
   }
 
-  /** Drops all that was in memory. Messages that are on their way stay in the inbox. */
+  /**
+   * Discards everything that was in memory. Messages that were stored but not yet processed go into
+   * their receivers' inboxes.
+   */
   async crash(): Promise<void> {
     for (const cell of this.cells) cell.crash(false);
     this.permits.crashed();
@@ -130,8 +134,9 @@ export class Dispatcher {
   }
 
   /**
-   * A ledger needs about as long as a write or a load, so its permits are granted after those, and
-   * before any further input. A permit of `concurrency` needs no time.
+   * Grants free permits in the order of a real node. The permit of a limit needs a write to the
+   * store, so it is granted after the pending writes and loads, but before any further input. A
+   * permit of `concurrency` is granted immediately.
    */
   #grantPermits(): void {
     const isStoreBusy = this.#tasks.some(({ type }) => type === 'commit' || type === 'tick');
@@ -142,7 +147,8 @@ export class Dispatcher {
 
   /**
    * Lets a millisecond pass once a machine has read the date, so that two transitions get different
-   * timestamps, as on a real node. No time passes during a write, whose edges have no time.
+   * timestamps, as on a real node. This waits while a write is pending, because the graph's edges
+   * for commits assume that no time has passed.
    */
   #leaveReadDate(): void {
     if (!this.#isDateRead || this.cells.some(({ state }) => state.pending)) return;
@@ -150,7 +156,10 @@ export class Dispatcher {
     this.#time.nowMs += 1;
   }
 
-  /** Removes the task, with the rows or calls that a real entity would put into the same write. */
+  /**
+   * Removes the task from the queue, together with the following messages or calls that a real
+   * entity would process in the same write. Returns them as inputs.
+   */
   #take(first: Task): Input[] {
     const isBatch = first.type === 'rows' || first.type === 'call';
     const own = isBatch ? this.#tasks.filter(({ cell }) => cell === first.cell) : [first];
@@ -223,7 +232,8 @@ export class Dispatcher {
     const data = environment.decode(args) as StepArgs<unknown>;
     const inputBefore = keyOf(data.input);
     const queue = (input: Input & { slot: number }) => {
-      // The fake has a copy of the input, while a node would pass the change on to the retry.
+      // The fake has changed only a copy of its input here, whereas on a real node the retry would
+      // see the change.
       if (keyOf(data.input) !== inputBefore)
         environment.traits.fallBack(`the fake of ${step.name} changes its input`);
       this.#tasks.push({ type: 'result', cell, attempt, input });
@@ -240,7 +250,10 @@ export class Dispatcher {
   }
 }
 
-/** Null for the result or the permit of an attempt that is over. */
+/**
+ * Converts a task to an input of its entity. Returns null for the result or the permit of an
+ * attempt that has already ended.
+ */
 function inputOf(task: Task, permits: RunPermits): Input | null {
   const { cell } = task;
   switch (task.type) {

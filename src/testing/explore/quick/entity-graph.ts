@@ -1,7 +1,7 @@
 /**
- * The states of one entity and the edges between them. A `HostedEntity` computes each edge once,
- * and later runs look it up. Times are relative, so an edge is valid at any date unless the machine
- * reads the date.
+ * Caches the behaviour of one entity as a graph, whose vertices are the entity's states and whose
+ * edges are its reactions to inputs. A `HostedEntity` computes each edge once, and later runs look
+ * it up. Times are relative, so an edge is valid at any date unless the machine reads the date.
  */
 import type { EntityKind } from '../../../durable/entity/kind/kind.ts';
 import { AT_ONCE } from '../../../durable/record/due-times.ts';
@@ -34,7 +34,10 @@ export class EntityState {
   readonly date: number;
   /** A number that is equal for idle states that differ only in `times`. */
   shape = -1;
-  /** The time from this state to each of its dates (see `Outline`). */
+  /**
+   * For each of the `dates` in this state's `Outline`, the time from reaching the state until that
+   * date.
+   */
   times: readonly number[] = [];
   /** The time to each stored deadline. */
   deadlinesMs: readonly number[] = [];
@@ -42,11 +45,20 @@ export class EntityState {
   timerMs = Number.POSITIVE_INFINITY;
   /** The write that the entity wants to make, and the disk after it. Null for an idle state. */
   pending: { readonly write: Write; readonly disk: Disk } | null = null;
-  /** How a loaded entity got here. Null if it is unloaded, and so consists of its disk. */
+  /**
+   * The previous state and the inputs that led here, from which the entity can be rebuilt. Null if
+   * the entity is unloaded, in which case `disk` is its whole state.
+   */
   origin: Origin | null = null;
-  /** An entity that is in this state now. The next new edge uses it up. */
+  /**
+   * A running entity that is currently in this state, if there is one. Computing the next new edge
+   * moves it to another state.
+   */
   hosted: HostedEntity | null = null;
-  /** The states after a crash: without the pending write, and with it. */
+  /**
+   * The states after a crash: at index 0 if the pending write is lost, and at index 1 if it is
+   * stored.
+   */
   readonly crashed: (EntityState | undefined)[] = [];
 
   constructor(disk: Disk, date: number) {
@@ -61,13 +73,14 @@ export class EntityGraph {
   readonly #key: string;
   readonly #environment: Environment;
   readonly #isDated: boolean;
-  /** If true, nothing is looked up: each run has its own states, and its own hosted entity. */
+  /** If true, no edges are cached: each run computes its own states, with its own hosted entity. */
   readonly #isLive: boolean;
   readonly #states = new Map<string, EntityState>();
 
   constructor(kind: EntityKind, key: string, environment: Environment, isLive: boolean) {
-    // When an entity is unloaded must not depend on when it was last used.
-    // A finite `maxAwake` keeps it loaded while a step is queued, so that it keeps its ticket.
+    // `idleMs: 0` makes unloading independent of when the entity was last used. A finite `maxAwake`
+    // keeps the entity loaded while a step is queued, so that the step keeps its position in the
+    // queue.
     this.kind = { ...kind, idleMs: 0, maxAwake: Math.min(kind.maxAwake, Number.MAX_SAFE_INTEGER) };
     this.#key = key;
     this.#environment = environment;
@@ -76,7 +89,10 @@ export class EntityGraph {
     this.first = this.#idle(EMPTY, START_MS, null, null);
   }
 
-  /** The result is a promise only if the edge has to be computed. */
+  /**
+   * Returns the edge that these inputs take from a state. The result is a promise only if the edge
+   * is not cached.
+   */
   follow(from: EntityState, inputs: readonly Input[], elapsedMs: number): Edge | Promise<Edge> {
     if (this.#isLive) return this.#compute({ from, inputs, elapsedMs }, null);
     const isTimeless = from.times.length === 0 && !this.#isDated;
@@ -106,7 +122,10 @@ export class EntityGraph {
     return edge;
   }
 
-  /** Loads the entity from the last disk at which it was unloaded, and repeats its inputs. */
+  /**
+   * Recreates a running entity in the given state: loads it from the last state in which it was
+   * unloaded, and replays the inputs since then.
+   */
   async #rebuild({ origin, disk, date, pending }: EntityState): Promise<HostedEntity> {
     if (origin === null)
       return new HostedEntity(this.kind, this.#key, this.#environment, disk, date);
@@ -127,7 +146,8 @@ export class EntityGraph {
     };
     state.hosted = hosted;
     state.origin = origin;
-    // The id of a call is not part of the shape, so it must not leave the entity.
+    // States are compared without the ids of calls, which is valid only while no other entity
+    // learns such an id.
     const body = pending?.request.body;
     if (body && recordOf(body).asks.some(({ isLent }) => isLent)) {
       this.#environment.traits.fallBack(`${this.kind.name} passes a replyTo on`);

@@ -20,7 +20,7 @@ export class Environment {
     this.traits = traits;
   }
 
-  /** A number that is equal for equal keys. */
+  /** Interns a key: equal keys get the same number. */
   numberOf(key: string): number {
     const number = this.#numbers.get(key) ?? this.#numbers.size;
     this.#numbers.set(key, number);
@@ -34,7 +34,10 @@ export class Environment {
     return id;
   }
 
-  /** Falls back for a value that cannot be encoded. `what` names it in the reason. */
+  /**
+   * Encodes a value. If that is impossible, the search falls back to the full simulation, with
+   * `what` naming the value in the reason.
+   */
   encode(what: string, value: unknown): Uint8Array {
     try {
       return this.form.outside.write(value);

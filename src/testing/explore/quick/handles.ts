@@ -1,6 +1,7 @@
 /**
- * What `of(kind)` returns in the quick search. It supports the calls that scenarios make most. Any
- * other member, option or invalid argument falls back, so that the real API gives its answer.
+ * Implements the result of `of(kind)` in the quick search, for the most common calls only. Any
+ * other method or option, or an invalid argument, makes the search fall back to the full
+ * simulation, where the real API handles it.
  */
 import type { EventObject } from 'xstate';
 import { timeLimitMs } from '../../../actors/association/deadlines.ts';

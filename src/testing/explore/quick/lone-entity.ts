@@ -77,7 +77,7 @@ export function loneEntity(
   return new Entity({ kind, key, shard: 0, leaseId: 1, epoch: 1, since: START_MS }, host, {
     admissionsOf: () => admissions,
     admit: () => null,
-    // An entity that is unloaded as soon as possible consists of nothing but its disk.
+    // Unload the entity as soon as possible, so that its stored data is its whole state.
     rested: () => true,
     gone: unloaded,
     changed: ignore,

@@ -1,6 +1,7 @@
 /**
- * Reduces an idle entity to what decides its future. Entities with equal outlines are treated as
- * one, so a field is left out only by name, and only if it records the past.
+ * Reduces an idle entity to an outline: the data that determines its future behaviour. States with
+ * equal outlines are treated as the same state. To be safe, every field is included unless it is
+ * explicitly excluded, and only fields that record the past are excluded.
  */
 import type { EntityKind } from '../../../durable/entity/kind/kind.ts';
 import type { EntityRecord } from '../../../durable/record/entity-record.ts';
@@ -14,9 +15,9 @@ import { CALL_IDS, type HostedEntity } from './hosted-entity.ts';
 const SMALL_REPLIES_BYTES = 100;
 
 export interface Outline {
-  /** All but the dates. */
+  /** Everything except the dates, as a string for comparison. */
   readonly shape: string;
-  /** Each date at which the entity, or the way in which it takes an input, changes. */
+  /** Each date at which the entity acts by itself, or begins to react differently to an input. */
   readonly dates: readonly number[];
   /** The stored deadlines. */
   readonly deadlines: readonly number[];
@@ -66,7 +67,8 @@ function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
     open.map(({ until: _, ...ask }) => ask),
     deferred && {
       ...deferred,
-      // The entity has sent these ids to its own inbox. The prefix keeps them from being numbered.
+      // The entity has sent these ids to its own inbox, so they must be compared as they are. The
+      // prefix hides them from `withNumberedCalls`.
       refused: deferred.refused.map((event) => ({ ...event, id: `#${event.id}` })),
       waiting: deferred.waiting.map(
         ({ id: _id, at: _at, storedAt: _storedAt, message: _message, ...event }) => event,
@@ -77,7 +79,10 @@ function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
   return { shape, dates: expiries };
 }
 
-/** Numbers the ids of calls in the order in which they appear. */
+/**
+ * Replaces the ids of calls by numbers in the order of their appearance, so that states which
+ * differ only in those ids are equal.
+ */
 function withNumberedCalls(key: string): string {
   const ids = [...new Set(key.match(CALL_IDS))];
   return ids.length === 0 ? key : key.replace(CALL_IDS, (id) => `call ${ids.indexOf(id)}`);

@@ -1,10 +1,12 @@
 /**
- * Executes each run on a `BareNode`. The scenario's own code runs as in the full simulation, while
- * the entities' transitions are looked up. Nothing confirms a pass, so the engine checks itself:
+ * The engine of the quick search, which executes each run on a `BareNode`. The scenario's own code
+ * runs as in the full simulation, but the transitions of entities are cached. The full simulation
+ * checks each failure that this engine finds, but not its passes. So the engine verifies itself in
+ * two ways:
  *
  * - Its run without faults must equal that of the full simulation.
- * - A sample of its runs is repeated without look-ups, which would hide random values and guards
- *   that read outside state. The sample includes each run that shows a new transition.
+ * - A sample of its runs is repeated without the cache, because the cache would hide random values
+ *   and guards that read outside state. The sample includes each run that takes a new transition.
  */
 import { definitionOf } from '../../../durable/kind.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
@@ -21,7 +23,10 @@ import { EntityGraph } from './entity-graph.ts';
 import { Environment } from './environment.ts';
 import type { Traits } from './traits.ts';
 
-/** A run has failed. Only the full simulation can tell whether that is the scenario's fault. */
+/**
+ * A run of the quick search has failed. The full simulation has to confirm the failure, because a
+ * shortcut of the quick search may have caused it.
+ */
 export class Suspicion extends Error {
   readonly choices: Choices;
 
@@ -43,7 +48,9 @@ export class QuickEngine implements Engine {
   readonly #reactions = new Set<string>();
   #runs = 0;
 
-  /** `withoutFaults` is that run of the full simulation. */
+  /**
+   * `withoutFaults` is the full simulation's run without faults, which this engine must reproduce.
+   */
   constructor(rules: RunRules, traits: Traits, withoutFaults: Run) {
     const environment = new Environment(traits);
     this.#rules = rules;

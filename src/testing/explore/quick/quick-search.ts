@@ -27,7 +27,8 @@ export async function quickSearch(task: QuickSearch): Promise<Searched | string>
   const { rules, scope, options, withoutFaults } = task;
   const traits = new Traits();
   traits.obstacle = obstacleIn(task);
-  // Each round adds a trait of some kind, or an obstacle, so the loop ends.
+  // The search restarts only after it has added a kind to `dated` or `live`, or has found an
+  // obstacle, so the loop ends.
   while (traits.obstacle === null) {
     traits.accept();
     try {

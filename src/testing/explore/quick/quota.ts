@@ -1,6 +1,7 @@
 /**
- * Computes when a limit has room, in place of its ledger and the heartbeats that would cost most of
- * a run's time. It agrees with the ledger to within a second and the rounding of long windows.
+ * Computes when a limit can grant its next permit. It replaces the limit's ledger (its state in the
+ * store), whose heartbeats would take most of a run's time. The results agree with the ledger's to
+ * within a second, apart from the rounding of long rate windows.
  */
 import { type AnyLimit, type Rate, ratesOf } from '../../../durable/machine/limit.ts';
 import { PERMITS } from '../../../limits/steps.ts';
@@ -18,21 +19,26 @@ export interface Use {
 }
 
 export class Quota {
-  /** All definitions of the limit apply. */
+  /** The different definitions of the limit that steps have used. All of them are enforced. */
   readonly #rules = new Set<QuotaRules>();
   #uses: Use[] = [];
   /** The permits that crashed processes have held. */
   #orphans: Use[] = [];
   #pausedUntilMs = 0;
 
-  /** Called for each request. Only the writes of a waiting node count a dead node's silence. */
+  /**
+   * Called for each request of a permit. The grace period for the permits of a crashed process
+   * starts here, because a real ledger notices a dead node only through the writes of a waiting
+   * one.
+   */
   request(rules: QuotaRules, nowMs: number): void {
     if (![...this.#rules].some((each) => each === rules || keyOf(each) === keyOf(rules))) {
       this.#rules.add(rules);
     }
     for (const use of this.#orphans.splice(0)) {
       use.endsAtMs = nowMs + rules.graceMs;
-      // The dead process may have started the attempt, so the ledger counts it when it gives up.
+      // The crashed process may have started the attempt, so the ledger counts it as started when
+      // it reclaims the permit.
       if (use.startsAtMs === NEVER) use.startsAtMs = use.endsAtMs;
     }
   }
@@ -53,7 +59,10 @@ export class Quota {
     this.#orphans = this.#uses.filter(({ endsAtMs }) => endsAtMs === NEVER);
   }
 
-  /** Infinite if an attempt has to start or end first. */
+  /**
+   * When the next permit for this group can be granted. Infinite if an attempt has to start or end
+   * first.
+   */
   roomAtMs(group: string): number {
     const [all, own] = [this.#uses, this.#uses.filter((use) => use.group === group)];
     const held = (uses: readonly Use[], most = NEVER) =>
@@ -66,7 +75,8 @@ export class Quota {
         uses.map((use) => leavesAtMs(use, rate)),
         rate.count,
       );
-    // The permits of a crashed process have an end by now, and do not count against `perNode`.
+    // `request` has given the permits of a crashed process an end time, so they do not count
+    // against `perNode`.
     const onNode = all.filter(({ endsAtMs }) => endsAtMs === NEVER);
     const times = [...this.#rules].flatMap((rules) => [
       held(all, rules.concurrency),
@@ -91,12 +101,17 @@ export class Quota {
   }
 }
 
-/** When fewer than `most` of these times lie ahead. */
+/**
+ * The earliest time at which fewer than `most` of the times in `endsMs` are still in the future.
+ */
 function freeAtMs(endsMs: number[], most: number): number {
   return endsMs.length < most ? 0 : (endsMs.sort((a, b) => b - a)[most - 1] ?? 0);
 }
 
-/** When a start no longer counts. The ledger rounds it up, by half a step on average. */
+/**
+ * When an attempt's start stops counting against a rate. The real ledger rounds that time up to a
+ * fraction of the window, so the average rounding is added.
+ */
 function leavesAtMs({ startsAtMs }: Use, { perMs }: Rate): number {
   return startsAtMs + perMs + Math.ceil(perMs / PERMITS.windowSteps / 2);
 }

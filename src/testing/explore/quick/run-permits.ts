@@ -1,4 +1,7 @@
-/** The queues for permits in one run. They are those of a node, and `Quota` says when they move. */
+/**
+ * The queues for permits in one run of the quick search. They use the same queue class as a node,
+ * and `Quota` decides when a permit is free.
+ */
 import { type Queued, TicketQueue } from '../../../durable/machine/ticket-queue.ts';
 import type { StoredActor } from '../../../durable/record/entity-record.ts';
 import { recordOf } from '../core/decode.ts';
@@ -29,9 +32,12 @@ export const isLocal = (semaphore: string | number) => typeof semaphore === 'num
 export class RunPermits {
   readonly #semaphores = new Map<string | number, Semaphore>();
   readonly #places = new Set<Place>();
-  /** The latest place of each step. */
+  /** The latest request for a permit of each step. */
   readonly #latest = new Map<string, Place>();
-  /** The places that steps have stored before a crash, and have yet to take again. */
+  /**
+   * The queue positions that steps had stored before a crash, and get back when they request their
+   * permits again.
+   */
   readonly #kept = new Map<string, Place>();
   #ranks = 0;
 
@@ -70,7 +76,7 @@ export class RunPermits {
     } else if (use) use.startsAtMs = nowMs;
   }
 
-  /** Grants the free permits, and returns their places. */
+  /** Grants the free permits, and returns the requests that have got one. */
   grant(nowMs: number, onlyLocal: boolean): readonly Place[] {
     const granted: Place[] = [];
     for (const [id, { queue, quota }] of this.#semaphores) {

@@ -1,6 +1,7 @@
 /**
- * What goes into an entity and what comes out, in a form that many runs can share. Values are
- * encoded, so that no run can change them. An open call, attempt or permit is known by its `slot`.
+ * The inputs and outputs of an entity in the quick search, in a form that many runs can share.
+ * Values are encoded, so that no run can change them. An open call, attempt or permit is identified
+ * by a small number, its `slot`.
  */
 import type { SentRow } from '../../../durable/store/entity-store.ts';
 import type { Delivered } from '../../../errors/actors.ts';
@@ -21,7 +22,7 @@ export interface Call {
 export type Taken = readonly (readonly [semaphore: number, count: number])[];
 
 export type Input =
-  /** Precedes the other inputs of an edge, unless it is empty. */
+  /** Comes before the other inputs of a batch. It is left out if `counts` is empty. */
   | { readonly type: 'taken'; readonly counts: Taken }
   | { readonly type: 'grant'; readonly slot: number }
   /** With `isDown`, the rows only reach the inbox, since no process runs. */
@@ -38,7 +39,7 @@ export type Input =
   | { readonly type: 'outlast'; readonly slot: number }
   /** An error is passed as it is, since guards may test its class. */
   | { readonly type: 'reject'; readonly slot: number; readonly error: unknown }
-  /** The pending write is stored, or the next timer fires. */
+  /** `commit`: the pending write is stored. `tick`: the next timer fires. */
   | { readonly type: 'commit' | 'tick' };
 
 export type Reply =
@@ -81,7 +82,10 @@ export type Output =
       readonly staysOpen: boolean;
     };
 
-/** The lowest free slot. The entity and the run each count for themselves, and so agree. */
+/**
+ * The lowest free slot. The entity and the run allocate slots separately, and this common rule
+ * makes them agree.
+ */
 export function freeSlot(slots: readonly unknown[]): number {
   let slot = 0;
   while (slots[slot] !== undefined) slot += 1;

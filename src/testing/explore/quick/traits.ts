@@ -1,12 +1,24 @@
-/** What the quick search has found out about a scenario that makes one of its shortcuts unsafe. */
+/**
+ * Records the properties of a scenario that make a shortcut of the quick search unsafe, as the
+ * search discovers them.
+ */
 
-/** Ends a quick search, which then starts again with the new traits, or falls back. */
+/**
+ * Aborts a quick search, which then either restarts with the new traits or falls back to the full
+ * simulation.
+ */
 export class TraitsChanged extends Error {}
 
 export class Traits {
-  /** The kinds that read the date. Their transitions are valid only at that date. */
+  /**
+   * The kinds whose machines read the date. A cached transition of such a kind is valid only for
+   * the date at which it was computed.
+   */
   readonly dated = new Set<string>();
-  /** The kinds with actions. An action may touch the world, so each run has to execute it. */
+  /**
+   * The kinds with actions. An action may change the scenario's `world`, so the transitions of
+   * these kinds are not cached.
+   */
   readonly live = new Set<string>();
   /** Why the scenario needs the full simulation; null while it does not. */
   obstacle: string | null = null;
@@ -18,8 +30,9 @@ export class Traits {
   }
 
   /**
-   * Returns an error that the caller may throw. The search does not rely on it, since the code of
-   * the scenario may catch it.
+   * Records why the search must fall back to the full simulation, and returns an error that the
+   * caller may throw. The fallback does not depend on that error, since the code of the scenario
+   * may catch it.
    */
   fallBack(obstacle: string): Error {
     this.obstacle ??= obstacle;
@@ -27,7 +40,10 @@ export class Traits {
     return new TraitsChanged(obstacle);
   }
 
-  /** Call it when a search starts. */
+  /**
+   * Marks the current traits as known, so that `assertUnchanged` passes. Call it when a search
+   * starts.
+   */
   accept(): void {
     this.#hasChanged = false;
   }

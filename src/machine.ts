@@ -27,6 +27,6 @@ export {
 export { startEntity } from './durable/machine/start-entity.ts';
 export { type StepOptions, step } from './durable/machine/step.ts';
 export { sequence } from './durable/sequence/sequence.ts';
-export type { Outcome, Sequence, SequenceBuilder } from './durable/sequence/sequence-types.ts';
+export type { Outcome, Sequence } from './durable/sequence/sequence-types.ts';
 export { EntityError } from './errors/durable.ts';
 export { StepError, type StepErrorReason } from './errors/steps.ts';

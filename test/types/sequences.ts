@@ -2,6 +2,7 @@
  * The types that the compiler infers for sequences. The mistakes that it must refuse are in
  * `test/manual/programs/sequence-errors.test.ts`.
  */
+// biome-ignore-all lint/style/noNonNullAssertion: this is how TypeScript programs call `ifFailed`
 
 import { defineKind } from 'chartmesh/durable';
 import { type Outcome, type Sequence, type StepArgs, sequence } from 'chartmesh/machine';
@@ -53,16 +54,14 @@ await testEntities({
 await testEntities({ kinds, steps: { run: () => 'one' } });
 
 const mailKind = job<{ to: string }>('mails');
-sequence<{ user: string }>()
-  .step('rows', () => 3)
-  .ifFailed(mailKind, (data, failure) => {
-    true satisfies Same<typeof data.rows, number | undefined>;
-    true satisfies Same<typeof failure.step, string>;
-    return { input: { to: data.user } };
-  })
-  // @ts-expect-error: a mail needs `to`
-  .ifFailed(mailKind, () => ({ input: {} }))
-  .done(({ rows }) => rows + 1);
+const exporting = sequence<{ user: string }>().step('rows', () => 3);
+exporting.ifFailed!(mailKind, (data, failure) => {
+  true satisfies Same<typeof data.rows, number | undefined>;
+  true satisfies Same<typeof failure.step, string>;
+  return { input: { to: data.user } };
+}).done(({ rows }) => rows + 1);
+// @ts-expect-error: a mail needs `to`
+exporting.ifFailed!(mailKind, () => ({ input: {} }));
 
 // A function that takes a `Sequence` infers the types of the parts so far.
 function finish<I, R, A extends ProvidedActor, D extends string, L>(
@@ -88,3 +87,11 @@ const { step, invoke, each, start, sleep, endUnless, done } = empty;
 declare const shouldWait: boolean;
 const first = empty.step('rows', () => 3);
 (shouldWait ? first.sleep('grace', 5) : first).step('mail', ({ input }) => input.rows).done();
+
+// A decorator may return a plain `Sequence`, and a variable may be assigned one.
+type Empty = Sequence<{ id: string }, unknown, never, never, never>;
+function logged(parts: Empty): Empty {
+  return { ...parts, done: (output) => parts.done(output) };
+}
+let decorated = sequence<{ id: string }>();
+decorated = logged(decorated);

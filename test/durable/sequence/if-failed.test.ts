@@ -1,3 +1,4 @@
+// biome-ignore-all lint/style/noNonNullAssertion: this is how TypeScript programs call `ifFailed`
 /** `ifFailed` starts one job for each failure of a sequence. */
 import { expect, test } from 'vitest';
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
@@ -37,7 +38,7 @@ class Exports {
   }
 
   notifying(options?: object, starts: Starts = (data, failure) => ({ input: { data, failure } })) {
-    return this.kindOf(this.parts(options).ifFailed(this.noticeKind, starts));
+    return this.kindOf(this.parts(options).ifFailed!(this.noticeKind, starts));
   }
 
   async start(kind: AnyKind) {
@@ -151,11 +152,10 @@ test('a deploy adds `ifFailed` to a running job without a migration', async () =
 
 test('`ifFailed` covers later parts, and each call of it starts its own job', async () => {
   const exports = new Exports();
-  const parts = sequence()
-    .ifFailed(exports.noticeKind, () => ({ input: { to: 'user' } }))
-    .step('skipped', () => 1)
-    .ifFailed('notices', () => [{ input: { to: 'support' } }])
-    .step('pack', () => Promise.reject(new Error('disk full')), ALWAYS);
+  const first = sequence().ifFailed!(exports.noticeKind, () => ({ input: { to: 'user' } }));
+  const skipping = first.step('skipped', () => 1);
+  const second = skipping.ifFailed!('notices', () => [{ input: { to: 'support' } }]);
+  const parts = second.step('pack', () => Promise.reject(new Error('disk full')), ALWAYS);
   await exports.start(exports.kindOf(parts));
   expect(exports.notices.map(({ to }) => to).sort()).toEqual(['support', 'user']);
 });
@@ -174,9 +174,9 @@ test('`reopen` requires the operator to accept that the `ifFailed` job may start
 test('invalid arguments of `ifFailed` are refused when the sequence is defined', () => {
   const parts = new Exports().parts();
   // @ts-expect-error: the kind is missing
-  expect(() => parts.ifFailed(() => ({ input: {} }))).toThrow(
+  expect(() => parts.ifFailed!(() => ({ input: {} }))).toThrow(
     "sequence: 'ifFailed' takes a function, got undefined: the arguments are ifFailed(kind,",
   );
   // @ts-expect-error: as after a circular import
-  expect(() => parts.ifFailed(undefined, () => ({ input: {} })).done()).toThrow('kind');
+  expect(() => parts.ifFailed!(undefined, () => ({ input: {} })).done()).toThrow('kind');
 });

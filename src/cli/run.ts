@@ -24,10 +24,16 @@ import { readEvent, readJson, textFor } from './terminal/events.ts';
 import { exitCodeOf, failureText, NotFoundError, UsageError } from './terminal/failures.ts';
 import { Printer } from './terminal/printer.ts';
 
-/** A failure is reported soon, also while a node is silent. */
+/**
+ * A short timeout for fetching `secretNames` after a failure, so that an unresponsive node does not
+ * delay the error message.
+ */
 const NAMES_WAIT = { timeoutMs: 2_000 };
 
-/** Makes later errors hide what the nodes hide. */
+/**
+ * Sets the function that redacts errors from then on, so that they hide the same secrets as the
+ * nodes do.
+ */
 type HideWith = (hide: (text: string) => string) => void;
 
 /** Resolves to the exit code, and never rejects. */
@@ -54,7 +60,8 @@ export async function run(args: readonly string[], around: Surroundings): Promis
       return 0;
     }
     const repeated = repeatedFilter(given);
-    // `ls` changes nothing, and released scripts rely on its code.
+    // For `ls` this is only a warning, because it changes nothing, and existing scripts rely on its
+    // exit code.
     if (repeated && positionals[0] !== 'ls') throw repeated;
     if (repeated) warn(repeated);
     const code = await runCommand(positionals, values, around, { warn, note: report, hideWith });
@@ -83,7 +90,8 @@ async function runCommand(
     const usage = takes.map((each, at) => (at < takes.length - optional ? each : `[${each}]`));
     throw new UsageError(`usage: chartmesh ${[name, ...usage].join(' ')}`);
   }
-  // A shell makes the empty word of a variable that is not set, and `discard KIND` takes all.
+  // Refuse an empty optional argument, which often comes from an unset shell variable.
+  // `discard KIND ""` would otherwise remove all dead letters.
   const empty = words.indexOf('', takes.length - optional);
   if (empty >= 0 && name !== 'ls') {
     throw new NotFoundError(`${takes[empty]} is empty`, 'Pass a value, or leave it out.');
@@ -128,7 +136,8 @@ async function inCluster(
     await command
       .run({ ...call, guest, event, kind, page, cluster, env, entityStore: opened?.store })
       .catch(async (error: unknown) => {
-        // The cause may be an error of the application, with one of its `secretNames`.
+        // The cause may be an error of the application that contains secrets, so fetch the nodes'
+        // `secretNames` before it is printed.
         const hasCause = error instanceof ClusterError && error.cause !== undefined;
         if (!hasCause) throw error;
         const asked = { guest, flags, options: NAMES_WAIT };

@@ -26,16 +26,22 @@ export type AwaitedEntity =
       readonly since: number;
       /** The cause of the halt. */
       readonly error: string | null;
-      /** Empty if an earlier place in the result has the work of this entity. */
+      /** Empty if this entity already appears earlier in the result, where its work is listed. */
       readonly work: readonly FollowedWork[];
     }
-  /** `cycle`: the entity is also among those that wait. `skipped`: a bound has ended the search. */
+  /**
+   * `cycle`: the entity waits for itself, directly or through others. `skipped`: the search reached
+   * its limit before reading the entity.
+   */
   | { readonly status: 'missing' | 'unserved' | 'cycle' | 'skipped' }
   /** The read has failed. */
   | { readonly status: 'unknown'; readonly error: string };
 
 export interface FollowedWork extends InvocationView {
-  /** Set if `entity` is, unless the waiting entity is halted: that is then the cause. */
+  /**
+   * The entity that this work waits for. It is left out if the waiting entity is halted, because
+   * the halt then explains the wait.
+   */
   readonly awaited?: AwaitedEntity;
 }
 

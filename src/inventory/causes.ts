@@ -62,7 +62,7 @@ export function sharedCauses<T extends { readonly cause: Cause }>(all: readonly 
         keys: [key = ''],
         ...counted
       } = each.cause;
-      // A number of its own makes each `…` a word that varies.
+      // Replace each `…` by a distinct number, so that it is again recognized as a varying word.
       return [memberOf({ ...counted, key, halted: text.replaceAll('…', `0${index}`) }), each];
     }),
   );
@@ -92,7 +92,10 @@ function shapeOf({ pieces, varying, isUnreadable }: Member): string {
   return `${isUnreadable} ${shape.join('')}`;
 }
 
-/** Splits a group by the first index at which all its members have one of few statuses. */
+/**
+ * Splits a group by HTTP status. It uses the first word that is a status in all members, with from
+ * two to `MAX_STATUSES` different values.
+ */
 function byStatus(group: readonly Member[]): readonly (readonly Member[])[] {
   for (const at of group[0]?.varying ?? []) {
     if (!group.every(({ pieces }) => STATUS.test(pieces[at] ?? ''))) continue;

@@ -4,7 +4,7 @@ import { secretsOfActor } from './quoted-secrets.ts';
 import { redactedText } from './redacted-text.ts';
 import { type IsSecret, withoutQuoted } from './redaction.ts';
 
-/** The id of that final state. */
+/** The id of the final state of a failed sequence. */
 export const FAILED_STATE = 'sequence.failed';
 
 /**

@@ -6,7 +6,8 @@ export interface FailingStep {
   /** Failed attempts since `since`. */
   readonly attempts: number;
   /**
-   * How many of them belong to entities that have halted since. Missing if none, and up to 0.4.0.
+   * How many of those attempts belong to entities that have since halted. Missing if there are
+   * none, and in releases up to 0.4.0.
    */
   readonly haltedAttempts?: number;
   readonly since: number;
@@ -25,7 +26,8 @@ export const FAILED_JOB_MS = 3_600_000 - LISTED_MS;
 /** Bounds the steps of one kind, since spawned machines may have any number of inline steps. */
 const MAX_STEPS = 32;
 /**
- * The entities for which each step counts attempts. Those of further ones never count as halted.
+ * For how many entities each step counts attempts separately. The attempts of further entities are
+ * never added to `haltedAttempts`.
  */
 const MAX_KEYS = 1_000;
 

@@ -1,4 +1,4 @@
-/** Tells the states that have finished from those that still wait. */
+/** Distinguishes the active states that have finished from those that still wait for something. */
 import type { Chart, ChartState } from './chart.ts';
 import { idsByPath } from './state-values.ts';
 
@@ -35,7 +35,7 @@ export interface Leaf {
   readonly state: ChartState | undefined;
 }
 
-/** The innermost states in the text of a position, such as `a.x, a.y`. */
+/** Parses a formatted state value, such as `a.x, a.y`, into its innermost states. */
 export function leavesIn(chart: Chart, position: string): readonly Leaf[] {
   const ids = idsByPath(chart);
   return position.split(', ').map((path) => {

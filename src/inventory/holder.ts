@@ -8,7 +8,10 @@ export interface QueuedStep {
   readonly limit: string | null;
 }
 
-/** In the order of the path from `due` to a running entity, which ARCHITECTURE.md describes. */
+/**
+ * The reasons are listed in the order in which an entity meets them between becoming due and
+ * running, as ARCHITECTURE.md describes.
+ */
 export type Holder =
   | {
       readonly type:
@@ -22,7 +25,10 @@ export type Holder =
   /** `error` is that of the failed read or write, if the node has kept it. */
   | { readonly type: 'backoff'; readonly error: string | null }
   | { readonly type: 'permit'; readonly steps: readonly QueuedStep[] }
-  /** The handlers of these feeds have failed for the entity. That holds only its entries. */
+  /**
+   * The handlers of these feeds have failed for the entity. That holds up its feed entries, but not
+   * the entity itself.
+   */
   | { readonly type: 'feed'; readonly feeds: readonly string[] };
 
 /** The part of an `Invocation` that names its steps. */
@@ -41,7 +47,7 @@ const TEXTS = {
   backoff: 'a read or write of its record has failed, and is retried after a backoff',
 } as const;
 
-/** A wide parent may have hundreds of queued steps. */
+/** How many queued steps are named, since an entity with many children may have hundreds. */
 const MAX_NAMED = 3;
 
 /** `paused`: the names of the limits that are known to be paused. */

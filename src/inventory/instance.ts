@@ -18,7 +18,8 @@ export interface Restored {
 }
 
 /**
- * A visit beyond the first, since an instance of a nested or parallel machine is in several states.
+ * An additional `Visit` (a stay in one state), for an instance of a nested or parallel machine,
+ * which is in several states at once.
  */
 class FurtherVisit extends Visit {
   readonly instance: Instance;
@@ -29,7 +30,10 @@ class FurtherVisit extends Visit {
   }
 }
 
-/** The instance itself is one of its visits, which saves an object for each simple machine. */
+/**
+ * An `Instance` doubles as its own first `Visit` (its stay in a state), which saves an object for
+ * machines with one active state.
+ */
 export class Instance extends Visit implements Recorder {
   forward: Recorder['forward'] = null;
   history: Recorder['history'];

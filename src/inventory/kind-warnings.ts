@@ -16,7 +16,10 @@ export interface KindWarning {
   readonly remedy: string;
 }
 
-/** A text may contain an id, and so differ for each entity. */
+/**
+ * Bounds the warnings for each code, since a message may contain an id, and so differ for each
+ * entity.
+ */
 const MAX_PER_CODE = 5;
 
 export class KindWarnings {

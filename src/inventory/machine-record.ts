@@ -69,7 +69,10 @@ export class MachineRecord {
     return this.#host.machineOf(this.id === OWN ? `node:${name}` : `${this.id}/${name}`, machine);
   }
 
-  /** `peer:web@10.0.0.1:4369` in the chart of the node has the key `web@10.0.0.1:4369`. */
+  /**
+   * The key of a child machine: `PARENT_KEY/CHILD_ID`. A child of the node's own machine instead
+   * uses its id without the prefix, so `peer:web@10.0.0.1:4369` gets `web@10.0.0.1:4369`.
+   */
   innerKey(key: string | number, { id }: AnyActorRef): string {
     return this.id === OWN ? id.slice(id.indexOf(':') + 1) : `${key}/${id}`;
   }

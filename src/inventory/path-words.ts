@@ -18,8 +18,9 @@ export function guardLabel({ edges }: Chart, index: number): string | null {
 }
 
 /**
- * The guards that passed. A lone inline guard is left out, since it explains nothing. The guard of
- * an `always` or of a raised event says so, as in `always: isLarge`.
+ * Labels for the guards that passed. An inline guard without a number is left out, since its label
+ * explains nothing. The guard of an `always` or of a raised event gets a prefix, as in
+ * `always: isLarge`.
  */
 export function guardsOf(chart: Chart, edges: readonly number[]): readonly string[] {
   const [first] = edges.flatMap((index) => chart.edges[index] ?? []);

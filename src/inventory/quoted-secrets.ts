@@ -5,10 +5,16 @@
 import { fieldsOf, isPlain } from '../fields.ts';
 import { type IsSecret, secretsIn, withoutQuoted } from './redaction.ts';
 
-/** The secrets that an error may quote. Listeners of `events$` get the error itself unchanged. */
+/**
+ * The secrets that each error may quote. They are kept beside the error, because listeners of
+ * `events$` must get it unchanged.
+ */
 const QUOTABLE = new WeakMap<object, readonly string[]>();
 
-/** Notes the secrets for logs and views. A thrown string has no identity, so it is redacted. */
+/**
+ * Records the secrets that an error may quote, so that logs and views can redact it later. A thrown
+ * string cannot be a key of a `WeakMap`, so it is redacted immediately.
+ */
 export function withQuotable(error: unknown, secrets: readonly string[]): unknown {
   if (typeof error === 'string') return withoutQuoted(error, secrets);
   if (typeof error === 'object' && error !== null) QUOTABLE.set(error, secrets);

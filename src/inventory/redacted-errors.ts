@@ -1,4 +1,7 @@
-/** Rows, views and causes as they leave a node: without secrets in errors and reports. */
+/**
+ * Removes secrets from the errors and progress reports in rows, views and causes, before a node
+ * sends them.
+ */
 import type { InstanceRow } from './instances.ts';
 import type { JobTrace } from './job-trace.ts';
 import { redactedSender, redactedText } from './redacted-text.ts';
@@ -20,7 +23,10 @@ export function redactedTrouble(trouble: StoredTrouble, isSecret: IsSecret): Sto
   return { ...trouble, causes };
 }
 
-/** Hides the entity's own secrets, which only a reader of its record knows, in its errors. */
+/**
+ * Hides the entity's own secret values where its errors quote them. The caller takes `secrets` from
+ * the entity's record.
+ */
 export function unquotedView<TView extends InstanceView>(view: TView, secrets: readonly string[]) {
   const hide = (text: string | null) => text && withoutQuoted(text, secrets);
   const invocations = view.invocations.map((invocation) => {

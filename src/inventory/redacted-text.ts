@@ -1,4 +1,7 @@
-/** Texts of errors for people who look at a service. Errors often quote the request that failed. */
+/**
+ * Redacts error messages before operators see them. Errors often quote the request that failed,
+ * including its secrets.
+ */
 
 /** In place of a hidden value. */
 export const HIDDEN = '[hidden]';
@@ -9,7 +12,10 @@ const VALUE = /\\"[^"]*"|"(?:[^"\\]|\\.)*"?|'[^']*'?|(?:Bearer |Basic )?[^\s,;&"
 
 const URL_PASSWORD = /(:\/\/[^\s:/@]*:)[^\s/]+(?=@)/g;
 
-/** Secrets that their form gives away. Only the part after the first group is hidden. */
+/**
+ * Patterns of secrets that can be recognized by their format. The first group of each match is
+ * kept, and the rest is hidden.
+ */
 const FORMS = [
   URL_PASSWORD,
   /(\bBearer )[\w.~+/=-]{8,}/g,
@@ -20,10 +26,16 @@ const FORMS = [
   /()\b[a-z]{2}_(?:live|test)_\w+/g,
 ];
 
-/** The id of a node has a port where an email address ends. */
+/**
+ * Matches an email address, but not a node id such as `web@example.com:4369`, which ends with a
+ * port.
+ */
 const EMAIL = /(?<![\w.+-])[\w.+-]+@(?:[a-z\d-]+\.)+[a-z]{2,}(?![\w-]|\.\w|:\d)/gi;
 
-/** A time in milliseconds has 13 digits, and begins with 1. */
+/**
+ * Matches a possible card number. It must begin with 2 to 6, which excludes timestamps in
+ * milliseconds: they have 13 digits, and begin with 1.
+ */
 const CARD = /(?<![\w-])[2-6](?:[ -]?\d){12,18}(?![\w-])/g;
 
 /** Hides the values of secret names, and what looks like a secret, a card or an email address. */

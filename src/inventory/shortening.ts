@@ -1,4 +1,7 @@
-/** A shorter retention that has not reached all older data, and its report for operators. */
+/**
+ * Describes, for operators, a retention (`forgetAfterMs` or `history.keepMs`) that was shortened,
+ * and does not yet apply to all older data.
+ */
 import { DURABLE } from '../limits/durable.ts';
 
 export interface PendingShortening {
@@ -19,7 +22,10 @@ const UNITS = [
   ['second', 1_000],
 ] as const;
 
-/** The number as it stands in the code, and in a unit that reveals a mistake. */
+/**
+ * Formats a duration both in milliseconds, as in the user's code, and in a larger unit, which makes
+ * a mistake obvious.
+ */
 function durationText(ms: number): string {
   const [unit, unitMs] = UNITS.find(([, each]) => ms >= each) ?? [];
   if (!unit) return `${ms} ms`;

@@ -19,9 +19,9 @@ export interface StoredTotals {
   readonly states: Readonly<Record<string, StoredState>>;
   /** How many shards each node serves. */
   readonly shards: Readonly<Record<string, number>>;
-  /** Missing in the answers of the releases 1a1867f and 66eb89d5. */
+  /** The kind's problems. Missing in the answers of the releases 1a1867f and 66eb89d5. */
   readonly trouble?: StoredTrouble | undefined;
-  /** The names of the indexed fields. Missing in the same answers. */
+  /** The names of the indexed fields. Missing in the releases that lack `trouble`. */
   readonly fields?: readonly string[] | undefined;
   /** The kind's sorts, each with the index that it needs. Missing up to 0.2.0, and without any. */
   readonly sorts?: readonly { readonly name: string; readonly within: string | null }[] | undefined;
@@ -36,7 +36,7 @@ interface BoundedCount {
 }
 
 interface CreationCounts {
-  /** The keys that have a creation, and no unfinished entity. */
+  /** The number of keys that have a creation waiting in the inbox, and no unfinished entity. */
   readonly waiting: number;
   /** The keys whose creation waits behind a halted entity. */
   readonly blocked: number;
@@ -83,18 +83,27 @@ export interface StoredTrouble {
   /** Records of a lower version than the node has. Null while a large kind is being counted. */
   readonly oldVersions: number | null;
   readonly feeds: readonly FeedLag[];
-  /** Missing if there are none, and up to 0.3.0. */
+  /**
+   * Shortened retentions that do not yet apply to all data. Missing if there are none, and in
+   * releases up to 0.3.0.
+   */
   readonly shortenings?: readonly PendingShortening[] | undefined;
   /** Only for a kind with a `schedule`, once its scheduler has started. */
   readonly schedule?: ScheduleStatus | undefined;
-  /** Other kinds of the same store. No node of their own is there to report them. */
+  /**
+   * The kinds of the same store that no node serves. They are reported here because they have no
+   * node of their own.
+   */
   readonly unserved?: readonly Unserved[] | undefined;
 }
 
 /** A kind that has entities or messages in a store, and no node. */
 export interface Unserved {
   readonly kind: string;
-  /** Missing up to 0.5.0, and if all its counts are 0. `running` work has been interrupted. */
+  /**
+   * The kind's unfinished work, of which `running` has been interrupted. Missing if all counts are
+   * 0, and in releases up to 0.5.0.
+   */
   readonly queue?: QueueCounts | undefined;
   /** The number of the kind's entities. If it is 0, only messages wait for the kind. */
   readonly count: number;
@@ -131,9 +140,15 @@ export interface StoredState {
   readonly isCapped?: boolean | undefined;
   /** When the longest-waiting entity entered the state, in milliseconds since 1970. */
   readonly oldest: number;
-  /** In the state for longer than `declaredMs`. Nodes up to 0.3.0 also count without that. */
+  /**
+   * How many entities have been in the state for longer than `declaredMs`. Nodes up to 0.3.0 also
+   * count stuck entities in states without it.
+   */
   readonly stuck: number;
-  /** The count of `stuck` has ended at a limit. Released nodes omit this, and end at 200. */
+  /**
+   * Whether the counting of `stuck` has stopped at a limit. Nodes of earlier releases omit this
+   * field, and stop at 200.
+   */
   readonly isStuckCut?: boolean | undefined;
   /** As `StateCounts.declaredMs`. */
   readonly declaredMs?: number | undefined;
@@ -159,7 +174,10 @@ export interface StoredInstances {
   /** The number of entities beyond `stuckAfterMs`, by the id of each state that declares it. */
   overdue(): Promise<Readonly<Record<string, number>>>;
   list(filter: InstanceFilter): Promise<InstanceRows>;
-  /** The first entities, by their keys, with this value in an indexed field, as people type it. */
+  /**
+   * The first entities, in key order, whose indexed `field` has a value. `typed` is that value as a
+   * user has entered it.
+   */
   where(field: string, typed: string): Promise<InstanceRows>;
   /** Returns null if the entity is missing or on another node. Rejects while that is unknown. */
   show(key: string): Promise<InstanceView | null>;

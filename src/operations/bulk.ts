@@ -4,19 +4,25 @@ import { explainedText, textOf } from '../errors/short-text.ts';
 import { unquotedText } from '../inventory/quoted-secrets.ts';
 import { FailureTally } from './failure-tally.ts';
 
-/** Enough to share the writes of the store, and few enough to leave room for the service. */
+/**
+ * How many entities are handled concurrently: enough for the store to batch their writes, and few
+ * enough not to slow down the application.
+ */
 const AT_ONCE = 32;
 
-/** Resolves to whether one key of a turn still matches. */
+/** Resolves to whether one key of a batch still matches the filter. */
 export type KeyCheck = (key: string) => Promise<boolean>;
 
 export interface BulkAction {
   readonly kind: string;
   /** The entities that match the filter now. */
   readonly pages: AsyncIterable<{ readonly rows: readonly { readonly key: string }[] }>;
-  /** Resolves to whether it had an effect. */
+  /** Acts on one entity, and resolves to whether that had an effect. */
   act(key: string): Promise<boolean>;
-  /** Checks the keys of a turn again, for a filter that changes within a page. */
+  /**
+   * Checks a batch of keys again just before acting, for a filter whose result can change while a
+   * page is being handled.
+   */
   readonly stillMatches?: ((keys: readonly string[]) => KeyCheck) | undefined;
   onProgress?(): void;
 }
@@ -26,14 +32,14 @@ type HideError = (text: string, error: unknown) => string | Promise<string>;
 
 /** One action on the confirmed entities, with the counts of its outcomes. */
 export class Bulk {
-  /** The ids of the confirmed entities that have not had their turn. */
+  /** The ids of the confirmed entities that have not been handled yet. */
   readonly #left: Set<string>;
   readonly #counts: { matched: number; done: number; noEffect: number; failed: number };
   readonly #hide: HideError;
   readonly #failures = new FailureTally();
   #unmatched = 0;
 
-  /** Takes over `ids`, each of them `kind/key`. */
+  /** `ids` are the confirmed entities, as `kind/key`. The set is modified as they are handled. */
   constructor(ids: Set<string>, hide: HideError) {
     this.#left = ids;
     this.#hide = hide;
@@ -41,8 +47,8 @@ export class Bulk {
   }
 
   /**
-   * The confirmation may have taken minutes. So each page is read just before its entities get
-   * their turn, and only those are taken that were counted and still match.
+   * Acts on the entities that were confirmed and still match. The confirmation may have taken
+   * minutes, so each page is read again just before its entities are handled.
    */
   async run({ kind, pages, act, stillMatches, onProgress }: BulkAction): Promise<void> {
     if (this.#left.size === 0) return;
@@ -62,7 +68,8 @@ export class Bulk {
     for await (const { rows } of pages) {
       const keys = rows.map(({ key }) => key).filter((key) => this.#left.delete(`${kind}/${key}`));
       while (keys.length > 0) {
-        // All checked keys must start at once, or their check would be out of date.
+        // Check only as many keys as can start immediately, because the check would be stale for
+        // any that had to wait.
         const turn = keys.splice(0, stillMatches ? AT_ONCE : keys.length);
         const matches = stillMatches?.(turn);
         await inTurns(turn, (key) => actOn(key, matches));
@@ -71,7 +78,10 @@ export class Bulk {
     }
   }
 
-  /** After the last `run`: the entities that are left no longer matched the filter. */
+  /**
+   * Call it after the last `run`. It counts the entities that were never reached as having stopped
+   * matching the filter.
+   */
   finish(): void {
     this.#unmatched += this.#left.size;
   }
@@ -85,7 +95,10 @@ export class Bulk {
   }
 }
 
-/** After a throw nothing further begins, and what is under way is awaited. */
+/**
+ * Runs `work` for all items, `AT_ONCE` at a time. After an error, it starts no further item, waits
+ * for the running ones, and rethrows.
+ */
 async function inTurns<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
   const waiting = [...items];
   const errors: unknown[] = [];
@@ -102,7 +115,7 @@ async function inTurns<T>(items: readonly T[], work: (item: T) => Promise<void>)
   if (errors.length > 0) throw errors[0];
 }
 
-/** Without the key, so that equal failures are counted together. */
+/** Describes a failure without the entity's key, so that equal failures are counted together. */
 function causeOf(error: unknown): string {
   if (!(error instanceof EntityError)) return textOf(error);
   const doubt = error.delivered === 'maybe' ? ', and may have arrived' : '';

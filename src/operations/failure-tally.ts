@@ -1,9 +1,9 @@
 /** The failures of a command on many entities, grouped by cause as `doctor` groups halts. */
 import { causesOf } from '../inventory/causes.ts';
 
-/** Different texts that are kept until the end: at most some 20 MB. */
+/** How many different error messages are kept. They take at most about 20 MB. */
 const MAX_TEXTS = 20_000;
-/** More causes would be no summary. */
+/** How many causes the summary lists. The others are counted together. */
 const MAX_CAUSES = 10;
 const SAMPLES = 3;
 
@@ -14,7 +14,10 @@ export interface FailureGroup {
   readonly ids: readonly string[];
 }
 
-/** The failures with one text. `key` is that of the first. */
+/**
+ * The failures that have the same message. `key` is the key of the first entity that failed with
+ * it.
+ */
 interface Alike {
   readonly key: string;
   count: number;
@@ -39,7 +42,9 @@ export class FailureTally {
     if (alike.ids.length < SAMPLES) alike.ids.push(`${kind}/${key}`);
   }
 
-  /** The largest first, and then the rest as one. */
+  /**
+   * Returns the groups, the largest first. Those beyond `MAX_CAUSES` are merged into a last group.
+   */
   groups(): readonly FailureGroup[] {
     const all = merged([...this.#kinds.values()].flatMap(groupsOf)).sort(
       (a, b) => b.count - a.count,
@@ -51,7 +56,7 @@ export class FailureTally {
   }
 }
 
-/** One outage fails many kinds with the same cause. */
+/** Merges the groups of different kinds that have the same cause, as they do after an outage. */
 function merged(groups: readonly FailureGroup[]): FailureGroup[] {
   const byCause = new Map<string, FailureGroup>();
   for (const { cause, count, ids } of groups) {

@@ -4,7 +4,10 @@ import { namedSteps } from '../errors/steps.ts';
 import type { InstanceView, KeptOutputView, NoteView } from '../inventory/view.ts';
 import type { Handle } from './handles.ts';
 
-/** The history entries that are searched. A competing operator has acted only recently. */
+/**
+ * How many of the latest history entries are searched for another operator's action, which only
+ * matters if it is recent.
+ */
 const MAX_ENTRIES = 50;
 
 /** The `atMostOnce` calls that a retry repeats only with a confirmation. */

@@ -21,13 +21,19 @@ import { hasRows, INBOX, pagesOf, partsIn } from './parts.ts';
 import { type End, type Plan, type Route, vacancyCheck } from './plan.ts';
 
 const UNIQUE_VIOLATION = '23505';
-/** `clean` skips the jobs that a node has locked. */
+/**
+ * How many calls of `clean` in a row may do nothing before the move fails. That happens while a
+ * node has locked the erasure jobs.
+ */
 const MAX_IDLE_CLEANS = 20;
 
 export interface Transfer extends Route {
   readonly clock: Clock;
   readonly random: Random;
-  /** Hears how many rows of a table have reached a stage, such as `copied and verified`. */
+  /**
+   * Called with the number of rows of a table that have reached a stage, such as
+   * `copied and verified`.
+   */
   report(table: string, rows: number, stage: string): void;
 }
 
@@ -35,7 +41,10 @@ export interface Moved {
   /** The number of rows that this run has taken from each table. */
   readonly tables: Readonly<Record<string, number>>;
   readonly pausedLimits: readonly string[];
-  /** Deferred events have new ids, which do not compare with those in their entities' records. */
+  /**
+   * True if deferred events got new ids in the target, so that they cannot be ordered against the
+   * ids in their entities' records.
+   */
   readonly hasRenumbered: boolean;
 }
 
@@ -78,7 +87,10 @@ export async function transfer(move: Transfer, plan: Plan): Promise<Moved> {
   return { tables, pausedLimits, hasRenumbered: hasDeferred && Boolean(arrival.mark.offset) };
 }
 
-/** Marks the target, and takes it over from any earlier run. */
+/**
+ * Stores the move's mark in the target, which stops any earlier run of the command from writing
+ * there.
+ */
 async function arrive(move: Transfer, { arrived, isResumed }: Plan, id: string): Promise<Arrival> {
   const { source, target, subject, random } = move;
   const fresh: Mark = { state: 'arriving', id, other: nameOf(source) };
@@ -96,7 +108,10 @@ async function arrive(move: Transfer, { arrived, isResumed }: Plan, id: string):
 
 const lastMessageIdIn = ({ database }: End) => database.read(() => database.lastMessageId());
 
-/** Rows that were copied while the source erased them would outlive their job in the target. */
+/**
+ * Completes the pending erasures of forgotten entities before the copy. Rows that were copied
+ * during their erasure would otherwise stay in the target forever.
+ */
 async function finishErasures({ source, subject, clock }: Transfer): Promise<void> {
   const { database, session } = source;
   const jobs = { table: 'chartmesh_erase', fixed: { ...subject }, order: ['key', 'born'] };
@@ -105,7 +120,8 @@ async function finishErasures({ source, subject, clock }: Transfer): Promise<voi
       const problem = `the source does not finish erasing forgotten entities of ${preview(subject.kind)}`;
       throw new MoveError(problem, 'Look for locks on chartmesh_erase, and run the command again.');
     }
-    // At the time 0 nothing has expired, so the clock of this machine deletes no row of any kind.
+    // Pass the time 0, at which nothing has expired, so that a wrong clock on this host cannot
+    // delete any rows.
     idle = (await session.clean(0)) > 0 ? 0 : idle + 1;
     if (idle > 1) await pause(clock, DURABLE.upgradePauseMs);
   }
@@ -141,7 +157,8 @@ async function copyAll(move: Transfer, arrival: Arrival, parts: readonly Part[])
   await arrival.clear(INBOX);
   const copied = await copy(move, arrival, queues).catch(async (error: unknown) => {
     if (stateOf(error) !== UNIQUE_VIOLATION) throw error;
-    // A message of another kind has one of the ids.
+    // A message of another kind already has one of the ids in the target, so copy again with a
+    // reserved range of ids.
     await arrival.clear(INBOX);
     const offset = await target.database.reserveIds(await lastMessageIdIn(source));
     await arrival.write(async () => {}, { offset });
@@ -152,8 +169,9 @@ async function copyAll(move: Transfer, arrival: Arrival, parts: readonly Part[])
 }
 
 /**
- * A feed handler needs no shard, and may outlast the stop of its kind. The target must not keep an
- * entry that it completes, so this count waits for the rows that handlers have locked.
+ * Counts the rows that are still in the source's queues, waiting for any that a feed handler has
+ * locked. A handler holds no shard, so it may still run after its kind has stopped, and an entry
+ * that it completes must not stay in the target.
  */
 async function countUnhandled({ database }: End, queues: readonly Part[]): Promise<number> {
   const lock = database.isPostgres ? 'for share' : '';
@@ -167,7 +185,10 @@ async function countUnhandled({ database }: End, queues: readonly Part[]): Promi
   return count;
 }
 
-/** Compares each page with the target once more, since cleanups and posts go on in both. */
+/**
+ * Deletes the rows from the source. Each page is first compared with the target again, because
+ * cleanups and posts continue in both databases.
+ */
 async function deleteAll(move: Transfer, arrival: Arrival, parts: readonly Part[]) {
   const { database } = move.source;
   const tables: Record<string, number> = {};
@@ -191,8 +212,8 @@ async function handOver({ source, target, subject }: Transfer, arrival: Arrival)
     source.database.query(`select coalesce(max(epoch), 0) as epoch from ${shards}`, ...name),
   );
   const { database } = target;
-  // Running nodes remember the epochs, and would take lower ones for lost commits. `marked` locks
-  // out nodes that cannot read the records.
+  // Carry the shard epochs over, because running nodes remember them, and would take a lower epoch
+  // as a sign of lost commits. `marked` locks out nodes that cannot read the records.
   await arrival.write(() =>
     database.query(
       `insert into chartmesh_shard as s (cluster, kind, shard, epoch, marked)
@@ -204,7 +225,8 @@ async function handOver({ source, target, subject }: Transfer, arrival: Arrival)
       last?.epoch,
     ),
   );
-  // A process that knows only the name of a kind posts to a database that has its shards.
+  // Delete the shards in the source, because a process that knows only the name of a kind posts to
+  // a database that has its shards.
   await source.database.write(() => source.database.query(`delete from ${shards}`, ...name));
   await database.write(async () => {
     await checkStopped(target, subject);

@@ -19,7 +19,10 @@ class LastNodeError extends ClusterError {
   readonly hint = 'Their delays and messages wait in the store. Start a node with them.';
 }
 
-/** A silent node must not hold up the drain of another one. */
+/**
+ * A short timeout for listing the kinds, so that an unresponsive node does not delay the drain of
+ * another one.
+ */
 const KINDS_WAIT = { timeoutMs: 2_000 };
 
 /** Takes a node out of the cluster. Other nodes first take over what it serves. */

@@ -11,10 +11,11 @@ const NO_ACTOR = -1;
 export async function forgetRoom(call: Call, { ref, rooms }: RoomTarget): Promise<void> {
   const { guest, target, options, flags } = call;
   if (flags.purge) throw new UsageError(`--purge is for entities, and ${target} is a room`);
-  // Any guest may delete rooms, so the command checks `guestsMayManage` itself: on all releases,
-  // stopping an actor that does not exist needs that option, and has no effect.
+  // Nodes let any guest delete rooms, so the command enforces `guestsMayManage` itself. It asks the
+  // node to stop an actor that does not exist, which in all releases needs that option and has no
+  // effect.
   await askNode(guest, await RoomHandle.ownerOf(ref, options), ['stop', NO_ACTOR], options);
-  // A room whose state cannot be sent must be deletable too.
+  // Ignore a failed snapshot, because a room must be deletable even if its state cannot be sent.
   const state = await ref.snapshot(options).catch(() => null);
   if (state === undefined) return call.warn(missingRoom(target));
   await confirm(call, [

@@ -1,4 +1,4 @@
-/** What `retry` and `resolve` of one entity ask and say beyond their outcome. */
+/** The confirmations and notes that `retry` and `resolve` print in addition to their result. */
 
 import type { SeenCall } from '../../durable/record/halted-calls.ts';
 import type { OutputChoice } from '../../durable/record/kept-outputs.ts';
@@ -30,8 +30,9 @@ export function viewOf({ guest, target, options }: Call) {
 }
 
 /**
- * Asks before a retry repeats `atMostOnce` calls, and resolves to those calls. `--yes` does not
- * answer, since whoever passes it has not seen them.
+ * Asks for confirmation before a retry repeats `atMostOnce` calls, and resolves to those calls.
+ * `--yes` does not skip this question, because the operator passes it without having seen the
+ * calls.
  *
  * @throws UsageError, DeclinedError
  */
@@ -57,7 +58,10 @@ export async function confirmRepetition(call: Call): Promise<readonly SeenCall[]
   return calls;
 }
 
-/** After a refusal, names the operator who may have come first. */
+/**
+ * After a refusal, prints the entity's latest retry or resolution, since another operator may have
+ * acted first.
+ */
 export async function noteEarlierOperator(call: Call, step?: string): Promise<void> {
   const { guest, target } = call;
   const view = await viewOf(call);
@@ -69,7 +73,10 @@ export async function noteEarlierOperator(call: Call, step?: string): Promise<vo
   call.note(new NoEffectError(`earlier, the ${interventionText(note, by)}`, hint));
 }
 
-/** What a bulk retry does with the kept outputs of the first selected entity, as a sample. */
+/**
+ * Describes what a bulk retry will do with the step outputs that halts have kept. Without `choice`,
+ * it shows the first selected entity as a sample.
+ */
 export async function keptOutputLines(
   call: Call,
   [target = '']: ReadonlySet<string>,

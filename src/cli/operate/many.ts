@@ -1,4 +1,7 @@
-/** Acts on all entities that the filters select: counts them, asks, and reports what came of it. */
+/**
+ * Acts on all entities that the filters select: counts them, asks for confirmation, and reports the
+ * outcome.
+ */
 import { ClusterError } from '../../errors.ts';
 import { hasFinished } from '../../inventory/finished-states.ts';
 import { Bulk } from '../../operations/bulk.ts';
@@ -21,25 +24,30 @@ const MAX_NAMED = 20;
 export interface Action {
   /** Completes "522 entities will ...". */
   readonly will: string;
-  /** Why an entity may be left as it was. */
+  /** Describes the entities on which the action had no effect, as in "3 entities did not exist". */
   readonly idle: string;
-  /** What to do about those, if it is not to narrow the filters. */
+  /**
+   * The advice for entities on which the action had no effect. The default is to narrow the
+   * filters.
+   */
   readonly idleHint?: string | undefined;
-  /** Says what "done" means, where it is not the end of the work. */
+  /** A line that explains what "done" means, for an action that only starts further work. */
   readonly done?: string | undefined;
   /** How the command is repeated safely, if it takes more than running it again. */
   readonly again?: string;
   /** Leaves out the halted entities that the filters select. */
   readonly sparesHalted?: boolean;
-  /** The question says how many of the entities have not finished. */
+  /** Whether the confirmation prompt says how many of the entities are unfinished. */
   readonly warnsOfUnfinished?: boolean;
-  /** Further lines for the question. `ids` has each selected entity, as `kind/key`. */
+  /**
+   * Further lines for the confirmation prompt. `ids` contains each selected entity, as `kind/key`.
+   */
   preview?(ids: ReadonlySet<string>): Promise<readonly string[]>;
   /** Further lines for the final summary. */
   summary?(): readonly string[];
   /** Further fields for the summary of `--json`. */
   facts?(): object;
-  /** Resolves to whether it had an effect. */
+  /** Acts on one entity, and resolves to whether that had an effect. */
   on(handle: Handle, key: string): Promise<boolean>;
 }
 
@@ -105,7 +113,8 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
       const stillMatches = statusCheck(handle, call.filter.status, call.options);
       const act = (key: string) => action.on(handle, key);
       const acting = { kind, act, stillMatches, onProgress };
-      // Cancelling a running entity frees its permit, which would start the next queued one.
+      // Handle the queued entities first. Cancelling a running entity frees its permit, which would
+      // start the next queued one.
       if (hasQueued) await bulk.run({ ...acting, pages: onlyQueued(pages()) });
       await bulk.run({ ...acting, pages: pages() });
     }
@@ -128,7 +137,10 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
   }
 }
 
-/** A step's error fails its job or halts it, and each filter selects only one of the two. */
+/**
+ * A hint for an empty selection. A step's error either fails its job or halts it, and the operator
+ * may have used the filter for the other case.
+ */
 function otherCategory({ filter }: Call): string {
   if (filter.isFailed && filter.cause !== undefined)
     return ' Leave out --cause to see all errors, or try --halted in place of --failed.';
@@ -149,7 +161,10 @@ async function* pagesFor(listing: Listing, { sparesHalted }: Action): AsyncGener
   }
 }
 
-/** A kind whose nodes have gone has no rows, though its entities still match. */
+/**
+ * Lists the entities again after the confirmation. If the kind's nodes have gone meanwhile, it
+ * throws, because the entities still match although they cannot be listed.
+ */
 async function* pagesAgain(listing: Listing, action: Action): AsyncGenerator<Page> {
   try {
     yield* pagesFor({ ...listing, warn: () => {}, note: () => {} }, action);

@@ -23,7 +23,10 @@ import { counted } from '../terminal/progress.ts';
 import { actOnMany, isMany, namingLines } from './many.ts';
 import { differenceLine } from './repair.ts';
 
-/** A bulk run ends without a question if this many entities refuse before one has a plan. */
+/**
+ * A bulk reopen fails without asking for confirmation if this many entities refuse before any of
+ * them returns a plan.
+ */
 const MAX_REFUSED_PLANS = 20;
 
 const AGAIN = 'For a deliberate second round, add --once with a new name.';
@@ -85,7 +88,10 @@ async function reopenOne(call: Call, options: ReopenOptions): Promise<void> {
   printer.say([`${target} is reopened in ${positionText(plan.state)}`], { id: target, ...facts });
 }
 
-/** A misspelt state selects no entity, so no node would refuse it. @throws NotFoundError */
+/**
+ * Checks that the `--from` state exists. A misspelt state would select no entity, so no node would
+ * report the mistake. @throws NotFoundError
+ */
 async function checkFrom({ guest, target, options }: Call, from: string): Promise<void> {
   const reader = new InventoryReader(guest);
   const { machines } = await reader.running(options);

@@ -92,7 +92,7 @@ export const repair: Command = {
       return call.warn(new NoEffectError(`${target} has these values already`, hint));
     }
     const { differences, migration = [], invocations, moreEvents } = plan;
-    // An invocation fails only later, so nothing is known yet of how the work ends.
+    // The message does not promise success, because a restarted invocation may still fail later.
     printer.say(
       [
         `${target} is changed, and its work has restarted`,
@@ -195,7 +195,10 @@ function workLineOf({ name, part, value, doubt, event, due, receiver }: PlannedW
   return `  ${subject} would ${verb} with ${given}, but ${cause}`;
 }
 
-/** A call that has failed here may have succeeded at the provider, with the old input. */
+/**
+ * Warns about the idempotency key of a changed step. A call that failed here may still have
+ * succeeded at the provider, with the old input.
+ */
 function keyLinesOf({ name, key, isChanged }: PlannedWork): readonly string[] {
   if (key?.isNew) {
     return [

@@ -20,7 +20,10 @@ import { oneLine } from '../terminal/printer.ts';
 import { noteEarlierOperator } from './interventions.ts';
 import { noteWaitingCreation } from './waiting-creations.ts';
 
-/** The question must stay in view, however large the output is. */
+/**
+ * The printed outcome is shortened to this length, so that a large output does not scroll the plan
+ * off the screen.
+ */
 const MAX_OUTCOME_LENGTH = 500;
 
 class ChangedError extends ClusterError {
@@ -49,7 +52,8 @@ async function resolveStep(call: Call): Promise<void> {
   const flag = resolution.error === undefined ? '--output' : '--error';
   await noteWaitingCreation(call, `resolve ${flag}`, ref);
   await confirm(call, lines);
-  // The entity cannot compare a call that was absent or ambiguous, since no key was shown.
+  // If the plan showed no idempotency key, the entity cannot check that it resolves the confirmed
+  // call. So check here that no call has appeared meanwhile.
   if (idempotencyKey === undefined && (await planOf(call, ref, resolution)).idempotencyKey) {
     const fact = `nothing was done, since the step ${step} of ${target} has changed meanwhile`;
     throw new ChangedError(fact);
@@ -119,7 +123,10 @@ async function planOf(
   return { lines: [...lines, effect], idempotencyKey };
 }
 
-/** Fails before the question where the entity would certainly refuse. @throws EntityError */
+/**
+ * Fails before the confirmation prompt if the entity is certain to refuse the resolution. @throws
+ * EntityError
+ */
 function checkStep({ target, second: step }: Call, view: InstanceView): void {
   const { status, invocations, isUnreadable, oldVersion } = view;
   // A migration may rename the steps.

@@ -35,7 +35,8 @@ export const ask: Command = {
     }
     const { ref, entity } = found;
     if (entity === undefined) return printer.value(await ref.ask(event, options));
-    // A finished entity answers with its output, and a repeated `once` with its first answer.
+    // A finished entity replies with its output, so warn that the event did not run. With `--once`
+    // there is no warning, because the reply may be that of the first delivery.
     const isOver = flags.once === undefined && (await glance(entity.ref)) === 'finished';
     printer.value(
       await entity.ref.ask(event, { ...options, once: flags.once, by: operatorOf(call) }),

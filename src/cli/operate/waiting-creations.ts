@@ -1,10 +1,16 @@
-/** Tells an operator what a command does to the creations that wait behind halted entities. */
+/**
+ * A `create` for the key of a halted entity waits in the inbox. This module tells the operator what
+ * a command will do to such waiting creations.
+ */
 import { blockedKeys } from '../../durable/queue-reports.ts';
 import { ClusterError } from '../../errors.ts';
 import type { Call } from '../call/call.ts';
 import { counted } from '../terminal/progress.ts';
 
-/** Whether a new run starts depends on `ifExists`, and on whether the machine then finishes. */
+/**
+ * The note for commands that may end the halted run. Whether a new run starts depends on
+ * `ifExists`, and on whether the machine then finishes.
+ */
 const GIVES_UP = {
   effect: 'may start a new run under new idempotency keys',
   hint: 'To give a job up without a new run, erase it and its waiting creation with `chartmesh forget ENTITY --purge`.',
@@ -15,7 +21,10 @@ const RESUMES = {
   hint: 'If you need another run, create the entity again when this run has finished.',
 };
 
-/** A dropped duplicate is harmless, so a long search for one must not delay a recovery. */
+/**
+ * Bounds the search for waiting creations before a command that resumes entities. At worst such a
+ * creation is dropped as a duplicate, so the search must not delay a recovery.
+ */
 const PAGES_BEFORE_RESUMING = 5;
 
 const NOTES = {
@@ -43,7 +52,10 @@ class WaitingCreationError extends ClusterError {
   }
 }
 
-/** Call it before the question. `ids` has each selected entity, as `kind/key`. */
+/**
+ * Prints a note if selected entities have waiting creations. Call it before the confirmation
+ * prompt. `ids` contains each selected entity, as `kind/key`.
+ */
 export async function noteWaitingCreations(
   { guest, options, flags, note }: Call,
   command: CommandName,

@@ -1,12 +1,15 @@
-/** Who may use the page. */
+/**
+ * Access control for the HTTP server of `chartmesh console`: checks the host, origin, method and
+ * token of each request.
+ */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 
 export interface Door {
-  /** Names under which a browser may know the page, in lower case. */
+  /** The host names that are accepted in the `Host` header, in lower case. */
   readonly names: ReadonlySet<string>;
-  /** Null for a read-only page on a loopback address. */
+  /** The access token. Null for a read-only console on a loopback address, which needs none. */
   readonly token: string | null;
   readonly isReadOnly: boolean;
 }
@@ -20,20 +23,21 @@ const LOOPBACK = ['127.0.0.1', 'localhost', '::1'];
 
 export function doorAt(host: string, newToken: () => string, isReadOnly = true): Door {
   const name = host.toLowerCase();
-  // Any user of this machine can reach a loopback address, and must not act as the operator.
+  // With `--manage`, even a loopback address needs a token, because any user of this host can reach
+  // it.
   const token = isReadOnly && LOOPBACK.includes(name) ? null : newToken();
   return { names: new Set(['localhost', name]), token, isReadOnly };
 }
 
-/** Null for a request that may be answered. */
+/** Returns the reason to refuse a request, or null if it is allowed. */
 export function refusalOf(
   { names, token, isReadOnly }: Door,
   method: string | undefined,
   headers: IncomingHttpHeaders,
 ): HttpRefusal | null {
   const { host = '', origin } = headers;
-  // A foreign name may lead here by its owner's DNS server: scripts of that name could read all.
-  // An IP address needs no DNS, and a machine has many.
+  // Refuse unknown host names to prevent DNS rebinding, which would let the scripts of another site
+  // read everything. Any IP address is accepted, because it involves no DNS, and a host has many.
   const name = hostnameOf(host);
   if (isIP(name) === 0 && !names.has(name)) {
     return { status: 421, text: `This page does not serve the host ${JSON.stringify(host)}.` };
@@ -50,7 +54,10 @@ export function refusalOf(
   return null;
 }
 
-/** The header that lets a browser in, if its address has the right token. */
+/**
+ * Returns the `Set-Cookie` value that authenticates a browser, or null unless its URL contains the
+ * right token.
+ */
 export function cookieFor(
   { token }: Door,
   host: string | undefined,
@@ -60,14 +67,17 @@ export function cookieFor(
   return `${cookieName(host)}=${token}; HttpOnly; SameSite=Strict; Path=/`;
 }
 
-/** With any port: a tunnel may change it. */
+/** Extracts the name from a `Host` header. The port is ignored, because a tunnel may change it. */
 function hostnameOf(host: string): string {
   const [, inBrackets, plain = ''] =
     /^(?:\[([^\]]*)\]|([^:]*))(?::\d+)?$/.exec(host.toLowerCase()) ?? [];
   return inBrackets ?? plain;
 }
 
-/** A browser sends the cookies of all ports of a host, where other pages may be. */
+/**
+ * The cookie's name includes the port, because browsers share cookies between all ports of a host,
+ * where other consoles may run.
+ */
 function cookieName(host = ''): string {
   const [, port = '80'] = /:(\d+)$/.exec(host) ?? [];
   return `chartmesh-${port}`;
@@ -78,7 +88,7 @@ function cookieIn(header = '', name: string): string {
   return found?.slice(name.length + 1) ?? '';
 }
 
-/** The time of the comparison says nothing about the token. */
+/** Compares in constant time, so that the timing reveals nothing about the token. */
 function isSame(given: string, token: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(given), digest(token));

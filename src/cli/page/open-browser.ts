@@ -8,8 +8,9 @@ const OPENERS: Readonly<Record<string, readonly [command: string, ...args: strin
 };
 
 /**
- * Does nothing where there is no screen or no such program, nor for an address with a token: other
- * users of the machine can read the arguments of the browser. The address is printed, too.
+ * Opens the address in the user's browser. It does nothing without a display or an opener program.
+ * It also skips an address with a token, because other users of the host can read the browser's
+ * arguments. The caller prints the address in any case.
  */
 export function openBrowser(
   address: string,

@@ -1,4 +1,4 @@
-/** Starts the page, and says where it is. */
+/** Starts the HTTP server of `chartmesh console`, and returns its address. */
 
 import { createServer, type Server } from 'node:http';
 import type { ConsoleHandler } from '../../console/handler.ts';
@@ -13,17 +13,17 @@ export interface PageOptions {
   readonly isReadOnly: boolean;
   readonly random: Random;
   readonly host: string;
-  /** Null: the usual port, or any other if a program uses it. */
+  /** If null, the server uses `USUAL_PORT`, or any free port if that one is taken. */
   readonly port: number | null;
 }
 
 export interface ServedPage {
-  /** With the token, if one is needed. */
+  /** The URL of the console, including the token if one is needed. */
   readonly address: string;
   close(): Promise<void>;
 }
 
-/** The same each time, so that an open tab finds a page that was started again. */
+/** A fixed default port, so that an open browser tab reconnects after the command is restarted. */
 const USUAL_PORT = 4380;
 const TOKEN_BYTES = 24;
 
@@ -70,7 +70,7 @@ function guardedServer(door: Door, handler: ConsoleHandler): Server {
       'x-content-type-options': 'nosniff',
     };
     if (refusal) response.writeHead(refusal.status, plain).end(refusal.text);
-    // The token leaves the address, which people may show to others.
+    // Redirect to remove the token from the address bar, where other people may see it.
     else if (cookie !== null)
       response.writeHead(303, { 'set-cookie': cookie, location: '/' }).end();
     else void serve(request, response);

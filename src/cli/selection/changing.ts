@@ -1,9 +1,13 @@
-/** Instances that change while they are listed. */
+/**
+ * Keeps a list finite and free of repetitions when instances change their state while they are
+ * being listed.
+ */
 import { ClusterError } from '../../errors.ts';
 
 /**
- * So long a list follows the changes. That of entities goes to its end: a store lists quicker than
- * it writes, and its times are from the clocks of several machines.
+ * How long a list continues once it has reached instances that changed after it began. A list of
+ * entities has no limit, because a store lists faster than it writes, and its timestamps come from
+ * the clocks of several hosts.
  */
 const FOLLOWS_MS = { actor: 2_000, entity: Number.POSITIVE_INFINITY };
 
@@ -23,8 +27,8 @@ export class ChangingError extends ClusterError {
 }
 
 /**
- * Each change puts an instance at the end of its list. So the list of busy ones would never end,
- * and name them again and again.
+ * Lists are sorted by the time of the last state change, so each change moves an instance to the
+ * end. Without this class, a list of busy instances would repeat them forever.
  */
 export class Changing {
   readonly #beganAt: number;
@@ -37,7 +41,7 @@ export class Changing {
     this.#followsMs = FOLLOWS_MS[type];
   }
 
-  /** The rows of the next page that are worth a line. Null when the list should end. */
+  /** Returns the rows of the next page that should be printed, or null when the list should end. */
   pick<T extends Row>(rows: readonly T[], now: number): readonly T[] | null {
     if ((rows[0]?.since ?? 0) > this.#endsAt) return null;
     if ((rows.at(-1)?.since ?? 0) > this.#beganAt) {

@@ -14,7 +14,10 @@ export async function noteInbox(call: Call, kind: string): Promise<void> {
   if (inInbox) call.note(inInbox);
 }
 
-/** Call it before the selection, which misses the jobs that leave the inbox meanwhile. */
+/**
+ * Returns a note if new jobs of the kind wait in the inbox. Call it before selecting the entities,
+ * because the selection also misses jobs that leave the inbox while it runs.
+ */
 export async function inboxNoteOf(
   { guest, filter, options }: Call,
   kind: string,

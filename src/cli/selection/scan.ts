@@ -91,7 +91,10 @@ export class CommandScan {
   }
 }
 
-/** The name of an index may contain dots, so only a node that serves the kind can tell. */
+/**
+ * Whether the kind has an index with this name. Only a node that serves the kind knows, because the
+ * name of an index may look like a path.
+ */
 async function hasIndex({ options }: Call, handle: Handle, field: string): Promise<boolean> {
   try {
     await handle.list({ where: { [field]: '' }, limit: 1 }, options);

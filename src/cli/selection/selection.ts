@@ -23,7 +23,10 @@ export type Listing = Pick<BaseCall, 'filter' | 'options' | 'warn' | 'note'> & {
   readonly kind: string;
 };
 
-/** For a command that acts. Their ids stay in memory from the question to the end: some 100 MB. */
+/**
+ * The most entities that one command may act on. Their ids stay in memory until it ends, which
+ * takes about 100 MB at this limit.
+ */
 export const MAX_SELECTED = 1_000_000;
 
 type InstanceType = 'actor' | 'entity';
@@ -35,7 +38,10 @@ export interface Page {
   readonly rows: readonly InstanceRow[];
 }
 
-/** Yields the pages with rows, each when it is wanted. Fails at its end if a store is silent. */
+/**
+ * Lazily yields the non-empty pages of the selection. If a store did not answer, it throws after
+ * the last page.
+ */
 export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGenerator<Page> {
   const { reader, options } = listing;
   const { cause, where: _, ...filter } = listing.filter;
@@ -77,7 +83,7 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
 export async function servedKinds(listing: Listing, type: InstanceType) {
   const { reader, kind, options } = listing;
   const running = await reader.running(options);
-  // Without any node the store itself is read, with all its kinds.
+  // Skip this check if no node runs, because all kinds are then read from the store.
   if (type === 'entity' && !isServed(running.machines, kind) && running.nodes.length > 0) {
     const troubles = await unservedErrors(reader, kind, options);
     if (kind !== '' && troubles[0]) throw troubles[0];
@@ -86,7 +92,10 @@ export async function servedKinds(listing: Listing, type: InstanceType) {
   return kindsIn(listing, running, type);
 }
 
-/** An error for each stored kind without a node; `kind` selects one. The stores have to count. */
+/**
+ * Returns an error for each stored kind that no node serves, or only for `kind` if that is not
+ * empty. This makes the stores count their entities.
+ */
 export async function unservedErrors(reader: Reader, kind: string, options: Listing['options']) {
   const { machines } = await reader.counts(options);
   return troublesIn(machines, systemClock.wallNow())
@@ -94,7 +103,10 @@ export async function unservedErrors(reader: Reader, kind: string, options: List
     .map((each) => new TroubleError(each));
 }
 
-/** The refusal of a search by fields has its own remedy. */
+/**
+ * Turns a failed list request into null, meaning "no answer". Refusals, such as of an invalid
+ * `--where`, are rethrown, because they have their own remedy.
+ */
 function unanswered(error: unknown): null {
   const refusals = [InvalidEntityOptionError, EntityError, UsageError];
   if (refusals.some((type) => error instanceof type)) throw error;
@@ -127,7 +139,10 @@ class FormerStateError extends ClusterError {
   readonly hint = 'If the state was renamed, its new name selects all its entities.';
 }
 
-/** After a rename, the old name still finds some entities, so the list would look complete. */
+/**
+ * Prints a note if `--state` names a state that the current machine lacks. After a rename, the old
+ * name still finds some entities, so the list would wrongly look complete.
+ */
 async function noteFormerState(
   listing: Listing,
   total: MachineTotal & { kind: string },
@@ -143,7 +158,10 @@ async function noteFormerState(
   note(new FormerStateError(problem));
 }
 
-/** A mistyped state gives the same empty list as a state without instances. */
+/**
+ * Warns if no listed machine has the state of `--state`. A misspelt state would otherwise give the
+ * same empty list as a state without instances.
+ */
 async function checkState(
   listing: Listing,
   kinds: readonly MachineTotal[],
@@ -164,7 +182,7 @@ async function checkState(
   warn(new NoEffectError(`no machine of this list has the state ${preview(state)}`, hint));
 }
 
-/** A list without the part of a silent node or store would look whole. */
+/** Warns if a node or store has not answered, because the list would otherwise look complete. */
 export function warnOfGaps({ warn }: Pick<Listing, 'warn'>, counts: ClusterCounts): void {
   const silent = silentIn(counts.nodes);
   const away = counts.machines.filter(({ total }) => total === null);

@@ -1,4 +1,4 @@
-/** The commands' wording of the findings in kinds, for `ls` and `doctor`. */
+/** Turns the problems that were found in kinds into messages for `ls` and `doctor`. */
 
 import { ClusterError } from '../../errors.ts';
 import type { Cause } from '../../inventory/causes.ts';
@@ -18,7 +18,10 @@ import { kindOfMachine } from '../call/kind-names.ts';
 import { durationText } from '../terminal/durations.ts';
 import { GroupedError, quoted } from '../terminal/failures.ts';
 
-/** Each command reports a store that does not answer in its own way. */
+/**
+ * The findings that this file describes. `uncounted` (a store does not answer) is excluded, because
+ * each command reports it in its own way.
+ */
 type Worded = Exclude<MachineFinding, { type: 'uncounted' }>;
 
 export interface KindTrouble {
@@ -37,7 +40,10 @@ export interface KindTrouble {
   readonly remedy: string;
 }
 
-/** Kind by kind, and of each the worst first. `unserved`: what the caller has read in a store. */
+/**
+ * Lists the problems kind by kind, the worst of each kind first. `unserved` adds the unserved kinds
+ * that the caller has read directly from a store.
+ */
 export function troublesIn(
   machines: readonly MachineTotal[],
   now: number,
@@ -73,10 +79,16 @@ function misspeltRemedy(name: string): string {
   return `correct the sender, and serve that name with a machine that passes the messages on. To delete its jobs instead, serve it with \`createMachine({})\`, and run \`chartmesh forget ${name} --older 0s --purge\` until none is left.`;
 }
 
-/** Fewer kinds are reported one by one, each with a command that can be copied. */
+/**
+ * Unserved kinds are grouped into one warning from this number on. Fewer are reported one by one,
+ * each with a command that can be copied.
+ */
 const MIN_GROUP = 3;
 
-/** Sorts unserved kinds, and groups those that share a remedy. A scheduler has its own. */
+/**
+ * Sorts unserved kinds, and groups those that share a remedy. Schedulers are never grouped, because
+ * each needs its own remedy.
+ */
 function groupUnserved(kinds: readonly Unserved[]) {
   const sorted = kinds.toSorted((a, b) => a.kind.localeCompare(b.kind, 'en', { numeric: true }));
   const alike = sorted.filter(({ kind }) => scheduledKindOf(kind) === null);
@@ -240,8 +252,9 @@ const IF_RETRY_FAILS =
   'If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
 
 /**
- * The text of `doctor`, which names a cause of halts in several kinds once. `withOutputs` has the
- * causes whose entities have kept outputs.
+ * Formats the problems for `doctor`. A cause that has halted entities of several kinds is listed
+ * only once. `withOutputs` contains the causes whose entities have kept the output of a successful
+ * step.
  */
 export function troubleLines(
   machines: readonly MachineTotal[],
@@ -287,7 +300,8 @@ function remedyLines(
     outputLines(`chartmesh retry ${quoted(kind)} ${causeFilter(text)}`),
   );
   const others = withOutputs.reduce((left, cause) => left - cause.count, count);
-  // This command selects the entities with outputs too, and must not repeat their calls.
+  // The general retry command also selects the entities with kept outputs, so it needs
+  // `--outputs use` to avoid repeating their calls.
   return others > 0 ? [...lines, `${remedy} --outputs use`] : lines;
 }
 
@@ -322,7 +336,10 @@ function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[
   return [...lines, `${rest.toLocaleString('en')} not grouped; see their errors with: ${list}`];
 }
 
-/** The same as a warning, with the most frequent cause. */
+/**
+ * A `KindTrouble` as an error that can be printed as a warning. Its message includes the most
+ * frequent cause.
+ */
 export class TroubleError extends ClusterError {
   readonly code = 'ENTITIES_IN_TROUBLE';
   readonly reason: KindTrouble['trouble'];

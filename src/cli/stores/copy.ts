@@ -1,4 +1,7 @@
-/** `copy`: all that stopped clusters have stored in a SQLite file, into an empty PostgreSQL. */
+/**
+ * `copy`: copies the data of all clusters in a SQLite file into an empty PostgreSQL database. The
+ * clusters must be stopped.
+ */
 import { POSTGRES_FORMAT } from '../../durable/store/postgres/schema.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { systemClock } from '../../system/clock.ts';
@@ -30,7 +33,8 @@ export const copy: StoreCommand = {
       const tables = await copyAll(from, to, line).finally(line.clear);
       const rows = Object.entries(tables).filter(([, count]) => count > 0);
       const lines = rows.map(([table, count]) => `${table}: ${counted(count, 'row')}`);
-      // Nodes without the option would find no tables, and begin with empty ones.
+      // Mention the option `schema`, because nodes without it would not find the tables, and would
+      // create empty ones.
       const schema = to.postgres?.schema;
       const option = schema ? ` with postgresStore(pool, { schema: ${preview(schema)} })` : '';
       const last = `copied and verified; start the nodes on ${to.label}${option}, and none on the file`;

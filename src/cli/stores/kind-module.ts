@@ -21,7 +21,8 @@ class ModuleError extends ClusterError {
 }
 
 /**
- * Runs the module. Lists and objects of kinds count, too. With `names`, returns only those kinds.
+ * Imports the module, and returns the kinds that it exports, including those inside lists and
+ * objects. With `names`, returns only those kinds.
  *
  * @throws UsageError, ModuleError
  */
@@ -40,7 +41,10 @@ export async function kindsIn(given: string, names?: readonly string[]): Promise
   return kinds.filter(({ name }) => names?.includes(name) ?? true);
 }
 
-/** Getters may make new objects without end. No module keeps its kinds deeper than this. */
+/**
+ * Bounds the search through the exports, because getters may return new objects forever. No real
+ * module nests its kinds this deeply.
+ */
 const MAX_DEPTH = 16;
 
 function kindsBelow(module: unknown): readonly AnyKind[] {
@@ -51,7 +55,8 @@ function kindsBelow(module: unknown): readonly AnyKind[] {
     if (isKind(value)) return [value];
     const isList = Array.isArray(value) || value instanceof Set || value instanceof Map;
     const fields = fieldsOf(value);
-    // Instances of classes, such as a pool of connections, count only as exports themselves.
+    // An instance of a class, such as a connection pool, is searched only if it is exported
+    // directly.
     const isOpen = depth <= 1 || [null, Object.prototype].includes(Object.getPrototypeOf(fields));
     const parts = isList ? [...value.values()] : Object.values(isOpen ? fields : {});
     return parts.flatMap((part) => search(part, depth + 1));
@@ -63,7 +68,8 @@ async function imported(path: string): Promise<unknown> {
   const isTypeScript = /\.[cm]?tsx?$/.test(path);
   const tsx = isTypeScript ? tsxFor(path) : null;
   try {
-    // Where the project has tsx, its modules may use more than Node.js takes, such as `paths`.
+    // Use tsx if the project has it, because its modules may rely on features that Node.js lacks,
+    // such as `paths`.
     if (tsx !== null) await import(tsx);
     return await import(pathToFileURL(path).href);
   } catch (cause) {

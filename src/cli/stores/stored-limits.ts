@@ -1,4 +1,7 @@
-/** Changes a limit that no node lists. The rights of the database role decide, as for `migrate`. */
+/**
+ * Pauses or resumes a limit directly in the store, when no node lists it. As for `migrate`, only
+ * the privileges of the database role restrict this.
+ */
 import { isLimitName } from '../../durable/machine/limit.ts';
 import { changeStoredLimit } from '../../durable/permits/limit-queries.ts';
 import type { StoreSession } from '../../durable/store/entity-store.ts';

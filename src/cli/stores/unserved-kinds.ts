@@ -29,7 +29,7 @@ export async function withUnserved(
   if (!entityStore) return work();
   const ofNodes = new InventoryReader(guest);
   const { nodes, machines } = await ofNodes.running(options);
-  // A silent node may serve any kind.
+  // A node that did not answer may serve any kind, so none can be called unserved.
   if (silentIn(nodes).length > 0 || isServed(machines, kind)) return work();
   const failed = (cause: unknown) =>
     void note(new StoreUnreadError('kinds that no node serves may be missing', { cause }));

@@ -6,7 +6,10 @@ import type { BaseCall, Command } from '../call/call.ts';
 import { StoreReader } from '../call/store-reader.ts';
 import type { OpenStore } from './open-store.ts';
 
-/** After any other failure a node runs, and the user has something to correct. */
+/**
+ * The connection errors that suggest that no node runs. Any other error means that one does, and
+ * that the user has to correct an option.
+ */
 const ABSENT: readonly ConnectReason[] = ['refused', 'timeout', 'unreachable'];
 
 export class NoNodeError extends ClusterError {
@@ -15,7 +18,10 @@ export class NoNodeError extends ClusterError {
     'Without the code of the nodes, states have their stored names, before any migration, and only the default `secretNames` are hidden.';
 }
 
-/** `failure`: of the attempt to join. It is thrown when the store cannot stand in. */
+/**
+ * `failure` is the error of the attempt to join the cluster. It is rethrown if the command cannot
+ * run on the store instead.
+ */
 export async function withoutNodes(
   command: Command,
   call: BaseCall,
@@ -29,10 +35,12 @@ export async function withoutNodes(
   const name = call.flags['cluster-name'] ?? CLUSTER_DEFAULTS.CLUSTER_NAME;
   const session = await opened.store.open(name, systemClock, { mustExist: true });
   try {
-    // A kind has only messages before its first worker. Its feeds' names begin with `KIND/`.
+    // Before its first worker starts, a kind has messages but no shards. Queues named `KIND/FEED`
+    // count for their kind.
     const rows = [...(await session.shards()), ...(await session.waitingKinds())];
     const kinds = [...new Set(rows.map(({ kind }) => kind.replace(/\/.*/s, '')))].sort();
-    // The name of the cluster may be wrong.
+    // The store has no kinds of this cluster, perhaps because its name is wrong, so report the
+    // original failure.
     if (kinds.length === 0) throw failure;
     call.note(new NoNodeError(`no node answers, so this is read from ${opened.label}`));
     await command.fromStore({ ...call, session, reader: new StoreReader(session, kinds) });

@@ -1,4 +1,4 @@
-/** Times as people read and write them. */
+/** Formats and parses durations such as `10 min` or `1h30m`. */
 import { preview } from '../../errors.ts';
 import { UsageError } from './failures.ts';
 
@@ -6,13 +6,16 @@ const UNITS = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 } as const;
 const TYPED: Readonly<Record<string, number>> = { ...UNITS, w: 7 * UNITS.d, m: UNITS.min, ms: 1 };
 const PART = /(\d+(?:\.\d+)?) ?(ms|min|[wdhms]) ?/gy;
 
-/** In the largest unit that fits twice. */
+/** Formats a duration in the largest unit of which it has at least two. */
 export function durationText(ms: number): string {
   const [unit, size] = Object.entries(UNITS).find(([, each]) => ms >= 2 * each) ?? ['s', UNITS.s];
   return `${Math.floor(ms / size)} ${unit}`;
 }
 
-/** Something planned, which may be late. Less than a second is within the way of an answer. */
+/**
+ * Formats a due time as `in 5 s` or `5 s overdue`. Less than a second does not count as overdue,
+ * since it may just be the latency of the node's answer.
+ */
 export function dueText(due: number, now: number): string {
   if (now - due >= UNITS.s) return `${durationText(now - due)} overdue`;
   return `in ${durationText(Math.max(0, due - now))}`;

@@ -9,10 +9,16 @@ import { positionOfMistake } from './json-position.ts';
 import { tokensOf } from './json-tokens.ts';
 import { decodedWhole, type Input, readAll, readBytes } from './typed-text.ts';
 
-/** A path such as `events/pay.json` is a mistake, and no type. */
+/**
+ * Matches a bare event type, such as `pay`. A path such as `events/pay.json` does not match,
+ * because it is probably meant as a file.
+ */
 const TYPE = /^(?!.*[:/].*\.json$)[\p{L}_][\p{L}\p{N}_.:/-]*$/u;
 const LITERALS = ['true', 'false', 'null'];
-/** The longest text that is tried as a type. On a file, `TYPE` would backtrack for minutes. */
+/**
+ * The longest input that is tested against `TYPE`. On the contents of a large file, that pattern
+ * would backtrack for minutes.
+ */
 const MAX_TYPE_LENGTH = 4_096;
 
 /** The text that an argument stands for: `-` is standard input, and `@FILE` a file. */
@@ -20,7 +26,7 @@ export async function textFor(
   argument: string,
   around: { readonly stdin?: Input | undefined },
 ): Promise<string> {
-  // cmd.exe passes single quotes on.
+  // Remove surrounding single quotes, which cmd.exe passes to the program.
   const text = argument.replace(/^'(.*)'$/s, '$1');
   if (text === '-') return decodedWhole(await readAll(around.stdin), 'standard input');
   if (!text.startsWith('@')) return text;
@@ -54,7 +60,8 @@ export async function entityEventIn(
 /** `what` and `example` are for the error. @throws UsageError */
 export function readJson(given: string, what: string, example: string): unknown {
   const trimmed = given.trim();
-  // Windows PowerShell needs these backslashes, and later versions of PowerShell pass them on.
+  // Unescape `\"`. Windows PowerShell needs these backslashes, but later versions of PowerShell
+  // pass them to the program.
   const text = /^\{\s*\\"/.test(trimmed) ? trimmed.replace(/\\(["\\])/g, '$1') : trimmed;
   checkShape(text, what);
   let value: unknown;
@@ -90,7 +97,8 @@ function checkShape(json: string, what: string): void {
         `${what} is nested deeper than the ${maxDecodeDepth} levels of a message`,
       );
     }
-    // The closing bracket of an empty list or object is counted, but ends no value.
+    // The limit is doubled because `values` overcounts: the closing bracket of an empty list or
+    // object ends no value.
     if (values > 2 * maxDecodeNodes) {
       throw new UsageError(`${what} has more than the ${maxDecodeNodes} values of a message`);
     }

@@ -66,7 +66,10 @@ export class GroupedError extends ClusterError {
 const WRONG_CALLS = [UsageError, InvalidClusterConfigError, InvalidEntityOptionError];
 const MAX_CAUSES = 8;
 
-/** Where the hint of the error names an option of `Cluster.start`. */
+/**
+ * Hints for the command line. They replace those of `ConnectError`, which name options of
+ * `Cluster.start`.
+ */
 const REMEDIES: { readonly [R in ConnectReason]?: string } = {
   auth: 'Set CHARTMESH_SECRET to the clusterSecret of the nodes, or pass --secret-file.',
   plaintext: 'Nodes with `tls: true` need --tls, nodes with certificates --cert, --key and --ca.',
@@ -78,12 +81,15 @@ export function exitCodeOf(error: unknown): number {
   return error instanceof ConnectError || isStoreFailure(error) ? 3 : 1;
 }
 
-/** The message of this error has the text and the hint of its cause. */
+/**
+ * Whether the guest could not start because of its store. The message of such an error already
+ * includes the text and the hint of its cause.
+ */
 function isStoreFailure(error: unknown): boolean {
   return error instanceof ClusterStartError && error.reason === 'store';
 }
 
-/** Several lines, or one of JSON. */
+/** Formats an error as several lines of text, or as one line of JSON. */
 export function failureText(
   error: unknown,
   isJson: boolean,
@@ -124,7 +130,10 @@ function hintOf(error: unknown): string | undefined {
   return error instanceof ClusterError ? error.hint : undefined;
 }
 
-/** Keys come from the users of a service, and must not become commands of a POSIX shell. */
+/**
+ * Quotes a word for a POSIX shell. Keys may come from untrusted users, and must not run as commands
+ * when an operator pastes a suggested command line.
+ */
 export function quoted(word: string): string {
   return /^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

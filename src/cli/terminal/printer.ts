@@ -1,4 +1,4 @@
-/** Results as text: for people, or as lines of JSON. */
+/** Prints the results of commands, either as text for people or as lines of JSON. */
 import { inspect } from 'node:util';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 
@@ -14,13 +14,16 @@ type Columns<T> = Readonly<Record<string, (item: T) => string | number>>;
 
 const MAX_WIDTH = 100;
 const GAP = '  ';
-/** A terminal that has no room for it wraps the lines. */
+/**
+ * No column is cut to less than this width. If the table still does not fit, the terminal wraps its
+ * lines.
+ */
 const MIN_COLUMN = 10;
 
 export class Printer {
   readonly #output: Output;
   readonly isJson: boolean;
-  /** Of the columns of the table so far. */
+  /** The width of each column of the table, given the rows printed so far. */
   readonly #widths: number[] = [];
 
   constructor(output: Output, isJson: boolean) {
@@ -33,29 +36,30 @@ export class Printer {
     return this.#output.unread;
   }
 
-  /** Prints nothing for `undefined`, which JSON has as null. */
+  /** Prints a value. `undefined` prints nothing, or `null` with `--json`. */
   value(value: unknown): void {
     if (this.isJson) this.#line(jsonText(value));
     else if (value !== undefined)
       this.#line(inspected(value, Math.min(this.#width ?? MAX_WIDTH, MAX_WIDTH)));
   }
 
-  /** A single line, which a terminal shows as far as it has room. */
+  /** Prints a value on a single line, cut to the width of the terminal. */
   change(value: unknown): void {
     if (this.isJson) return this.#line(jsonText(value));
     const text = oneLine(value);
     this.#line(clipped(text, this.#width ?? text.length));
   }
 
-  /** Lines for people, or the facts behind them. */
+  /** Prints `lines`, or `facts` with `--json`. */
   say(lines: readonly string[], facts: unknown): void {
     if (this.isJson) this.#line(jsonText(facts));
     else for (const line of lines) this.#line(printable(line));
   }
 
   /**
-   * Rows of a table. The first call prints its head, further calls go on with the table. The
-   * columns in `whole` have names for the next command, and are never cut.
+   * Prints rows of a table. The first call also prints the headings, and later calls continue the
+   * same table. The columns in `whole` are never cut, because users copy their values into other
+   * commands.
    */
   list<T>(items: readonly T[], columns: Columns<T>, whole: readonly string[] = []): void {
     if (this.isJson) {
@@ -89,7 +93,10 @@ export class Printer {
   }
 }
 
-/** Without the characters that control the terminal, or turn the rest of the line around. */
+/**
+ * Replaces control characters and bidirectional overrides, which could control the terminal or
+ * reverse the rest of the line.
+ */
 export function printable(text: string): string {
   return text.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, '\ufffd');
 }
@@ -101,7 +108,8 @@ export function oneLine(value: unknown): string {
 function inspected(value: unknown, breakLength: number): string {
   const whole = { depth: null, maxArrayLength: null, maxStringLength: null };
   const compact = breakLength === Number.POSITIVE_INFINITY ? true : 3;
-  // The text of an error is printed as it is.
+  // `inspect` does not escape the message of an error, so control characters are replaced
+  // afterwards.
   const text = inspect(value, { ...whole, breakLength, compact });
   return text.replace(/[^\P{Cc}\n]/gu, '\ufffd');
 }
@@ -122,7 +130,7 @@ function fitted(
   return widths;
 }
 
-/** Unlike in a message, the ellipsis counts for the width. */
+/** Cuts a string to `width` characters, including the ellipsis. */
 function clipped(text: string, width: number): string {
   return text.length > width ? `${text.slice(0, width - 1)}…` : text;
 }
@@ -131,7 +139,9 @@ export function jsonText(value: unknown): string {
   return JSON.stringify(plain(value)) ?? 'null';
 }
 
-/** What JSON lacks, as its nearest value: bytes in base64, maps as lists of pairs. */
+/**
+ * Converts values that JSON cannot represent: bytes become base64, and maps become lists of pairs.
+ */
 function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);

@@ -2,7 +2,10 @@
 import { systemClock } from '../../system/clock.ts';
 import { type Output, printable } from './printer.ts';
 
-/** Between two lines of progress: on a terminal, which replaces the line, and in a log. */
+/**
+ * The least time between two updates: on a terminal, where each replaces the last, and in a log,
+ * where each adds a line.
+ */
 const TERMINAL_MS = 200;
 const LOG_MS = 5_000;
 
@@ -12,7 +15,7 @@ export class ProgressLine {
   #isShown = false;
   readonly #isSilent: boolean;
 
-  /** `isSilent`: standard error is for lines of JSON. */
+  /** With `isSilent`, nothing is printed. Pass it when standard error must contain only JSON. */
   constructor(output: Output, isSilent = false) {
     this.#output = output;
     this.#isSilent = isSilent;
@@ -34,7 +37,7 @@ export class ProgressLine {
   };
 }
 
-/** `1 entity`, `20,000 entities`. */
+/** Formats a number with its noun, as in `1 entity` or `20,000 entities`. */
 export function counted(count: number, one: string, several = `${one}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? one : several}`;
 }

@@ -1,4 +1,7 @@
-/** Text as editors, shells and pipes hand it over. */
+/**
+ * Reads and decodes text from files and standard input, in the encodings that editors and shells
+ * produce.
+ */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';
 import { thrownText } from '../../errors/short-text.ts';
@@ -35,7 +38,10 @@ export function readBytes(path: string): Buffer {
   throw new UsageError(`the file ${preview(path)} has more than ${MAX_INPUT_BYTES} bytes`);
 }
 
-/** Without the byte order mark. `>` of Windows PowerShell writes UTF-16, which always has one. */
+/**
+ * Decodes UTF-8 or UTF-16, and removes the byte order mark. In Windows PowerShell, `>` writes
+ * UTF-16, always with such a mark.
+ */
 export function decoded(bytes: Buffer): string {
   const mark = bytes.length % 2 === 0 ? bytes.toString('hex', 0, 2) : '';
   if (mark === 'fffe') return bytes.toString('utf16le', 2);

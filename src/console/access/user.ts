@@ -21,7 +21,10 @@ export interface ConsoleUser {
   readonly kinds?: readonly string[] | undefined;
 }
 
-/** Refuses what plain JavaScript allows: `kinds: 'orders'` would match parts of that string. */
+/**
+ * Validates the result of the option `user`, which plain JavaScript does not type-check. For
+ * example, `kinds: 'orders'` would grant every kind whose name is a substring of it.
+ */
 export function checkUser(user: ConsoleUser): void {
   const { id, may, kinds = [] } = fieldsOf(user);
   const invalid = (rule: string) => new InvalidConsoleOptionError(`\`user\` must return ${rule}`);

@@ -20,7 +20,8 @@ export const ForgetBody = v.object({ purge: v.optional(v.boolean(), false) });
 
 export const SendBody = v.object({
   event: SentEvent,
-  // The prefix keeps a user from taking an idempotency key of the application, such as a payment's.
+  // The prefix keeps a console user from using up an idempotency key of the application, such as a
+  // payment's.
   once: v.pipe(
     v.string(),
     v.maxLength(WEB.maxOnceLength),

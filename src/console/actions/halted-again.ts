@@ -15,6 +15,7 @@ export function haltedAgain(before: InstanceView, after: InstanceView): Outcome 
   if (called.length > 0) {
     return { remark: `The entity has called ${namedSteps(called)}, and halted again. ${advice}` };
   }
-  // A step that is missing now may have been called, and have succeeded.
+  // Claim that no step was called only if none has disappeared, because a missing step may have
+  // been called and have succeeded.
   return now.length === earlier.length ? { noEffect: `No step was called. ${advice}` } : undefined;
 }

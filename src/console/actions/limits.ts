@@ -21,12 +21,16 @@ export async function resume(call: Call, body: unknown): Promise<Outcome> {
   return change(call, limit, (limits) => limits.resume(limit, PATIENTLY));
 }
 
-/** The refusal is the same whether or not a hidden limit exists. @throws Forbidden */
+/**
+ * Pauses or resumes a limit, if the user may see all kinds that use it. A limit that the user may
+ * not see gets the same refusal as one that does not exist. @throws Forbidden
+ */
 async function change({ world, user }: Call, name: string, act: (limits: Limits) => Promise<void>) {
   const fail = (error: unknown) => Promise.reject(visibleError(error, user));
   const limits = world.limits();
   if (user.kinds !== undefined) {
-    // The scene's list may lack a kind that has just begun to use the limit.
+    // Read the limits afresh, because the cached list may lack a kind that has just begun to use
+    // this one.
     const all = await limits.list(PATIENTLY).catch(fail);
     const limit = visibleLimits(all, user).find((each) => each.name === name);
     if (!limit) throw new Forbidden('you may not see this limit');

@@ -15,8 +15,8 @@ import { listRows } from '../views/rows.ts';
 import { ForgetBody, RetryBody, SendBody } from './bodies.ts';
 
 /**
- * The pages that are searched for the keys of a batch. Entities that have begun to match since the
- * count push the batch's own onto later pages.
+ * How many pages are searched for the keys of one batch. Entities that have begun to match since
+ * the count can push those keys onto later pages.
  */
 const MAX_PAGES = 5;
 
@@ -102,7 +102,10 @@ export async function letterIds(call: Call): Promise<Batch> {
   return { after: after ?? null, keys: ids, next: ids[MAX_ROWS - 1] ?? null };
 }
 
-/** Selects by id, so that letters which arrive during the confirmation stay. */
+/**
+ * Resends or discards dead letters by id, so that those which arrive during the confirmation are
+ * not affected.
+ */
 export function takeLetters(action: 'resend' | 'discard') {
   return async (call: Call, body: unknown): Promise<BatchResult> => {
     const { keys: ids } = v.parse(BatchBody, body);

@@ -1,4 +1,7 @@
-/** Sends an event to the scheduler of a kind. The place names the kind, whose rights thus apply. */
+/**
+ * Sends an event to the scheduler of a kind. The request names the kind rather than its scheduler,
+ * so the user's rights for that kind apply.
+ */
 import * as v from 'valibot';
 import { fieldsOf } from '../../fields.ts';
 import { SCHEDULER_KEY, schedulerNameOf } from '../../inventory/schedules.ts';

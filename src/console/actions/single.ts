@@ -78,7 +78,10 @@ async function viewOf(call: Call) {
   return call.world.source.show({ machine: total.machine, key }).catch(() => undefined);
 }
 
-/** A refusal, with the operator who may have come first. */
+/**
+ * Returns a refusal that also names the entity's latest retry or resolution, since another operator
+ * may have acted first.
+ */
 async function overtaken(call: Call, refusal: string, step?: string): Promise<Outcome> {
   const [{ handle }, view] = await Promise.all([entityIn(call), viewOf(call)]);
   const note = view?.history && (await latestIntervention(handle, view, step));
@@ -116,7 +119,10 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
   return isStillHalted(after?.halted) ? { remark: call.world.hide(after.halted) } : {};
 }
 
-/** Nodes and pages of release 0.3.0 know no key of an `askEntity` or a `runEntity`. */
+/**
+ * Whether the step's current call is the one that the user has seen. For an `askEntity` or a
+ * `runEntity`, a missing key is accepted, because nodes and consoles of release 0.3.0 have none.
+ */
 function isShownCall({ steps, questions }: OpenWork, step: string, key: string | null): boolean {
   const question = questions?.find(({ id }) => id === step);
   if (question) return key === null || key === (question.idempotencyKey ?? key);

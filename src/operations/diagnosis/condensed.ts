@@ -1,4 +1,7 @@
-/** Shortens the findings of many kinds for people: one outage is one entry. */
+/**
+ * Merges the findings of several kinds that have the same cause, so that one outage is reported
+ * once.
+ */
 import { type Cause, sharedCauses } from '../../inventory/causes.ts';
 import type { MachineFinding } from './machine-findings.ts';
 

@@ -15,8 +15,8 @@ export type LimitFinding<TLimit> =
   /** The steps of a paused limit wait without an error, so nothing else would report them. */
   | { readonly type: 'paused'; readonly limit: TLimit }
   /**
-   * A pause without an author lasts long. It comes from a `retryAfterMs`, unless a program has
-   * called `pause` without `by`.
+   * A long pause that has no author. It comes from a `retryAfterMs`, unless a program has called
+   * `pause` without `by`.
    */
   | { readonly type: 'long_pause'; readonly limit: TLimit }
   | { readonly type: 'unknown_limits'; readonly error: unknown };
@@ -44,6 +44,6 @@ export function limitFindingsIn<TLimit extends { readonly paused: Pause | null }
   });
 }
 
-/** The cause and the remedy of a `long_pause`, which both wordings share. */
+/** The cause and the remedy of a `long_pause`, shared by `doctor` and the console. */
 export const LONG_PAUSE_ADVICE =
   "If an error's retryAfterMs has caused it, check that the step passes a duration in milliseconds, and not a date";

@@ -20,7 +20,10 @@ import { isAtLeast, type MachineTotal, unservedOf } from '../inventory/totals.ts
 /** `machine` is the name in the inventory, such as `entity:orders`. */
 export type MachineFinding = { readonly machine: string } & (
   | ({ readonly type: 'unserved' } & Unserved)
-  /** The store does not answer, so the other findings are unknown, or those of `countedAt`. */
+  /**
+   * The store does not answer. The other findings are then unknown, or date from the time
+   * `countedAt`.
+   */
   | { readonly type: 'uncounted'; readonly countedAt: number | null }
   | {
       readonly type: 'halted' | 'unreadable';
@@ -66,7 +69,10 @@ export type MachineFinding = { readonly machine: string } & (
   | { readonly type: 'long_states' | 'old_versions'; readonly count: number }
 );
 
-/** By machine, and of each the worst first. `unserved`: what the caller has read in a store. */
+/**
+ * Lists the findings machine by machine, the worst of each machine first. `unserved` adds the
+ * unserved kinds that the caller has read directly from a store.
+ */
 export function machineFindingsIn(
   machines: readonly MachineTotal[],
   now: number,
@@ -115,8 +121,9 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
 }
 
 /**
- * The count comes from the store, so the finding lasts until the jobs are retried or deleted.
- * Without `mayFail: 'always'`, a failure is a definite outcome, such as a declined card.
+ * Reports failed jobs, but only for a kind with `mayFail: 'always'`. In other kinds, a failure is a
+ * normal outcome, such as a declined card. The count comes from the store, so the finding lasts
+ * until the jobs are retried or deleted.
  */
 function failedJobsIn({
   machine,
@@ -130,14 +137,18 @@ function failedJobsIn({
   return [{ type: 'failed_jobs', machine, count, isAtLeast: isCapped, latest }];
 }
 
-/** Entities with an old version or a long state work as they should. */
+/**
+ * Whether a finding is a fault. Old versions and long state values are not, because such entities
+ * work normally.
+ */
 export function isFault(type: MachineFinding['type']): boolean {
   return type !== 'old_versions' && type !== 'long_states';
 }
 
 /**
- * Whether the finding fails `doctor --strict`. A pause is deliberate, a deploy passes, and a kind
- * allows its jobs to fail.
+ * Whether the finding fails `doctor --strict`. A paused schedule does not, because it is
+ * deliberate. Nor do schedules that differ during a deploy, or failed jobs, which their kind
+ * allows.
  */
 export function failsStrictly(type: MachineFinding['type']): boolean {
   return (
@@ -147,7 +158,10 @@ export function failsStrictly(type: MachineFinding['type']): boolean {
   );
 }
 
-/** Findings in the code that nodes run. They change no exit code, and `ls` omits them. */
+/**
+ * Whether a finding concerns the application's code rather than its data. Such findings change no
+ * exit code, and `ls` omits them.
+ */
 export function isAboutCode(type: MachineFinding['type']): boolean {
   return ['not_durable', 'left_behind', 'versions_differ', 'feeds_differ'].includes(type);
 }
@@ -206,7 +220,10 @@ export function feedsOf({ trouble, failingFeeds = [] }: MachineTotal): readonly 
   });
 }
 
-/** A feed is a finding as soon as its handler fails, as a step is. */
+/**
+ * Whether to report a feed: its handler is failing, or its oldest entry has waited for
+ * `LAGGING_MS`.
+ */
 export function isLagging({ heldUp, since }: FeedLag, now: number): boolean {
   return heldUp > 0 || now - (since ?? now) >= LAGGING_MS;
 }

@@ -1,6 +1,6 @@
 /**
- * Limits the open counts of one store. A node runs them one at a time, so the timeout of each count
- * would otherwise have to cover all kinds.
+ * Limits how many count requests for one store are in flight. A node runs them one at a time, so if
+ * all were sent together, the timeout of the last would have to cover the counts of all kinds.
  */
 
 /** Enough to keep the store's connection busy while replies travel. */
@@ -11,7 +11,10 @@ export class CountQueue {
   readonly #waiting: (() => void)[] = [];
   #running = 0;
 
-  /** After a failure all waiting counts start, so that a silent store costs two timeouts. */
+  /**
+   * Runs `count` when a slot is free. After a failure, all waiting counts start together, so that
+   * an unresponsive store costs only two timeouts in total.
+   */
   async run<T>(count: () => Promise<T>): Promise<T> {
     await new Promise<void>((start) => {
       this.#waiting.push(start);

@@ -1,4 +1,4 @@
-/** One page from the pages of several nodes. */
+/** Merges the pages of instances that several nodes return into one page. */
 import type { InstanceRow } from '../../inventory/instances.ts';
 import { parseCursor } from '../cursor.ts';
 
@@ -16,10 +16,16 @@ export interface NodePage {
   readonly next: string | null;
 }
 
-/** Where the next page of each node begins; null for its first. A node without a cursor is over. */
+/**
+ * The cursor of each node's next page, or null for its first page. A node that is missing from the
+ * map has no more pages.
+ */
 export type Cursors = ReadonlyMap<string, string | null>;
 
-/** Undefined for the first page of all nodes. */
+/**
+ * Parses the combined cursor. Returns undefined for the first page, when every node starts at its
+ * beginning.
+ */
 export function readCursors(after: string | undefined): Cursors | undefined {
   if (after === undefined) return undefined;
   return new Map(parseCursor<[string, string | null][]>(after, (all) => all.every(Array.isArray)));
@@ -33,7 +39,8 @@ export function onePage(
   const all = pages.flatMap(({ node, rows }) =>
     rows.map(([row, cursor]) => ({ node, row, cursor })),
   );
-  // Equal times keep the order of their node.
+  // The sort is stable, so rows with equal times stay in the order in which their node returned
+  // them.
   const page = all.toSorted((a, b) => a.row.since - b.row.since).slice(0, limit);
   const cursors = pages.flatMap(({ node, rows, next }) => {
     const taken = page.filter((each) => each.node === node);

@@ -12,21 +12,33 @@ export type ReadCluster = Pick<
 >;
 
 const CONNECT_MS = 2_000;
-/** A guest dials 8 nodes at once. The others would wait for their turn within `CONNECT_MS`. */
+/**
+ * A guest dials at most 8 nodes at a time. Further attempts would use up their `CONNECT_MS` while
+ * they wait in its queue.
+ */
 const MAX_CONNECTS = 8;
-/** Until an unreachable node is tried again. */
+/** How long to wait before trying an unreachable node again. */
 const AGAIN_MS = 30_000;
-/** By then the remaining nodes serve the shards and entities of a lost node. */
+/**
+ * After this time, the remaining nodes are assumed to have taken over the shards and entities of a
+ * lost node.
+ */
 const TAKEN_OVER_MS = 60_000;
 
 export class Reach {
   readonly #cluster: ReadCluster;
   readonly #host: ActorInternals;
-  /** When each node was tried, and which run of it the cluster had then. */
+  /**
+   * For each node, the time of the last connection attempt, and which run (lifetime) of the node
+   * was known then.
+   */
   readonly #tried = new Map<NodeId, { at: number; run: Association | undefined }>();
-  /** When the cluster still had each node. */
+  /** When each node was last known to be a member of the cluster. */
   readonly #present = new Map<NodeId, number>();
-  /** The connections under way. A concurrent call would otherwise miss their nodes. */
+  /**
+   * The connection attempts in progress. Concurrent calls wait for them too, or they would miss
+   * those nodes.
+   */
   readonly #connecting = new Set<Promise<unknown>>();
 
   constructor(cluster: ReadCluster, host: ActorInternals) {
@@ -34,7 +46,10 @@ export class Reach {
     this.#host = host;
   }
 
-  /** A node that waits for `waitForNodes` answers no queries, and dials all nodes anyway. */
+  /**
+   * The known nodes, or none while this node waits for `waitForNodes`. It answers no queries then,
+   * and is dialling all nodes anyway.
+   */
   get #nodeIds(): readonly NodeId[] {
     return this.#host.actors.isGathering ? [] : this.#cluster.getNodeIds();
   }
@@ -43,7 +58,10 @@ export class Reach {
     return this.#nodeIds.filter((id) => !this.#cluster.isNodeConnected(id));
   }
 
-  /** Nodes out of reach, which may still run actors. Each call notes the nodes of the cluster. */
+  /**
+   * Returns the unreachable nodes that were members recently, and so may still run actors. Each
+   * call also updates `#present`.
+   */
   findUnheard(): readonly NodeId[] {
     const now = this.#host.clock.now();
     for (const id of this.#nodeIds) if (this.#runOf(id)) this.#present.set(id, now);
@@ -69,13 +87,16 @@ export class Reach {
     const members = (run?.nodes() ?? []).map(({ id }) => id);
     return (only?.filter((id) => members.includes(id)) ?? members).flatMap((id) => {
       const node = run?.node.association(id);
-      // Guests run nothing for the cluster.
+      // Leave out guests, since they run nothing for the cluster.
       const isGuest = node?.isGuest || (run?.isGuest && id === run.self.id);
       return node && !isGuest ? [node] : [];
     });
   }
 
-  /** A node that is back in the cluster is tried at once. */
+  /**
+   * Whether to try connecting to a node now. One that has rejoined the cluster is tried without
+   * waiting for `AGAIN_MS`.
+   */
   #isDue(id: NodeId, now: number): boolean {
     const tried = this.#tried.get(id);
     if (tried === undefined || now - tried.at >= AGAIN_MS) return true;

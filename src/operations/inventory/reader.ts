@@ -48,7 +48,7 @@ export interface ClusterNews extends NewsItem {
 
 const UNREACHED = 'there is no connection to the node';
 
-/** A missing field does not limit the list. */
+/** The filters of a list. A field that is left out does not filter. */
 export type InstanceQuery = {
   readonly machine: string;
   /** Only entities that have entered their state at this time or later. Not for actors. */
@@ -65,14 +65,17 @@ export interface FindOptions {
   readonly node?: NodeId | undefined;
 }
 
-/** All times are by the clock of this process. */
+/**
+ * Queries the nodes for their machines and instances. All times in its results are converted to the
+ * clock of this process.
+ */
 export class InventoryReader {
   readonly #reach: Reach;
   readonly #clock: Clock;
   readonly #times: NodeTimes;
-  /** By the id of the store. */
+  /** The queue of count requests for each store, by the store's id. */
   readonly #countQueues = new Map<string, CountQueue>();
-  /** By hash. */
+  /** The charts that have been fetched, by their hash. */
   readonly #charts = new Map<string, Chart>();
   /** The `secretNames` of each run of a node that has reported them. */
   readonly #secretNames = new WeakMap<Association, readonly unknown[]>();
@@ -89,8 +92,9 @@ export class InventoryReader {
   }
 
   /**
-   * Never rejects: a node without an answer has a `problem`. The kinds lack `queue`, which would
-   * take further statements for each of them.
+   * Counts the instances of all machines, including sleeping entities. It never rejects: a node
+   * that does not answer gets a `problem`. The kinds lack `queue`, which would take further
+   * statements for each of them.
    */
   async counts(options?: AskOptions): Promise<ClusterCounts> {
     const { nodes, machines } = await this.running(options);
@@ -102,7 +106,7 @@ export class InventoryReader {
     return { nodes, machines: await Promise.all(all) };
   }
 
-  /** The same without sleeping entities: no store has to count them. */
+  /** Like `counts`, but without sleeping entities, so that no store has to be queried. */
   async running(options?: AskOptions): Promise<ClusterCounts> {
     const near = await this.#reach.nodes();
     const answers = near.map((node) => this.#countsOf(node, options));
@@ -126,7 +130,10 @@ export class InventoryReader {
     }
   }
 
-  /** What the store of a kind has. Rejects when none of the kind's nodes gets its answer. */
+  /**
+   * The counts of a kind in its store. Rejects if none of the kind's nodes gets an answer from the
+   * store.
+   */
   async stored(total: MachineTotal, options?: AskOptions, withQueue = true): Promise<StoredTotals> {
     const request: ServiceAsk = ['inventory.totals', total.machine, withQueue];
     const queue = this.#countQueues.get(storeOf(total)) ?? new CountQueue();
@@ -152,8 +159,9 @@ export class InventoryReader {
   }
 
   /**
-   * Instances, the longest in their state first. Rejects when no node can answer. Call `running` or
-   * `counts` before, so that a state is looked up in the highest version of its kind.
+   * Lists instances, beginning with those that have been in their state for longest. Rejects when
+   * no node can answer. Call `running` or `counts` first, so that a state is looked up in the
+   * highest version of its kind.
    */
   async list(
     { machine, state, olderThanMs, text, isHalted, notBefore, after, limit }: InstanceQuery,
@@ -248,7 +256,10 @@ export class InventoryReader {
     return Promise.all(all);
   }
 
-  /** Undefined when there is none. `node`: needed for peers and seeds, which many nodes have. */
+  /**
+   * The view of one instance, or undefined if it does not exist. Pass `node` for the machines of
+   * peers and seeds, whose keys occur on many nodes.
+   */
   async show(
     { machine, key, node }: Pick<FoundView, 'machine' | 'key'> & Pick<FindOptions, 'node'>,
     options?: AskOptions,
@@ -257,13 +268,17 @@ export class InventoryReader {
     return found;
   }
 
-  /** All instances with the key. Rejects with NotKnownError when some nodes have not answered. */
+  /**
+   * Finds all instances with this key. Rejects with NotKnownError if none is found and some nodes
+   * have not answered.
+   */
   async find(
     key: string,
     { machines = [], node: at, ...options }: FindOptions & AskOptions = {},
   ): Promise<readonly FoundView[]> {
     const only = at && [at];
-    // A node may have another machine with that key, which must not hide that a store is away.
+    // Ask for each machine separately. Otherwise a match in another machine could hide that the
+    // store of an entity is unavailable.
     const asked = machines.length === 0 ? [null] : machines;
     const near = await this.#reach.nodes(only);
     const unheard = this.#reach.findUnheard().filter((id) => only?.includes(id) !== false);
@@ -286,7 +301,7 @@ export class InventoryReader {
     return views;
   }
 
-  /** The first answer of any node. */
+  /** Asks the nodes one after the other, and returns the first answer. */
   async #first(request: ServiceAsk, only?: readonly NodeId[], options?: AskOptions) {
     let problem: unknown = new Error('no node is connected');
     for (const node of await this.#reach.nodes(only)) {

@@ -80,7 +80,10 @@ export function consoleHandler<TExtra = unknown>(
   return (request, extra) => server.handle(request, extra);
 }
 
-/** A batch of the longest keys fits, even if JSON escapes each of their characters. */
+/**
+ * The body limit is large enough for a batch of the longest keys, even if JSON escapes each of
+ * their characters.
+ */
 const BODY_LIMITS = { ...WEB_LIMITS, bodyBytes: 2_097_152 };
 const API: ReadonlyMap<string, Route> = new Map(
   Object.entries(ROUTES).map(([name, route]) => [`/api/${name}`, route]),
@@ -171,7 +174,7 @@ export class ConsoleServer {
     user: ConsoleUser,
   ): Promise<Response> {
     const { world } = this.#shared;
-    // `none` is an address that the user has typed.
+    // The value `none` means that the user has typed the address, so no other site is involved.
     const site = request.headers.get('sec-fetch-site') ?? 'none';
     if (site !== 'none' && site !== 'same-origin') throw new Refusal('cross_origin');
     const place = placeInQuery(query);
@@ -201,7 +204,10 @@ export class ConsoleServer {
   }
 }
 
-/** The refusal is the same whether or not a hidden kind exists. @throws Forbidden */
+/**
+ * Checks that the user may use this route for this machine. A kind that the user may not see gets
+ * the same refusal whether or not it exists. @throws Forbidden
+ */
 function authorize(user: ConsoleUser, { right, isClusterWide }: Route, { machine }: Place): void {
   if (right !== null) requireRight(user, right);
   if (isClusterWide && user.kinds !== undefined) throw new Forbidden('you may not see the cluster');

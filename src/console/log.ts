@@ -6,7 +6,10 @@ import type { Place } from './protocol/place.ts';
 
 type Logger = Pick<FullLogger, 'info' | 'error'>;
 
-/** JSON keeps a key with a line break in one line. Terminals also obey the characters of C1. */
+/**
+ * Prints a record as JSON, which keeps it on one line even if a key contains a line break.
+ * Characters that JSON leaves unescaped but terminals obey, such as C1 controls, are escaped too.
+ */
 function print(fields: object, message: string): void {
   const escaped = (char: string) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
   const json = JSON.stringify(fields).replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escaped);
@@ -37,7 +40,7 @@ export class ConsoleLog {
     this.#action(use, { outcome: 'failed', error });
   }
 
-  /** `error` is redacted. */
+  /** Logs a failure of the option `user`. The caller must have redacted `error`. */
   loginFailed(error: string): void {
     this.#write('error', { type: 'console.failed', error }, 'the console cannot identify a user');
   }

@@ -2,7 +2,10 @@
 import { createHash } from 'node:crypto';
 import type { Assets } from './assets.ts';
 
-/** Nothing from elsewhere, and no script or style inside the markup: text from users stays text. */
+/**
+ * The Content Security Policy. It forbids resources from other origins, and inline scripts and
+ * styles, so that users' text can never run as code.
+ */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -62,9 +65,13 @@ export function shell(base: string, { version }: Assets): Response {
   return respond(html, 'text/html');
 }
 
-/** The names have no extension, which the rules of proxies for static files would match. */
+/**
+ * Serves the script or the stylesheet. Their URLs have no file extension, so that a proxy's rules
+ * for static files do not intercept them.
+ */
 export function asset(name: 'script' | 'style', assets: Assets, version: string | null): Response {
-  // During a deploy, a page may ask for the version of another process.
+  // Allow caching only if the versions match. During a deploy, a page may ask for the version of
+  // another process.
   const isCurrent = version === assets.version;
   const caching = isCurrent && { 'cache-control': 'private, max-age=31536000, immutable' };
   return respond(assets[name], name === 'script' ? 'text/javascript' : 'text/css', 200, caching);

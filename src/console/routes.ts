@@ -29,11 +29,16 @@ export interface RouteCall extends Call {
 
 export interface Route {
   readonly method: 'GET' | 'POST';
-  /** Every use of a route with a right is logged. Null: any user may read it. */
+  /**
+   * The right that the route needs, or null if any user may use it. Every use of a route with a
+   * right is logged.
+   */
   readonly right: ConsoleRight | null;
-  /** The browser polls a view, and gets the navigation with it. */
+  /**
+   * Set for a route that the browser polls. Its response also contains the data of the navigation.
+   */
   readonly isView?: true;
-  /** A user with `kinds` is refused. */
+  /** Set for a route that users who are restricted by `kinds` may not use. */
   readonly isClusterWide?: true;
   run(call: RouteCall, body: unknown): Promise<object>;
 }
@@ -68,10 +73,11 @@ export const ROUTES = {
   send: action('send', send),
   forget: action('forget', forget),
   'retry-many': action('retry', retryMany),
-  // A handler of 0.5.0 would ignore `outputs`, so the browser sends it to routes that it lacks.
+  // A handler of 0.5.0 would ignore `outputs`, so the browser sends that option to separate routes,
+  // which such a handler refuses.
   'retry-outputs': action('retry', retry),
   'retry-many-outputs': action('retry', retryMany),
-  // The same holds for `failed` and a handler of 0.6.0.
+  // Likewise, a handler of 0.6.0 would ignore `failed`.
   'retry-failed': action('retry', retry),
   'retry-many-failed': action('retry', retryMany),
   'run-now': action('retry', runNow),

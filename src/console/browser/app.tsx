@@ -14,7 +14,10 @@ import { summaryOf } from './views/overview.tsx';
 
 const NOTICE_MS = 8_000;
 
-/** Equal for places that differ only in their filters, which keep the view on the screen. */
+/**
+ * Identifies what a request path shows, ignoring its filters. While this stays the same, the
+ * current view remains on the screen until new data arrives.
+ */
 function subjectOf(path = ''): string {
   const [route, query] = path.split('?');
   const parts = new URLSearchParams(query);
@@ -100,7 +103,7 @@ function useArrival(subject: string, isLoaded: boolean) {
   return main;
 }
 
-/** Escape leads to the enclosing view. */
+/** Makes the Escape key navigate to the enclosing view. */
 function useEscape(place: Place): void {
   useEffect(() => {
     const leave = ({ key, target }: KeyboardEvent) => {

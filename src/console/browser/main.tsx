@@ -9,7 +9,8 @@ function escaped(children: unknown): unknown {
   return typeof children === 'string' ? escapeDirectionMarks(children) : children;
 }
 
-// Any text may come from the users of a service, so all of it is escaped in one place.
+// Any text may come from untrusted users, so this hook escapes the direction marks in all rendered
+// text.
 options.vnode = ({ props }) => {
   if (typeof props === 'object' && 'children' in props)
     Object.assign(props, { children: escaped(props.children) });

@@ -1,4 +1,7 @@
-/** Chooses the route and the view of a place. */
+/**
+ * Chooses the API route and the page component for a `Place`, which is a parsed address of the
+ * console.
+ */
 import { isInstance, kindOf, type Place } from '../protocol/place.ts';
 import type {
   ClusterView,

@@ -1,6 +1,9 @@
 /** The colours follow the system's setting, until the user chooses. */
 
-/** The console shares its origin, and so its storage, with the application. */
+/**
+ * The key in `localStorage`. It has a prefix, because the console shares its origin, and so its
+ * storage, with the application.
+ */
 const STORED = 'chartmesh-theme';
 const { dataset } = document.documentElement;
 

@@ -1,4 +1,7 @@
-/** The drawings of charts. Those of a node's own charts are ready, and others take a moment. */
+/**
+ * Computes and caches the drawings of charts. Those of a node's own charts are precomputed, and all
+ * others are laid out on demand.
+ */
 import { LRUCache } from 'lru-cache';
 import { MissingPackageError } from '../../errors/sharding.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -11,7 +14,7 @@ export interface Drawn {
   readonly chart: Chart;
   /** Null if there is `advice` or a `failure`. */
   readonly drawing: Drawing | null;
-  /** The command that installs the package that draws, if it is missing. */
+  /** The command that installs `elkjs`, if that package is missing. */
   readonly advice: string | null;
   /** Why the layout has no result. ELK's exception goes to the log, and never to the page. */
   readonly failure?: 'timeout' | 'error';
@@ -27,7 +30,7 @@ export interface DrawingsHost {
   now(): number;
 }
 
-/** By the hash of the chart. Written by `npm run page:charts`. */
+/** The precomputed drawings, by the hash of their chart. `npm run page:charts` generates them. */
 export type ReadyDrawings = Readonly<Record<string, Readonly<Record<Width, { drawing: Drawing }>>>>;
 
 const MAX_KEPT = 200;

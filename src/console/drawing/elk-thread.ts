@@ -9,10 +9,16 @@ import { Worker } from 'node:worker_threads';
 import { MissingPackageError } from '../../errors/sharding.ts';
 import type { Elk } from './layout.ts';
 
-/** Below the timeout of the browser's request. A chart of 50 states takes a few seconds. */
+/**
+ * The time limit for a layout, which is shorter than the timeout of the browser's request. A chart
+ * of 50 states takes a few seconds.
+ */
 const TIMEOUT_MS = 90_000;
 
-/** A string, so that the handler needs no file beside it. A failed layout ends the thread. */
+/**
+ * The code of the worker thread. It is a string, so that the handler needs no separate file. A
+ * failed layout ends the thread.
+ */
 const PROGRAM = `
 const { parentPort, workerData } = require('node:worker_threads');
 const elk = new (require(workerData))();

@@ -1,4 +1,7 @@
-/** A chart as a graph for ELK, and the positions that ELK finds as a drawing. */
+/**
+ * Converts a chart to a graph for the layout library ELK, and converts ELK's positions to a
+ * drawing.
+ */
 import type { ElkExtendedEdge, ElkNode, LayoutOptions } from 'elkjs/lib/elk-api.js';
 import type { Chart, ChartState } from '../../inventory/chart.ts';
 import { type Label, type Line, linesOf, readingOrder } from './lines.ts';
@@ -8,7 +11,10 @@ export type Point = readonly [x: number, y: number];
 export type Box = readonly [x: number, y: number, width: number, height: number];
 
 export interface DrawnLine extends Pick<Line, 'from' | 'edges'> {
-  /** The line ends at its label, which names the state where it leads. */
+  /**
+   * Set if the line ends at its label instead of at its target state. The label then names the
+   * target.
+   */
   readonly isShort?: true;
   readonly points: readonly Point[];
   readonly box: Box;
@@ -28,23 +34,26 @@ export interface Drawing {
 export interface Style {
   /** For small screens: parallel regions lie below each other. */
   readonly isNarrow: boolean;
-  /** Lines back to an earlier state are short, which takes less room. */
+  /** If set, lines back to an earlier state end at a label that names it, which takes less room. */
   readonly isShort?: true;
   /** The width at which a label continues in the next line. */
   readonly labelWidth: number;
-  /** ELK finds another drawing for each. */
+  /** The random seed of ELK. Each seed gives a different drawing. */
   readonly seed: number;
 }
 
-/** Room for the dot before an initial state. As a node of its own the dot would cost a layer. */
+/**
+ * The width reserved for the dot before an initial state. As a separate ELK node, the dot would add
+ * a layer to the layout.
+ */
 const START = 20;
 const LINE_HEIGHT = 14;
-/** Numbers stand on the right of a state, in a column of their own. */
+/** The width reserved for the counts on the right side of a state. */
 const NUMBERS = 62;
 const BELOW = ':below';
 const END = ':end';
 const FRAME = ':frame';
-/** Before the name of the state where a short line leads. */
+/** Precedes the name of the target in the label of a shortened line. */
 const ARROW = '→ ';
 const LABEL_PLACE = 'elk.layered.edgeLabels.centerLabelPlacementStrategy';
 
@@ -76,8 +85,8 @@ export class ChartGraph {
   readonly #texts: ReadonlyMap<string, DrawnLine['texts']>;
   readonly #initial: ReadonlySet<string | null>;
   /**
-   * Lines back to an earlier state. ELK gets them in the other direction: its own ways to open
-   * loops ignore the order in which a reader meets the states.
+   * The lines that lead back to an earlier state. They are passed to ELK reversed, because its own
+   * strategies for breaking cycles ignore the reading order of the states.
    */
   readonly #upward = new Set<string>();
   readonly #names: ReadonlyMap<string, string>;
@@ -169,7 +178,9 @@ export class ChartGraph {
     };
   }
 
-  /** Of the label. That of a short line also has the name of the target. */
+  /**
+   * The size of a line's label. For a shortened line, the label includes the name of the target.
+   */
   #sizeOf({ id, to }: Line, isShort: boolean) {
     const target = isShort ? [`${ARROW}${this.#names.get(to)}`] : [];
     const lines = [...(this.#texts.get(id) ?? []).flatMap((text) => text.lines), ...target];
@@ -248,7 +259,10 @@ export class ChartGraph {
   }
 }
 
-/** Ends at a node of its own, which has the position of its label. */
+/**
+ * The ELK edge of a shortened line. It ends at an extra node, whose position becomes that of the
+ * label.
+ */
 function shortEdge({ id, from }: Line): ElkExtendedEdge {
   return { id, sources: [from], targets: [`${id}${END}`] };
 }
@@ -271,7 +285,10 @@ function stacked(regions: readonly ElkNode[]): ElkExtendedEdge[] {
   }));
 }
 
-/** An edge may begin beside the box, where the dot of an initial state is. Moves it to the box. */
+/**
+ * ELK may start an edge in the space that is reserved for the dot of an initial state. This moves
+ * such a start onto the state's box.
+ */
 function besideDot(points: readonly Point[], box: Box | undefined): readonly Point[] {
   const [first, second, ...others] = points;
   if (!first || !second || !box || others.length < 2) return points;

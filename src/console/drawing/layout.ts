@@ -1,10 +1,13 @@
-/** Finds a good drawing of a chart with `elkjs`, which the project of the user may lack. */
+/**
+ * Lays out a chart in several styles with `elkjs`, and picks the best drawing. The user's project
+ * may not have that package installed.
+ */
 import type { ElkNode } from 'elkjs/lib/elk-api.js';
 import type { Chart } from '../../inventory/chart.ts';
 import { ChartGraph, type Drawing, type Style } from './graph.ts';
 import { linesOf } from './lines.ts';
 
-/** Beyond this width the page shrinks the letters. */
+/** The width that is available for a drawing. The page scales a wider one down. */
 const WIDTH = { wide: 640, narrow: 380 };
 
 /** ELK's drawings of one chart differ by up to a third in their width, so several are tried. */
@@ -15,13 +18,17 @@ const STYLES = {
   narrow: [1, 2, 3, 4, 5, 6, 7, 8].map((seed): Style => ({ isNarrow: true, labelWidth: 70, seed })),
 };
 
-/** For drawings that would scroll sideways on a phone, although the letters have shrunk. */
+/**
+ * Styles with shortened lines, for drawings that would scroll sideways on a phone even when scaled
+ * down.
+ */
 const SHORT = STYLES.narrow.map((style): Style => ({ ...style, isShort: true }));
 const MAX_NARROW = 510;
 
 /**
- * A layout takes a tenth of a second for 6 lines, and seconds for 50. With fewer lines than the
- * minimum, or in a chart that is too large for the page anyway, another one gains too little.
+ * Several styles are tried only for charts with this many lines. A layout takes a tenth of a second
+ * for 6 lines, and seconds for 50. Smaller charts gain little from further tries, and larger ones
+ * do not fit the page anyway.
  */
 const SEARCHED_LINES = { min: 7, max: 15 };
 const SEARCHED_STYLES = 4;
@@ -76,7 +83,8 @@ async function bestOf(
 }
 
 /**
- * Width counts most, then height, then long lines with many bends. Readers begin at the top left.
+ * Scores a drawing; lower is better. Excess width counts most, then height, then long lines and
+ * bends. An initial state far from the left also costs, because readers begin there.
  */
 function costOf({ width, height, lines, boxes }: Drawing, room: number, initial: string): number {
   const length = lines.reduce(

@@ -1,10 +1,13 @@
-/** From the edges of a chart to the lines of its drawing. */
+/** Groups the edges of a chart into the lines of its drawing. */
 import type { Chart, ChartEdge, ChartState } from '../../inventory/chart.ts';
 import { guardLabel } from '../../inventory/path-words.ts';
 
 export interface Label {
   readonly text: string;
-  /** The event of its delay: the page shows the remaining time instead of the text. */
+  /**
+   * The event type if the edge is a delay, and otherwise null. The page can then show a countdown
+   * instead of `text`.
+   */
   readonly delay: string | null;
   /** Its index in `Chart.edges`. */
   readonly edge: number;
@@ -45,7 +48,10 @@ function isElse({ from, event }: ChartEdge, earlier: readonly ChartEdge[]): bool
   return earlier.some((edge) => edge.from === from && edge.event === event && edge.guard);
 }
 
-/** An edge into several regions leads to the state around them. */
+/**
+ * An edge with targets in several parallel regions is drawn to their common ancestor, unless that
+ * also contains its source.
+ */
 function targetsOf(
   { from, to }: ChartEdge,
   parents: ReadonlyMap<string, string | null>,
@@ -63,8 +69,8 @@ function targetsOf(
 }
 
 /**
- * The states inside another one as a reader meets them: each before the states that it leads to, as
- * far as loops allow.
+ * Sorts the children of a state topologically: each comes before the states that it leads to, as
+ * far as cycles allow.
  */
 export function readingOrder(
   parent: ChartState,

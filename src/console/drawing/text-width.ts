@@ -1,4 +1,4 @@
-/** How wide the page shows a text, so that boxes and labels have room for it. */
+/** Estimates the rendered width of a string, so that boxes and labels can be sized for it. */
 
 /** Advance widths of IBM Plex Sans from the space to "~", in thousandths of the letter size. */
 const WIDTHS = {
@@ -21,7 +21,7 @@ const WIDTHS = {
 } as const;
 
 const FIRST = ' '.charCodeAt(0);
-/** Of a letter that the font may lack. */
+/** The width that is assumed for a character outside the table. */
 const UNKNOWN = 650;
 
 const SIZES = { name: 13, label: 11.5 } as const;

@@ -1,4 +1,4 @@
-/** The console's wording of the findings in kinds and other machines. */
+/** Turns the findings about kinds and other machines into the problems that the console shows. */
 
 import { shortened } from '../../errors/short-text.ts';
 import type { Cause } from '../../inventory/causes.ts';
@@ -11,21 +11,30 @@ import { failedIn } from '../protocol/place.ts';
 import type { Problem } from '../protocol/views.ts';
 import { instances, several, titleOf } from './sentences.ts';
 
-/** The causes of one kind on the overview. The kind's own view has more. */
+/** How many causes of one kind the overview lists. The kind's own page lists more. */
 const MAX_CAUSES = 3;
 /** Failed jobs are normal in many kinds, and must not push the kind's table out of view. */
 const MAX_FAILED_CAUSES = 5;
 const MAX_CAUSE_LENGTH = 160;
-/** A cause is part of an address, where its beginning selects the same entities. */
+/**
+ * A cause is cut to this length when it goes into a URL as a filter. Its beginning is enough to
+ * select the same entities.
+ */
 const MAX_FILTER_LENGTH = 300;
 
-/** The same for all unreadable entities, and said by the word. */
+/**
+ * The opening words of every unreadable entity's error. They are removed, because the title already
+ * says "unreadable".
+ */
 const PREFACE = /^The stored entity cannot be restored: (?:.*? does not fit the machine: )?/;
 
 type Stopped = Extract<MachineFinding, { readonly causes: unknown }>;
 type Counted = readonly [count: number, problem: Problem];
 
-/** First unserved kinds, then halted entities: the largest cause first, whatever its kind. */
+/**
+ * Lists unserved kinds first, then the causes of halts across all kinds, the most frequent first,
+ * and then all other problems.
+ */
 export function brokenIn(
   all: readonly MachineFinding[],
   maxCauses = MAX_CAUSES,

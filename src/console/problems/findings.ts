@@ -1,4 +1,6 @@
-/** The problems of a cluster, each with a title and the place that shows more. */
+/**
+ * Lists the problems of a cluster, each with a title and a link to the view that has the details.
+ */
 
 import type { Unserved } from '../../inventory/stored.ts';
 import { limitFindingsIn } from '../../operations/diagnosis/limit-findings.ts';
@@ -25,9 +27,12 @@ import {
 } from './source.ts';
 
 const MAX_OWN_CAUSES = 20;
-/** Older refusals are no news. */
+/** Refused handshakes are shown as problems for this long. */
 const REFUSED_MS = 15 * 60_000;
-/** A node in trouble with so many others is the cause, and not each of its connections. */
+/**
+ * If at least a third of the other nodes have trouble reaching a node, that node is reported
+ * instead of each of its connections.
+ */
 const isMost = (count: number, others: number) => count >= Math.max(1, others / 3);
 
 export const isOwn = (machine: string): boolean => machine.startsWith('node:');
@@ -35,7 +40,7 @@ export const isOwn = (machine: string): boolean => machine.startsWith('node:');
 /** States of the node's own charts in which no instance should stay. */
 const TROUBLE = ['peer.connected.suspect', 'peer.disconnected.waiting', 'seed.waiting'];
 
-/** How many instances of a state need a look. */
+/** How many instances in a state need an operator's attention. */
 export function troubleIn({ machine, states }: MachineTotal, state: string): number {
   const { count = 0, stuck = 0, declaredMs } = states[state] ?? {};
   if (isOwn(machine)) return TROUBLE.includes(state) ? count : 0;
@@ -54,7 +59,7 @@ export interface Around {
   readonly names: ReadonlyMap<string, string>;
   readonly news: readonly ClusterNews[];
   readonly waitingSeeds?: readonly string[];
-  /** Missing while they cannot be read. */
+  /** The limits of steps. Missing while they cannot be read. */
   readonly limits?: readonly LimitRow[] | undefined;
   /** Why the limits cannot be read. */
   readonly limitsError?: unknown;
@@ -102,7 +107,10 @@ export function nodeFindingsOf(around: Around): readonly Problem[] {
   ];
 }
 
-/** Nodes in trouble with many others, then single connections. */
+/**
+ * Lists the problems of connectivity: first the nodes that many others cannot reach, and then
+ * single broken connections.
+ */
 function troublesOf({ counts, mesh, names }: Around): Problem[] {
   const { nodes, rows, since } = mesh;
   const nameOf = (id = '') => names.get(id) ?? id;

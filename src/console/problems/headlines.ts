@@ -1,9 +1,14 @@
-/** What just happened, once for all nodes that report it. */
+/**
+ * Summarizes the recent events of the cluster. An event that several nodes report is listed once.
+ */
 import type { Headline } from '../protocol/views.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import type { ClusterNews } from './source.ts';
 
-/** Nodes notice the same within the time of some heartbeats. */
+/**
+ * Equal reports within this time count as one event, since nodes notice the same thing up to a few
+ * heartbeats apart.
+ */
 const SAME_MS = 30_000;
 const MAX_HEADLINES = 24;
 
@@ -16,7 +21,7 @@ const SENTENCES: Readonly<Record<string, (name: string, text: string) => string>
   'peer.unreachable': (name) => `${name} cannot be reached`,
 };
 
-/** `news`: the newest first. */
+/** `news` must be sorted newest first. */
 export function headlinesOf(
   news: readonly ClusterNews[],
   names: ReadonlyMap<string, string>,
@@ -42,7 +47,10 @@ export function headlinesOf(
   return found.slice(0, MAX_HEADLINES);
 }
 
-/** The log has whole ids, and whole keys of up to 1,024 bytes. */
+/**
+ * Shortens a log message for display: node ids become names, and long words, such as keys of up to
+ * 1,024 bytes, are cut.
+ */
 function shortened(text: string, names: ReadonlyMap<string, string>): string {
   const named = [...names].reduce((said, [id, name]) => said.replaceAll(id, name), text);
   return named.replace(/(\S{80})\S{4,}/gu, '$1...');

@@ -1,4 +1,7 @@
-/** What the stuck instances of a state have in common, and when they came. */
+/**
+ * Finds the context values that the stuck instances of a state have in common, and when the
+ * instances entered that state.
+ */
 import { HIDDEN } from '../../inventory/redaction.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { Insight, Shared } from '../protocol/views.ts';
@@ -7,19 +10,19 @@ import { type InstanceRow, listPages, type Source } from './source.ts';
 const SAMPLE = 30;
 const MAX_PAGES = 10;
 const BARS = 32;
-/** With fewer instances a list says more than bars. */
+/** The fewest instances for which a histogram is drawn. For fewer, the list itself says more. */
 const MIN_BARS = 10;
 const MAX_SHARED = 3;
-/** States whose instances are compared with the stuck ones. */
+/** How many other states are sampled for instances to compare with the stuck ones. */
 const MAX_OTHERS = 4;
 
-/** What a context has, field by field. */
+/** A flattened context: the path of each field, and its value as JSON. */
 type Fields = ReadonlyMap<string, string>;
 
 export interface Asked {
   readonly machine: string;
   readonly state: string;
-  /** Instances that are longer in the state are stuck. */
+  /** An instance counts as stuck after this long in the state. */
   readonly stuckMs: number;
   /** How many instances are in each state of the machine. */
   readonly states: Readonly<Record<string, { readonly count: number }>>;
@@ -68,7 +71,10 @@ async function sharedBy(
     .slice(0, MAX_SHARED);
 }
 
-/** Each state is asked for: the oldest instances of all may be the stuck ones alone. */
+/**
+ * Samples instances in other states. Each state is listed separately, because a list of all
+ * instances begins with the oldest, which may all be stuck ones.
+ */
 async function elsewhereOf(
   source: Source,
   { machine, state, states }: Asked,
@@ -82,7 +88,8 @@ async function elsewhereOf(
   const lists = await Promise.all(
     others.map(([id]) => source.list({ machine, state: id, limit: SAMPLE })),
   );
-  // Of parallel states an instance has several.
+  // With parallel regions, one instance can be in several of these lists, and in the stuck state
+  // too.
   const found = new Map(lists.flatMap(({ rows }) => rows.map((row) => [idOf(row), row])));
   for (const row of here) found.delete(idOf(row));
   return [...found.values()];
@@ -90,7 +97,10 @@ async function elsewhereOf(
 
 const idOf = ({ node, key }: InstanceRow) => `${node} ${key}`;
 
-/** Of a sample, evenly spread. Instances that have ended meanwhile are left out. */
+/**
+ * Reads the contexts of an evenly spaced sample of the rows. Instances that have ended meanwhile
+ * are left out.
+ */
 async function fieldsOf(source: Source, rows: readonly InstanceRow[]): Promise<readonly Fields[]> {
   const step = Math.max(1, Math.floor(rows.length / SAMPLE));
   const sample = rows.filter((_, index) => index % step === 0).slice(0, SAMPLE);

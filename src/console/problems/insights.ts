@@ -1,11 +1,14 @@
-/** Computes insights in the background, since sampling instances costs more than counting them. */
+/**
+ * Computes what the stuck instances of a state have in common (an `Insight`). This runs in the
+ * background, since sampling instances costs more than counting them.
+ */
 import type { Clock } from '../../ports.ts';
 import type { Insight } from '../protocol/views.ts';
 import { insightOf } from './insight.ts';
 import type { ClusterCounts, Source } from './source.ts';
 
 const FRESH_MS = 10_000;
-/** States whose stuck instances are compared, of all machines together. */
+/** The most states, across all machines, for which insights are kept at one time. */
 const MAX_STATES = 20;
 
 export class Insights {
@@ -18,7 +21,10 @@ export class Insights {
     this.#clock = clock;
   }
 
-  /** Returns the last result at once, and starts a new one for a later request if that is old. */
+  /**
+   * Returns the last result immediately. If that is outdated, it also starts computing a new one
+   * for a later request.
+   */
   of(machine: string, state: string, counts: ClusterCounts): Insight | undefined {
     const key = `${machine} ${state}`;
     const known = this.#known.get(key);

@@ -1,4 +1,7 @@
-/** Who sees whom: a row for each node, with a letter for each other node. */
+/**
+ * The matrix of connections: a string for each node, with one letter for the state of its
+ * connection to each other node.
+ */
 import {
   type ClusterCounts,
   type ClusterNews,
@@ -11,9 +14,15 @@ import {
 
 export interface Mesh {
   readonly nodes: readonly string[];
-  /** `-` is the node itself, `?` is not known. */
+  /**
+   * One string for each node, made of `LETTERS`. `-` marks the node itself, and `?` an unknown
+   * state.
+   */
   readonly rows: readonly string[];
-  /** When a node came into its state, by who looks and who is seen. Large meshes: troubles only. */
+  /**
+   * When each connection entered its state, by `pair(from, to)`. In a large cluster, it contains
+   * only the unhealthy connections.
+   */
   readonly since: ReadonlyMap<string, number>;
 }
 
@@ -28,7 +37,10 @@ const LETTERS = {
   idle: 'i',
 } as const;
 const CONNECTED = 'alive';
-/** In larger meshes only connections in trouble are listed, and so many of them. */
+/**
+ * In a large cluster, only unhealthy connections are listed, and at most this many pages for each
+ * state.
+ */
 const MAX_PAGES = 5;
 
 const order = new Intl.Collator('en', { numeric: true });
@@ -49,7 +61,10 @@ export async function readMesh(source: Source, counts: ClusterCounts): Promise<M
   return meshOf(counts, rows, isSmall);
 }
 
-/** `isWhole`: a connection without a row does not exist. Otherwise it is sound. */
+/**
+ * Builds the matrix. If `isWhole` is true, `rows` lists all connections, so a missing one does not
+ * exist. Otherwise a missing one is taken as healthy, if the node's counts agree.
+ */
 export function meshOf(
   counts: ClusterCounts,
   rows: readonly InstanceRow[],
@@ -83,8 +98,8 @@ function connectedOf(machines: readonly MachineCounts[]): number {
 }
 
 /**
- * A lost connection changes its state with each dial. The news tell when it was lost, for as long
- * as a node remembers it.
+ * Dates each lost connection by its `node.down` event, as long as a node remembers that event. The
+ * time in the state would be too recent, because each attempt to reconnect changes the state.
  */
 export function withLosses(mesh: Mesh, news: readonly ClusterNews[]): Mesh {
   const since = new Map(mesh.since);
@@ -96,7 +111,9 @@ export function withLosses(mesh: Mesh, news: readonly ClusterNews[]): Mesh {
   return { ...mesh, since };
 }
 
-/** The names without hosts where they tell the nodes apart. */
+/**
+ * Maps each node id to the node's name alone, or to the whole id if several nodes have that name.
+ */
 export function shortNames(nodes: readonly string[]): ReadonlyMap<string, string> {
   const nameOf = (id: string) => id.slice(0, id.indexOf('@'));
   const names = nodes.map(nameOf);

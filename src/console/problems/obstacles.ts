@@ -1,9 +1,15 @@
-/** Finds where halted entities are, and where others wait for them. */
+/**
+ * Finds the states that contain halted entities, and the states in which other entities wait for
+ * those.
+ */
 import { type AwaitedView, blockersIn, type FollowedWork } from '../../inventory/awaited.ts';
 import type { Obstacle } from '../protocol/views.ts';
 import { type MachineTotal, PAGE, type Source } from './source.ts';
 
-/** No store counts blocked entities, so the parents of so many halted ones of a kind are read. */
+/**
+ * The store cannot count blocked entities, so they are found by reading the ancestors of halted
+ * ones: this many for each kind.
+ */
 const MAX_FOLLOWED = 10;
 const MAX_ANCESTORS = 4;
 

@@ -1,6 +1,6 @@
-/** Read from the text of the log. */
+/** A refused handshake, as parsed from its log message. */
 export interface RefusedHandshake {
-  /** The same for each try of the same program. */
+  /** The remote address or host, by which the repeated attempts of one program are grouped. */
   readonly place: string;
   readonly title: string;
   readonly why: string;
@@ -15,7 +15,7 @@ export function refusedHandshakeIn(text: string, reporter: string): RefusedHands
   if (direction === 'outbound') {
     return { place: address, title: `${reporter} was refused at ${address}`, why };
   }
-  // A program that knocks has another port each time.
+  // Remove the port, because each incoming connection has a different source port.
   const host = address.replace(/:\d+$/, '');
   return { place: host, title: `A program at ${host} was refused`, why };
 }

@@ -32,7 +32,8 @@ function wordsOf(
       return ['Two running nodes have one id', finding.text];
     case 'address':
       return ['An advertised address does not lead to its node', finding.text];
-    // The news have these refusals too, with their times and those of guests.
+    // Refusals are taken from the nodes' recent events instead, which have their times, and include
+    // refused guests.
     case 'refused':
       return null;
     case 'waiting':

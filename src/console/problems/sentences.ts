@@ -5,7 +5,10 @@ export const titleOf = (machine: string): string => machine.slice(machine.indexO
 export const several = (count: number, one: string, more = `${one}s`): string =>
   `${count.toLocaleString('en')} ${count === 1 ? one : more}`;
 
-/** Most kinds of entities have a plural as their name. */
+/**
+ * Formats a count such as `3 orders`. Most kinds already have a plural name, so a single one is
+ * written `1 instance of orders`.
+ */
 export function instances(count: number, machine: string): string {
   const title = titleOf(machine);
   return several(count, `instance of ${title}`, title.endsWith('s') ? title : `${title}s`);

@@ -1,4 +1,7 @@
-/** What the console asks the cluster. Tests give the answers as values. */
+/**
+ * The queries that the console makes to the cluster, as an interface that tests can replace by
+ * fixed answers.
+ */
 import type { FoundRow } from '../../operations/inventory/merged-pages.ts';
 import type { InstanceQuery, InventoryReader } from '../../operations/inventory/reader.ts';
 

@@ -29,11 +29,20 @@ export interface BatchResult {
   readonly done: number;
   readonly noEffect: number;
   readonly failed: number;
-  /** Those that were counted, and no longer matched when their turn came. */
+  /**
+   * How many entities were counted, but had stopped matching the filter by the time they were
+   * reached.
+   */
   readonly unmatched: number;
-  /** Those of `done` that have taken `cancel`, and whose step continues. Missing if none. */
+  /**
+   * How many of the `done` entities have accepted `cancel` while their step continues. Missing if
+   * there are none.
+   */
   readonly continuing?: number;
-  /** Those of `done` that could not be read after their `cancel`. Missing if none. */
+  /**
+   * How many of the `done` entities could not be read after their `cancel`. Missing if there are
+   * none.
+   */
   readonly unchecked?: number;
   readonly causes: readonly {
     readonly cause: string;

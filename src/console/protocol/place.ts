@@ -1,4 +1,7 @@
-/** The addresses of the console. This module also runs in the browser. */
+/**
+ * Converts between the console's URLs and `Place` objects, which name a view and its parameters.
+ * This module also runs in the browser.
+ */
 import type { Activity } from '../../durable/record/due-times.ts';
 
 const VIEWS = ['dead-letters', 'feeds', 'limits', 'cluster', 'search'] as const;
@@ -6,7 +9,8 @@ const VIEWS = ['dead-letters', 'feeds', 'limits', 'cluster', 'search'] as const;
 /** The parts of a place that filter or order a list. */
 const LIST_PARTS = [
   ...(['state', 'status', 'cause', 'older', 'field', 'value'] as const),
-  // The beginning of a key, the earliest change of state, and whether the version is older.
+  // These filter by key prefix, by the earliest time of the last state change, and by an outdated
+  // version.
   ...(['prefix', 'since', 'outdated'] as const),
   ...(['sort', 'descending', 'after'] as const),
 ];
@@ -38,13 +42,19 @@ export function isFailed({ machine, state, status = 'done' }: Place): boolean {
   return state === failedIn(machine).state && status === 'done' && kindOf(machine) !== undefined;
 }
 
-/** The first page under changed filters. The cause of failed jobs does not apply to others. */
+/**
+ * The first page of a list with changed filters. `cause` is dropped when the list stops selecting
+ * failed jobs, since it was chosen for their errors.
+ */
 export function withFilters(place: Place, changes: Place): Place {
   const next = { ...place, after: undefined, ...changes };
   return isFailed(place) && !isFailed(next) ? { ...next, cause: undefined } : next;
 }
 
-/** A node's lifecycle has no key, so `node` alone also names an instance. */
+/**
+ * Whether the place names one instance. A node's lifecycle machine has no key, so `node` alone is
+ * enough.
+ */
 export function isInstance({ view, key, node }: Place): boolean {
   return view === undefined && (key ?? node) !== undefined;
 }
@@ -54,7 +64,10 @@ export function kindOf(machine = ''): string | undefined {
   return /^entity:([^/]+)$/.exec(machine)?.[1];
 }
 
-/** Whether a kind's table can be ordered by age. That list knows no further filters. */
+/**
+ * Whether a kind's table can be ordered by age. The query for that order does not support all
+ * filters.
+ */
 export function allowsAge(place: Place): boolean {
   const { field, prefix, outdated, cause, status = 'halted' } = place;
   if (cause && isFailed(place)) return false;

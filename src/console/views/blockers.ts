@@ -12,12 +12,18 @@ import { type FoundObstacle, findObstacles } from '../problems/obstacles.ts';
 import type { Blocker } from '../protocol/views.ts';
 import type { Scene, World } from './world.ts';
 
-/** The entities that one search reads. Each poll repeats it, and a table does so for each row. */
+/**
+ * The most entities that one search reads. It is low because each poll repeats the search, for each
+ * row of a table.
+ */
 const MAX_READS = 20;
-/** Two polls, and all tabs, share what they have read. */
+/** Reads are cached for just under two poll intervals, and shared by all browser tabs. */
 const CACHE = { leastMs: 1_900, mostMs: 1_900 };
 const MAX_CACHED = 2_000;
-/** Finding the obstacles reads a page of each kind's halted entities, and dozens of records. */
+/**
+ * How long the states with halted or blocked entities are cached. Finding them reads a page of each
+ * kind's halted entities, and dozens of records.
+ */
 const OBSTACLES_MS = 15_000;
 
 type ReadView = AwaitedView & { readonly parent?: string | undefined };
@@ -43,7 +49,10 @@ export class Blockers {
     });
   }
 
-  /** For a row of a table. A node that does not answer is a problem of its own on the overview. */
+  /**
+   * The halted entity that blocks one row of a table, or null. A failed read also gives null, since
+   * the overview reports unresponsive nodes separately.
+   */
   async of(user: ConsoleUser, kind: string, key: string): Promise<Blocker | null> {
     const view = await this.viewOf(kind, key);
     return view && firstBlocker(user, await this.follow(`${kind}/${key}`, view));
@@ -55,7 +64,10 @@ export class Blockers {
     return view === 'missing' ? null : view;
   }
 
-  /** The obstacles are shared by all users, and kept while the numbers of halted entities stay. */
+  /**
+   * Finds the states with halted or blocked entities. The result is shared by all users, and
+   * discarded when the numbers of halted entities change.
+   */
   obstacles(halted: Scene['halted']): Promise<readonly FoundObstacle[]> {
     const counts = halted.map((each) => `${each.machine} ${each.halted}`).join();
     if (this.#obstacles?.counts !== counts) {
@@ -81,7 +93,10 @@ export class Blockers {
   }
 }
 
-/** A visible blocker comes before a hidden one, of which the user learns only that it exists. */
+/**
+ * Returns the first halted entity that the work waits for, preferring one that the user may see.
+ * For a hidden one, the result says only that it exists.
+ */
 export function firstBlocker(user: ConsoleUser, work: readonly FollowedWork[]): Blocker | null {
   const [first] = blockersIn(visibleWork(user, work));
   const link = first && linkTo(user, first.entity);
@@ -89,7 +104,7 @@ export function firstBlocker(user: ConsoleUser, work: readonly FollowedWork[]): 
   return blockersIn(work).length > 0 ? { kind: null } : null;
 }
 
-/** A hidden kind ends a path. */
+/** Cuts the tree of awaited entities at each entity whose kind the user may not see. */
 function visibleWork(user: ConsoleUser, work: readonly FollowedWork[]): readonly FollowedWork[] {
   return work.map(({ awaited, ...own }) => {
     if (own.entity === null || !awaited || linkTo(user, own.entity).kind === null) return own;

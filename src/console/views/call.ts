@@ -17,11 +17,17 @@ export interface Call {
   readonly blockers: Blockers;
   readonly scene: Scene;
   readonly user: ConsoleUser;
-  /** The handler has checked that the user may see its `machine`. */
+  /**
+   * The parameters of the request. The handler has already checked that the user may see
+   * `place.machine`.
+   */
   readonly place: Place;
 }
 
-/** For the lists and counts of a store, which take longer than what a node has in memory. */
+/**
+ * A long timeout for the lists and counts of a store, which are slower than reading a node's
+ * memory.
+ */
 export const PATIENTLY = { timeoutMs: 10_000 };
 
 export function totalOf({ scene }: Call, machine: string | undefined): MachineTotal | undefined {
@@ -51,7 +57,10 @@ export async function entityIn(call: Call) {
   return { ...(await kindIn(call)), key };
 }
 
-/** For a machine that the scene lacks. @throws NotKnownError if a silent node may have it */
+/**
+ * The response for a machine that no node has reported. @throws NotKnownError if a node that has
+ * not answered may have it
+ */
 export function missingMachine({ scene, place }: Call): Missing {
   const silent = silentIn(scene.counts.nodes);
   if (silent.length > 0) throw new NotKnownError(place.machine ?? '', silent);

@@ -1,4 +1,7 @@
-/** Tells a store that is working through the counts of many kinds from one that is slow. */
+/**
+ * Distinguishes a slow store from one that is merely working through the counts of many kinds, by
+ * timing the gaps between its answers.
+ */
 import type { Clock } from '../../ports.ts';
 import { WAIT_MS } from './last-known.ts';
 

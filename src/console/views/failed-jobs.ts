@@ -9,9 +9,12 @@ import { kindOf } from '../protocol/place.ts';
 import type { Problem } from '../protocol/views.ts';
 import { type Call, PATIENTLY } from './call.ts';
 
-/** The jobs whose records are read. */
+/** The most failed jobs whose records are read. */
 const MAX_GROUPED = 1_000;
-/** This keeps an open page to 100 records a second. */
+/**
+ * The result is cached this long for each job that was read, which limits an open page to 100
+ * records a second.
+ */
 const KEEP_MS_PER_JOB = 10;
 const MIN_KEEP_MS = 2_000;
 

@@ -1,4 +1,7 @@
-/** Says what a view cannot know, so that an empty list is never taken for an answer. */
+/**
+ * Lists the reasons why a view may be incomplete, so that users do not mistake missing data for an
+ * empty list.
+ */
 
 import { atMost } from '../../durable/support/timers.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
@@ -6,13 +9,19 @@ import { titleOf } from '../problems/sentences.ts';
 import { type Call, totalOf } from './call.ts';
 import { NO_WORKER, type Scene } from './world.ts';
 
-/** A silent node may run actors, and serve kinds, that no other node has. */
+/**
+ * Names the nodes that have not answered. They may run actors, or serve kinds, that no other node
+ * has.
+ */
 export function silentNodes({ counts, names }: Scene): readonly string[] {
   const silent = silentIn(counts.nodes).map((node) => names.get(node) ?? node);
   return silent.length > 0 ? [`no answer from ${silent.join(', ')}`] : [];
 }
 
-/** Without a count, a kind's indexed fields, feeds and dead letters are unknown, too. */
+/**
+ * Names the kinds that the store has not counted. Their indexed fields, feeds and dead letters are
+ * unknown too.
+ */
 export function uncountedKinds({ counts, isVacant }: Scene): readonly string[] {
   if (isVacant) return [NO_WORKER];
   const silent = counts.machines.flatMap(({ machine, total, isCounting }) =>

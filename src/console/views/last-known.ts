@@ -2,7 +2,10 @@
 import { atMost } from '../../durable/support/timers.ts';
 import type { Clock } from '../../ports.ts';
 
-/** A frozen node or a slow store must not hold up the rest of a view for longer. */
+/**
+ * The longest time that a poll waits for a read, so that a frozen node or a slow store does not
+ * hold up the rest of a view.
+ */
 export const WAIT_MS = 1_500;
 
 export interface Known<T> {
@@ -28,8 +31,9 @@ export class LastKnown<T> {
   }
 
   /**
-   * Reads again once the last result is older than `keepMs` of it. A read that takes too long
-   * continues for a later call. Undefined until one has succeeded. Never rejects.
+   * Returns the last result, and reads again if it is older than `keepMs(result)`. A read that
+   * takes too long continues in the background, for a later call. Resolves to undefined until a
+   * read has succeeded, and never rejects.
    */
   async get(read: () => Promise<T>, keepMs: (last: T) => number): Promise<Known<T> | undefined> {
     const clock = this.#clock;

@@ -45,7 +45,10 @@ export async function lettersOf(
   return Promise.all(shown);
 }
 
-/** What a machine has thrown may also quote its context, which a dead letter does not have. */
+/**
+ * The error of a dead letter. If the machine has thrown it, it may quote secrets from the context,
+ * so the entity is read to find and hide them.
+ */
 async function errorOf(call: Call, handle: Handle, letter: Refused): Promise<string> {
   if (letter.reason !== 'threw') return explained(letter);
   const id = `${call.place.machine} ${letter.id}`;

@@ -16,7 +16,7 @@ import { listRows, needsScan, withBlockers, withLatestRunsFirst } from './rows.t
 import { isAbortable, summaryOf } from './states.ts';
 
 const LISTED = 25;
-/** The further pages that are searched for halted or failed entities with a rare cause. */
+/** How many further pages are read to fill a table that is filtered by a rare cause. */
 const MAX_SEARCHED = 5;
 
 export async function machine(call: Call): Promise<MachineView | Missing> {

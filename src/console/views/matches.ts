@@ -7,7 +7,10 @@ import type { Matches, RowPage } from '../protocol/views.ts';
 import { type Call, PATIENTLY } from './call.ts';
 import { indexFilterOf } from './rows.ts';
 
-/** As for finished entities: beyond this, a count would cost more than it says. */
+/**
+ * Counting stops here, as it does for finished entities, because a larger exact count is not worth
+ * its cost.
+ */
 const MAX_COUNTED = 10_000;
 const KEEP_MS = 5_000;
 
@@ -21,7 +24,8 @@ export async function matchesOf(
   const { world, place } = call;
   if (!place.after && page.next === null) return { count: page.rows.length, isAtLeast: false };
   const { machine, sort: _sort, descending: _descending, after: _after, ...filters } = place;
-  // A sort leaves out the entities without a value, and no store filters by cause or scans.
+  // The store cannot count these lists: a custom sort omits entities without a value, and causes
+  // and scans are applied outside the store.
   if (!page.sort.startsWith('@') || filters.cause || page.scan) return null;
   const names = Object.keys(filters).join();
   const age = total.countedAt !== undefined && { countedAt: total.countedAt };

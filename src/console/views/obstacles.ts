@@ -5,7 +5,8 @@ import type { MachineSummary, StateTotal } from '../protocol/views.ts';
 import type { Call } from './call.ts';
 
 export async function obstaclesIn({ scene, blockers }: Call): Promise<readonly FoundObstacle[]> {
-  // A node that does not answer would delay each poll by one timeout for each level.
+  // Skip the search while a node does not answer, because each level of parents would delay the
+  // poll by one timeout.
   return silentIn(scene.counts.nodes).length > 0 ? [] : blockers.obstacles(scene.halted);
 }
 
@@ -20,7 +21,8 @@ export function withObstacles(
     return state.split(', ').includes(path) && (!outer || `${path}.`.startsWith(`${outer.path}.`));
   };
   const states = summary.states.map((each) => {
-    // A halt may also come after the last transition, and then nothing else would be marked.
+    // A final state is marked only if it is the entity's whole state. An entity can halt after its
+    // last transition, and would otherwise be marked nowhere.
     const mayWait = ({ state }: FoundObstacle) => !each.isFinal || state === each.path;
     const here = own.filter((one) => isIn(each, one) && mayWait(one));
     const worst = here.find(({ obstacle }) => obstacle === 'halted') ?? here[0];

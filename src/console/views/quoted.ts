@@ -22,7 +22,10 @@ export async function secretsOf(
   return secretsOfActor(snapshot, world.isSecret);
 }
 
-/** Runs an action on an entity, whose machine may throw. `failureOf` then hides the secrets. */
+/**
+ * Awaits an action on an entity. If the entity's machine has thrown, it attaches the entity's
+ * secrets to the error, so that `failureOf` can hide them.
+ */
 export function notingSecrets<T>(
   call: Call,
   key: string | undefined,
@@ -36,8 +39,9 @@ export function notingSecrets<T>(
 }
 
 /**
- * Like `history`. An entry has no context, so this reads the entity's present one, unless the page
- * has no error.
+ * Like `history`, but also hides the secrets that errors quote. History entries contain no context,
+ * so the secrets are taken from the entity's current one, which is read only if the page contains
+ * an error.
  */
 export async function unquotedHistory(call: Call): Promise<Timeline> {
   const timeline = await history(call);

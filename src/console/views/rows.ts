@@ -1,4 +1,4 @@
-/** Lists the instances that the filters of a place select. */
+/** Lists the instances that the filters in a request's address (its `Place`) select. */
 
 import type { InternalFilter } from '../../durable/query/filter.ts';
 import { shortened } from '../../errors/short-text.ts';
@@ -44,7 +44,7 @@ export async function listRows(
     throw new Refusal('bad_request');
   if (isForEntities && kindOf(machine) === undefined) throw new Refusal('bad_request');
   const sort = sortOf({ ...place, status });
-  // A cursor contains the sort value of its entity.
+  // Refuse to sort by a secret field, because the cursor would reveal its value.
   if (sort !== BY_AGE && sort !== BY_KEY && call.world.isSecret(sort)) {
     throw new Forbidden(`the values of the sort ${sort} are hidden`);
   }
@@ -88,8 +88,9 @@ function scanFor(call: Call, place: Place): FieldScan | undefined {
 }
 
 /**
- * The place of a table, with the latest runs of a scheduled kind first: their keys are their times.
- * A filter for unfinished or old runs keeps its order, in which the longest wait comes first.
+ * Sorts the runs of a scheduled kind newest first by default, which is descending key order, since
+ * their keys are their times. A list that is filtered for unfinished or old runs keeps the oldest
+ * first.
  */
 export function withLatestRunsFirst(call: Call, chart: Chart): Place {
   const { place } = call;
@@ -102,7 +103,8 @@ export function withLatestRunsFirst(call: Call, chart: Chart): Place {
 function sortOf(place: Place): string {
   const { machine, state, status, older, since, sort } = place;
   if (kindOf(machine) === undefined) return BY_AGE;
-  // Unfiltered, the oldest entities are those that finished long ago.
+  // Without a filter, sort by key, because the oldest entities would be those that finished long
+  // ago.
   const wanted = sort ?? (state || status || older || since ? BY_AGE : BY_KEY);
   return wanted === BY_AGE && !allowsAge(place) ? BY_KEY : wanted;
 }

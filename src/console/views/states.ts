@@ -13,14 +13,21 @@ export function pathsById(chart: Chart | undefined): ReadonlyMap<string, string>
   return new Map([...(chart ? idsByPath(chart) : [])].map(([path, id]) => [id, path]));
 }
 
-/** The id of a state that only an older version has is the machine's id, then the stored path. */
+/**
+ * The path of a state, given its id. For a state that only an older version has, the id is the
+ * machine's id followed by the stored path.
+ */
 export function pathOf(paths: ReadonlyMap<string, string>, id: string): string {
   return paths.get(id) ?? id.slice(id.indexOf('.') + 1);
 }
 
-/** Without a chart, whose nodes may not answer, only the states with instances are known. */
+/**
+ * Summarizes a machine's states. If `chart` is undefined because no node has answered, only the
+ * states with instances are included.
+ */
 export function summaryOf(counted: MachineTotal, chart: Chart | undefined): MachineSummary {
-  // Without the store, the nodes count only the entities in memory, which would look like all.
+  // If the store has not answered, show no counts. The nodes count only the entities in memory,
+  // which could be mistaken for the total.
   const total: MachineTotal = counted.total === null ? { ...counted, states: {} } : counted;
   const paths = pathsById(chart);
   const known = chart?.states.filter(({ type }) => type !== 'history') ?? [];
@@ -72,7 +79,10 @@ export function shortState(chart: Chart, position: string): string {
   return outer + names.slice(0, MAX_REGIONS).join(', ') + more;
 }
 
-/** Whether this is a sequence with a step. Nodes that ignore `abort` label the guard otherwise. */
+/**
+ * Whether this is a sequence whose `cancel` can abort a step. It is recognized by the name of the
+ * guard, which differs on nodes that ignore `abort`.
+ */
 export function isAbortable({ id, edges }: Chart): boolean {
   return (
     id === 'sequence' &&

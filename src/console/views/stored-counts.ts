@@ -1,4 +1,7 @@
-/** The stores' counts of all kinds. Every view needs them, so large kinds are counted rarely. */
+/**
+ * Caches the stores' counts of all kinds. Every view needs them, so the larger a kind is, the
+ * longer its counts are kept.
+ */
 import { isStored } from '../../inventory/machine-id.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InventoryReader } from '../../operations/inventory/reader.ts';
@@ -8,10 +11,16 @@ import type { MachineTotal } from '../problems/source.ts';
 import { CountProgress } from './count-progress.ts';
 import { LastKnown } from './last-known.ts';
 
-/** A count reads one index entry for each entity. This keeps a kind to 200 of them a second. */
+/**
+ * A count reads one index entry for each entity. Caching it this long per entity limits a kind to
+ * 200 entries a second.
+ */
 const KEEP_MS_PER_ENTITY = 5;
 const MAX_KEEP_MS = 15_000;
-/** The chart of an open kind shows its counts, so they are renewed this many times as often. */
+/**
+ * While a user has a kind's page open, its counts are refreshed this many times as often, because
+ * its chart shows them.
+ */
 const OPEN_FACTOR = 3;
 /** A kind counts as open for this long after a poll of its view. */
 const OPEN_MS = 3_000;

@@ -14,7 +14,10 @@ import type { FoundView } from '../problems/source.ts';
 import type { Note, Timeline, Transition } from '../protocol/views.ts';
 import { type Call, chartOf, entityIn, senderIn, totalOf } from './call.ts';
 
-/** The transitions in each poll, and in each page of earlier ones. */
+/**
+ * How many transitions each poll returns (`LATEST`), and how many each page of earlier ones has
+ * (`EARLIER`).
+ */
 const LATEST = 50;
 const EARLIER = 100;
 
@@ -50,7 +53,10 @@ function storedTransition(call: Call, chart: Chart, entry: HistoryEntry): Transi
   };
 }
 
-/** A lone `input` or `output` says more without its wrapper. */
+/**
+ * If the data consists only of an `input` or `output` object, returns that object, which is easier
+ * to read.
+ */
 function unwrapped(data: Readonly<Record<string, unknown>>): unknown {
   const inner = Object.keys(data).length === 1 ? (data.input ?? data.output) : undefined;
   return typeof inner === 'object' && inner !== null && !Array.isArray(inner) ? inner : data;
@@ -86,7 +92,10 @@ function transitionOf(
   return { seq, at, label, isFailure, by: null, state, active, edges, guards, notes: [] };
 }
 
-/** The chart names only those of XState's own events that have a transition of their own. */
+/**
+ * The label of an event. `Chart.names` covers XState's internal events only if they have a
+ * transition, so the others are labelled here.
+ */
 export function labelOf({ names }: Chart, event: string): string {
   if (event === INIT_EVENT) return 'created';
   if (event === 'chartmesh.repair') return 'repaired';

@@ -158,7 +158,7 @@ export function ForgetAllDialog({ place }: { place: Place }) {
 
 interface LettersProps {
   action: 'resend' | 'discard';
-  /** The kind, or one entity. */
+  /** The kind, or the single entity, whose dead letters are affected. */
   place: Place;
   /** Selects a single dead letter. */
   letter?: Pick<Letter, 'id' | 'reason'> | undefined;

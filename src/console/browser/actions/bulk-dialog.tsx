@@ -11,7 +11,9 @@ import { counted, messageOf, number } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
 import { routeFor } from './fields.tsx';
 
-/** Bounds the keys that the browser holds. The commands take ten times as many. */
+/**
+ * The most keys that the browser holds for one action. The command line accepts ten times as many.
+ */
 const MAX_SELECTED = 100_000;
 const MAX_CAUSES = 10;
 const NOTHING: BatchResult = { done: 0, noEffect: 0, failed: 0, unmatched: 0, causes: [] };
@@ -42,7 +44,10 @@ export function BulkDialog(props: Props) {
   const { batches, total, isCounted, failure } = useBatches(props, isOpen);
   const [result, setResult] = useState<BatchResult>();
   const [isRunning, setRunning] = useState(false);
-  /** After a failed request, the user continues with the same batch and the same options. */
+  /**
+   * The remaining batches and the options of the action. They are kept so that, after a failed
+   * request, the user continues with the same ones.
+   */
   const run = useRef<{ left: Batch[]; options: object }>(null);
 
   async function submit(fields: (name: string) => string) {

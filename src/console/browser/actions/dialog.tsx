@@ -11,10 +11,16 @@ interface Props {
   action?: string | undefined;
   isDisabled?: boolean;
   isDestructive?: boolean;
-  /** After a failure the dialog can only close, because what it shows may be out of date. */
+  /**
+   * If true, the dialog cannot be submitted again after a failure, because what it shows may be out
+   * of date.
+   */
   isSingleUse?: boolean;
   closeLabel?: string;
-  /** Resolves to the report of a success, which closes the dialog, or to null to keep it open. */
+  /**
+   * Performs the action. Resolves to a success message, which closes the dialog, or to null to keep
+   * it open.
+   */
   submit(fields: (name: string) => string): Promise<string | null>;
   children: ComponentChildren;
 }
@@ -79,7 +85,10 @@ export function Dialog(props: Props) {
   );
 }
 
-/** Returns `report`. @throws Error if the action has changed nothing, which the dialog shows */
+/**
+ * Returns the success message `report`, followed by the outcome's remark if it has one. @throws
+ * Error for the dialog to show, if the action has changed nothing
+ */
 export function reported({ noEffect, remark }: Outcome, report: string): string {
   if (noEffect !== undefined) throw new Error(noEffect);
   return remark === undefined ? report : `${report} ${remark}`;
@@ -107,7 +116,10 @@ interface ChoicesProps {
   name: string;
   legend: string;
   choices: readonly (readonly [value: string, label: string, explanation: string])[];
-  /** Without it, the form cannot be submitted until the user has chosen. */
+  /**
+   * The value that is selected at first. If there is none, the form cannot be submitted until the
+   * user has chosen.
+   */
   preselected?: string | undefined;
 }
 

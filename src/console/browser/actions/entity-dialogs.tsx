@@ -42,7 +42,8 @@ async function retry(entity: Entity, body: object) {
     entityAt(entity.kind, entity.key),
     body,
   );
-  // A remark says that the entity has halted again, which must stay in view.
+  // A remark means that the entity has halted again. Throwing it keeps the dialog open with that
+  // message.
   if (outcome.remark !== undefined) throw new Error(outcome.remark);
   return reported(outcome, `${idOf(entity)} is running again.`);
 }
@@ -50,7 +51,10 @@ async function retry(entity: Entity, body: object) {
 interface RetryProps {
   entity: Entity;
   error: string;
-  /** Undefined if that is not known, as for the entity that blocks the shown one. */
+  /**
+   * Whether the halt has kept outputs of steps. Undefined if that is not known, as for an entity
+   * that blocks the one being shown.
+   */
   hasOutputs: boolean | undefined;
 }
 

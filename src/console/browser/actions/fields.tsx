@@ -1,4 +1,4 @@
-/** The fields that an action has both for one entity and for many. */
+/** The form fields that are shared by the dialogs for one entity and those for many. */
 import { parseObject } from '../parts/words.ts';
 import { Checkbox, Choices, JsonField } from './dialog.tsx';
 
@@ -51,7 +51,10 @@ export const retryOptions = (fields: Fields) => ({
   }),
 });
 
-/** During a deploy, an older handler must refuse these options instead of ignoring them. */
+/**
+ * Appends the newer options to the name of the route, as in `retry-failed`. During a deploy, an
+ * older handler then refuses the request instead of ignoring those options.
+ */
 export const routeFor = (route: string, body: object) =>
   [route, ...['outputs', 'failed'].filter((option) => option in body)].join('-');
 
@@ -67,7 +70,10 @@ const ABORT = [
   'Sends cancel with abort: true. The run ends now, although the call may have taken effect. An atMostOnce attempt is never aborted.',
 ] as const;
 
-/** A halted run has no attempt to wait for. */
+/**
+ * The choice between waiting for a started step and aborting it. A halted run can only be aborted,
+ * since it has no attempt to wait for.
+ */
 export function CancelFields({ isHalted = false }) {
   const choices = isHalted ? [ABORT] : [WAIT, ABORT];
   return <Choices name="step" legend="If a step has started" choices={choices} />;

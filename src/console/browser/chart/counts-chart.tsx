@@ -54,7 +54,10 @@ function useBusyEdges(edges: MachineView['edges']): readonly (readonly [number, 
   }, [edges]);
 }
 
-/** A new count makes a new element, which starts its animation again. */
+/**
+ * An animated dot that travels along an edge. Its key includes the count, so that each new count
+ * creates a new element and restarts the animation.
+ */
 function dotOn(lines: readonly DrawnLine[], edge: number, count: number) {
   const line = lines.find(({ edges }) => edges.includes(edge));
   const style = line && { offsetPath: `path("${linePath(line.points)}")` };

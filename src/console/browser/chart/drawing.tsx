@@ -14,7 +14,7 @@ import { Viewport } from './viewport.tsx';
 
 export interface StatePaint {
   readonly look: string;
-  /** Follows the state's name in its tooltip, and for screen readers. */
+  /** The text after the state's name in its tooltip, which screen readers also read. */
   readonly says: string;
   readonly href: string;
   readonly count?: string | undefined;
@@ -25,7 +25,10 @@ export interface StatePaint {
 
 export interface Painter {
   state(state: ChartState, chart: Chart): StatePaint;
-  /** The look of a line, and of each of its labels, which has only one edge. */
+  /**
+   * Returns the CSS classes of a line. It is also called for each label of the line, with only that
+   * label's edge.
+   */
   line(line: Pick<DrawnLine, 'from' | 'edges'>, chart: Chart): string;
   /** Replaces the label of a delay. */
   delay?(event: string): string | undefined;
@@ -41,7 +44,10 @@ const FAILURES = {
   error: 'The layout library failed on it, and the log of the server has the error.',
 } as const;
 
-/** By machine, chart hash and width. A page sees few charts, and a reload empties the cache. */
+/**
+ * The loaded drawings, by machine, chart hash and width. The cache needs no limit, because a page
+ * shows few charts, and a reload empties it.
+ */
 const cache = new Map<string, Drawn>();
 
 function useDrawn(machine: string, hash: string) {
@@ -52,7 +58,7 @@ function useDrawn(machine: string, hash: string) {
   useEffect(() => {
     if (cache.has(key) || failure !== undefined) return;
     const load = () => get<Drawn>('chart', { machine }, `&width=${width}`);
-    // A node may be too busy for a moment, so one failure is not shown.
+    // Retry once before showing an error, because a node may be busy for a moment.
     load()
       .catch(() => sleep(RETRY_MS).then(load))
       .then(
@@ -218,7 +224,10 @@ function StateBox({ state, parent, box: [x, y, width, height], paint, isOuter }:
   );
 }
 
-/** Arrows to an inner state cross the head of the outer one, so its name is drawn above them. */
+/**
+ * The title of a compound state. It is drawn after the arrows, because arrows to inner states cross
+ * it.
+ */
 function Title({ state, box: [x, y, width], paint }: StateProps) {
   return (
     <g class={`outer-title ${paint.look}`}>

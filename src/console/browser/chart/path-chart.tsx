@@ -32,7 +32,8 @@ export function PathChart({ view, transitions, marked }: Props) {
         const says = `, visited in transition ${visit.seq}`;
         return { look: `visited${mark}`, says, href: link, seq: visit.seq, time };
       }
-      // A state that is left at once is in no transition's result, only on its edges.
+      // A transient state never appears in the result of a transition, so look for it among the
+      // edges that were taken.
       const isPassed = [...edges].some((index) => {
         const edge = chart.edges[index];
         return edge?.from === id || edge?.to.includes(id);

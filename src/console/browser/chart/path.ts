@@ -5,7 +5,7 @@ export interface Visit {
   /** The transition that last entered the state. */
   readonly seq: number;
   readonly times: number;
-  /** The time in the state, without the stay that is still going on. */
+  /** The total time spent in the state, excluding the current stay. */
   readonly spentMs: number;
 }
 

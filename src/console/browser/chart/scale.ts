@@ -7,14 +7,17 @@ export interface Size {
 
 export const MAX_SCALE = 2;
 const ZOOM_STEP = 1.25;
-/** Zooming out ends here, unless the whole chart needs less. */
+/** The smallest scale when zooming out, unless the whole chart only fits at a smaller one. */
 const MIN_SCALE = 0.5;
 
 /** A chart shrinks to this scale, if that avoids scrolling sideways. */
 const NARROWEST = 0.7;
 /** A tall chart shrinks to this scale, if most of it is then visible. */
 const SHORTEST = 0.85;
-/** A chart that scrolls sideways anyway gains nothing from small letters. */
+/**
+ * The scale of a chart that has to scroll sideways in any case, and so would gain nothing from
+ * smaller text.
+ */
 const SCROLLING = 0.9;
 /** A small chart grows to this scale. */
 const LARGEST = 1.15;

@@ -130,7 +130,7 @@ function useRoom(scroller: { readonly current: HTMLElement | null }): Size {
     const measure = () => {
       const style = getComputedStyle(element);
       const px = (value: string) => Number.parseFloat(value) || 0;
-      // The gutter of the scroll bar is always reserved, so a new scale cannot change the room.
+      // Space for the scroll bar is always reserved, so zooming cannot change the available size.
       const outerHeight = px(style.maxHeight) || innerHeight;
       const width = element.clientWidth - px(style.paddingLeft) - px(style.paddingRight);
       const height =

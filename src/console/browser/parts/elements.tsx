@@ -99,7 +99,7 @@ export function Empty({ icon, title, children }: EmptyProps) {
   );
 }
 
-/** Says why the lists of a view may lack something. */
+/** Shows the reasons why the lists of a view may be incomplete. */
 export function Gaps({ failures }: WithGaps) {
   return (
     <>
@@ -112,7 +112,7 @@ export function Gaps({ failures }: WithGaps) {
   );
 }
 
-/** In place of "there is nothing", while that is not known. */
+/** Shown instead of an empty list when the data could not be read. */
 export function Unknown({ what }: { what: string }) {
   return (
     <Empty icon="alert" title={`The ${what} are not known`}>

@@ -6,7 +6,10 @@ import { RequestError, request } from './requests.ts';
 import { messageOf } from './words.ts';
 
 const POLL_MS = 1_000;
-/** A poll takes several seconds while a node is frozen. Beyond this, the connection is dead. */
+/**
+ * A poll that takes longer than this is assumed to have a dead connection. A frozen node can delay
+ * one by several seconds.
+ */
 const TIMEOUT_MS = 30_000;
 
 export interface Polled {
@@ -45,7 +48,7 @@ export function useLive(path: string): Polled {
     };
     void (async () => {
       for (let isFirst = true; isOpen; isFirst = false) {
-        // A tab in the background costs the cluster nothing.
+        // A background tab does not poll, so that it puts no load on the cluster.
         if (isFirst || !document.hidden) {
           const update = await poll();
           if (isOpen) setPolled(update);

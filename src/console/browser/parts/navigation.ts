@@ -1,4 +1,6 @@
-/** Keeps the current place in the address bar. */
+/**
+ * Client-side routing: keeps the current view and its parameters (a `Place`) in the address bar.
+ */
 import { useEffect, useState } from 'preact/hooks';
 import { addressOf, type Place, placeAt, placeInQuery } from '../../protocol/place.ts';
 

@@ -6,7 +6,10 @@ const MAX_SKEW_MS = 1_000;
 let skewMs = 0;
 let frozenAt: number | null = null;
 
-/** The time on the handler's clock. It does not advance while offline, when ages are unknown. */
+/**
+ * The current time by the server's clock. It stands still while polls fail, because the displayed
+ * ages could then be wrong.
+ */
 export function now(): number {
   return (frozenAt ?? Date.now()) - skewMs;
 }

@@ -22,7 +22,8 @@ export class RequestError extends Error {
 /** @throws RequestError */
 export async function request(path: string, init: RequestInit = {}): Promise<Response> {
   for (let retries = 0; ; retries += 1) {
-    // A login in front of the handler may redirect to its form.
+    // Do not follow redirects, because a login proxy in front of the handler may redirect to its
+    // form.
     const options = { redirect: 'manual', signal: AbortSignal.timeout(TIMEOUT_MS) } as const;
     const response = await fetch(`${BASE}/api/${path}`, { ...options, ...init }).catch(() => {
       const doubt = init.method === 'POST' ? ' The action may have been carried out.' : '';

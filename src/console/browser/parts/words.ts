@@ -4,7 +4,10 @@ export const number = new Intl.NumberFormat('en').format;
 
 const compact = new Intl.NumberFormat('en', { notation: 'compact' }).format;
 
-/** `9,475`, then `30K`: the box of a state has room for five characters beside its name. */
+/**
+ * Formats a count as `9,475` or `30K`, because the box of a state has room for only five characters
+ * beside its name.
+ */
 export const shortNumber = (count: number): string =>
   count < 10_000 ? number(count) : compact(count);
 
@@ -21,7 +24,7 @@ const UNITS = [
   ['min', 60, 60],
 ] as const;
 
-/** `90 min`, then `1.6 h`. */
+/** Formats a duration, such as `90 min` or `1.6 h`. */
 export function span(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
   const [unit, size] = UNITS.find(([, , from]) => seconds >= from) ?? ['s', 1];
@@ -33,7 +36,9 @@ export function span(ms: number): string {
 export const duration = (ms: number): string =>
   ms < 1_000 ? `${Math.max(0, Math.round(ms))} ms` : span(ms);
 
-/** A delay that is late by less may have fired since the last poll. */
+/**
+ * A delay is shown as late only beyond this time, because it may have fired since the last poll.
+ */
 export const OVERDUE_MS = 3_000;
 
 /** `in 1:05`, `in 29 d` or `2 min late`. */
@@ -83,7 +88,10 @@ export function commandFor({ machine, key, nodeName, status }: Target): string |
   return `npx chartmesh ${status === 'halted' ? `retry ${target}` : `send ${target} EVENT`}`;
 }
 
-/** Keys come from the users of a service, and must not become commands of a POSIX shell. */
+/**
+ * Quotes a word for a POSIX shell. Keys may come from untrusted users, and must not run as commands
+ * when an operator pastes a suggested command line.
+ */
 function quoted(word: string): string {
   if (/^[\w@:./-]+$/.test(word)) return word;
   // Direction marks are shown as escapes, which bash and zsh read in `$'...'`.

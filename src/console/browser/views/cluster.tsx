@@ -161,7 +161,7 @@ function Matrix({ nodes }: { nodes: Nodes }) {
               {nodes.map((to, column) => {
                 const [look, text] = LINKS[from.links.charAt(column)] ?? [];
                 const says = `${from.name} sees ${to.name}: ${text}`;
-                // The keyboard skips the healthy links of a large cluster.
+                // In a large cluster, only unhealthy links can be reached with the Tab key.
                 const tabIndex = isFew || look === 'warn' || look === 'alarm' ? 0 : -1;
                 const link = href({ machine: 'node:peer', key: to.id, node: from.id });
                 return (

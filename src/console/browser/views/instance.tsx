@@ -163,7 +163,7 @@ function Failure({ entity, error }: { entity: Entity; error: string }) {
   );
 }
 
-/** The first line for support: why the entity does not advance. */
+/** The banner at the top of the page that says why the entity makes no progress. */
 function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }) {
   const { halted, blocker, status } = view;
   const cause = halted === null ? blocker : entity && { ...entity, error: halted };

@@ -1,7 +1,10 @@
 import type { Place } from '../../protocol/place.ts';
 import { href } from '../parts/navigation.ts';
 
-/** Cursors lead only forwards. The browser's history leads back. */
+/**
+ * Links to the first and the next page. There is none to the previous page, because cursors only go
+ * forwards; the browser's Back button does that.
+ */
 export function Pager({ place, next }: { place: Place; next: string | null }) {
   if (next === null && !place.after) return null;
   return (

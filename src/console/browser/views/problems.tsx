@@ -5,7 +5,10 @@ import { RetryAllDialog } from '../actions/bulk-actions.tsx';
 import { Age, Icon } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 
-/** Work has stopped and does not resume by itself, or data is about to be deleted. */
+/**
+ * The severe problems: work has stopped and does not resume by itself, or data is about to be
+ * deleted.
+ */
 const SEVERE: readonly Problem['kind'][] = [
   'halted',
   'failed',

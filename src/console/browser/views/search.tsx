@@ -1,4 +1,7 @@
-/** The instances that have a text as their key or its beginning, or in an indexed field. */
+/**
+ * The search results: instances whose key equals or begins with the search text, or that have it in
+ * an indexed field.
+ */
 import { useEffect, useRef } from 'preact/hooks';
 import type { Place } from '../../protocol/place.ts';
 import type { SearchView } from '../../protocol/views.ts';
@@ -12,8 +15,9 @@ export function SearchPage({ view, place }: { view: SearchView; place: Place }) 
   const text = place.q?.trim() ?? '';
   const first = useRef(view);
   useEffect(() => {
-    // A key that only one instance has opens that instance, unless its kind has longer keys. Those
-    // of other kinds do not count, since the keys of children begin with that of their parent.
+    // If exactly one instance has this key, open it directly, unless longer keys of its kind match
+    // too. Longer keys of other kinds are ignored, since the keys of children begin with their
+    // parent's key.
     const all = first.current.groups;
     const [group, other] = all.filter(({ prefix }) => prefix === undefined);
     const [row, second] = group?.rows ?? [];

@@ -1,4 +1,4 @@
-/** Decides which nodes and groups get the free permits of a limit. */
+/** Decides which nodes and groups (such as tenants) get the free permits of a `limit()`. */
 import { PERMITS } from '../../limits/steps.ts';
 import type { GroupRates } from './group-rates.ts';
 import { heldByGroup, lowest, type Member, merged, rotate, sum } from './ledger-state.ts';

@@ -1,7 +1,8 @@
 /**
- * Remembers which limits the steps of a kind have chosen from their input. The machine does not
- * show those limits, so lists and `pause` read them from a row in the store. Permits do not depend
- * on that row: a limit that it lacks is still enforced.
+ * A step's option `limit` may be a function that chooses a limit from the step's input. Such limits
+ * cannot be found by inspecting the machine, so this module records them in one row of the store
+ * for each kind. Operators' commands that list or pause limits read that row. Permits do not depend
+ * on it: a limit that is missing from the row is still enforced.
  */
 import { LRUCache } from 'lru-cache';
 import { InvalidArgumentError } from '../../errors/actors.ts';
@@ -13,7 +14,10 @@ import type { ChosenLimit } from './ledger-state.ts';
 import type { LimitHost } from './shared-permits.ts';
 import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
 
-/** The name of a limit has no space, so these rows cannot collide with a ledger. */
+/**
+ * The prefix of the row's name. These rows share a table with the rows of the limits themselves
+ * (ledgers). The names cannot collide, because a limit's name contains no space.
+ */
 const PREFIX = 'chosen by ';
 
 export function isRowOfChosenLimits(name: string): boolean {
@@ -29,7 +33,10 @@ export class ChosenLimits {
   readonly #kind: string;
   readonly #host: LimitHost;
   readonly #row: StoredLedger;
-  /** For each name, the definitions that this node has noted, and when it noted the first. */
+  /**
+   * For each limit name, the sets of options (as JSON) with which steps on this node have chosen
+   * it, and the time of the first choice.
+   */
   readonly #noted = new LRUCache<string, { readonly at: number; readonly texts: string[] }>({
     max: 2 * PERMITS.maxListedLimits,
   });
@@ -44,7 +51,10 @@ export class ChosenLimits {
     this.#row = new StoredLedger(PREFIX + kind, host);
   }
 
-  /** Called for each choice. It causes a write about once a day for each name. */
+  /**
+   * Records that a step has chosen this limit. It is called for every choice, but writes to the
+   * store only about once a day for each name.
+   */
   note(limit: AnyLimit): void {
     const [now, text] = [this.#host.clock.now(), JSON.stringify(limit)];
     const noted = this.#noted.get(limit.name);
@@ -56,7 +66,8 @@ export class ChosenLimits {
       return;
     }
     this.#noted.set(limit.name, { at: now, texts: [text] });
-    // One more than fits into the row, so that an overflow is noticed.
+    // Buffer one more limit than fits into the row, so that the write detects an overflow and
+    // warns.
     if (this.#unwritten.size <= PERMITS.maxListedLimits) this.#unwritten.set(limit.name, limit);
     if (!this.#isWriting) void this.#writeAll();
   }
@@ -72,7 +83,8 @@ export class ChosenLimits {
     await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     for (let failures = 0; this.#unwritten.size > 0 && !this.#isStopped; ) {
       const limits = [...this.#unwritten.values()];
-      // The ledgers of these limits are in the same table, and their writer reports a failure.
+      // Do not report store errors here. The ledgers of these limits are in the same table, so the
+      // code that writes them reports the same failure.
       const isWritten = await this.#write(limits).catch((error: unknown) => {
         if (!(error instanceof StoreError) && failures === 0)
           this.#host.troubled(this.#kind, error);
@@ -101,7 +113,10 @@ export class ChosenLimits {
     return fitting.length === 0 || this.#row.swap({ ...ledger, chosen: [...entries.values()] });
   }
 
-  /** A paused limit stays listed, or nothing would show why its steps wait. */
+  /**
+   * Whether a limit stays in the list: it was chosen recently, or it is paused. A paused limit must
+   * stay listed, or operators could not see why its steps wait.
+   */
   async #isInUse({ limit, at }: ChosenLimit, now: number): Promise<boolean> {
     if (now - at < PERMITS.keepChoiceMs) return true;
     const { ledger } = await new StoredLedger(limit.name, this.#host).get(true);

@@ -1,7 +1,11 @@
 /**
- * Enforces the option `groupRate` in a ledger. A permit is reserved for its group until the node
- * stops reporting it, or is removed as dead. It then counts as a start, even if it went unused. So
- * a node needs no counter for each group, and a lost or repeated write cannot raise a rate.
+ * Enforces the option `groupRate` of a `limit()`, using the limit's shared row in the store (the
+ * ledger).
+ *
+ * A granted permit is reserved for its group until its node stops reporting the reservation, or is
+ * removed from the ledger as dead. The permit is then logged as a started attempt, even if it went
+ * unused. So a node needs no counter of starts for each group, and a lost or repeated write cannot
+ * let a group exceed its rate.
  */
 import { PERMITS } from '../../limits/steps.ts';
 import type { Rate } from '../machine/limit.ts';
@@ -16,11 +20,17 @@ export class GroupRates {
   readonly #reserved: Map<string, number>;
   /** The groups that have starts or reserved permits. Their number bounds the ledger's size. */
   readonly #rated: Set<string>;
-  /** The groups that start nothing, so that their logs expire and make room for other groups. */
+  /**
+   * The groups that get no permits for now, so that their logged starts expire. That makes room in
+   * the ledger for other groups.
+   */
   readonly #draining = new Set<string>();
   readonly #now: number;
 
-  /** `members` are the entries of the ledger, which may be newer than its logs. */
+  /**
+   * `members` are the nodes' entries in the ledger. They may be newer than the logs of starts in
+   * `groupStarts`.
+   */
   constructor(
     { groupStarts = [] }: Pick<Ledger, 'groupStarts'>,
     members: readonly Pick<Report, 'rules' | 'reservedBy'>[],
@@ -33,7 +43,10 @@ export class GroupRates {
     this.#now = now;
   }
 
-  /** The state once `members` have replaced the entries of the ledger `old`. */
+  /**
+   * Returns the state after the nodes' entries in the ledger `old` have been replaced by `members`.
+   * Each reservation that has disappeared is logged as a start.
+   */
   static after(old: Ledger, members: readonly Report[], time: StoreTime): GroupRates {
     const started = merged(
       old.members.flatMap(({ id, reservedBy = [] }) => {
@@ -76,7 +89,10 @@ export class GroupRates {
     return true;
   }
 
-  /** The time until one of these groups that has to wait may get room; infinite if none has to. */
+  /**
+   * The time until a rate may let one of the waiting `groups` start another attempt. It is infinite
+   * if no rate holds any of them back.
+   */
   waitMs(groups: readonly string[]): number {
     if (this.#rates.length === 0) return NO_LIMIT;
     const full = groups.filter((group) => this.isFull(group));
@@ -89,8 +105,9 @@ export class GroupRates {
   }
 
   /**
-   * Holds back the group whose log expires first. Groups with a backlog would otherwise renew their
-   * logs forever, and a group that is crowded out would starve.
+   * Stops granting permits to the group whose log of starts expires first, to make room for a new
+   * group. The ledger tracks only `maxRatedGroups` groups. Busy groups would otherwise keep their
+   * entries forever, and a further group would starve.
    */
   #drainOne(): void {
     let first: { readonly group: string; readonly at: number } | undefined;

@@ -7,7 +7,10 @@ export type Starts = readonly (readonly [at: number, count: number])[];
 
 export type GroupCounts = readonly (readonly [group: string, count: number])[];
 
-/** The options of a limit. One with several windows has a set of rules for each. */
+/**
+ * The options of a limit. A limit with several `rate` windows is stored as one `Rules` object for
+ * each window.
+ */
 export interface Rules extends LimitOptions {
   readonly graceMs: number;
 }
@@ -45,7 +48,10 @@ export interface Report {
   readonly urgent?: readonly Lane[];
   /** The length of the node's queue, for operators. Release 0.2.0 does not write it. */
   readonly queued?: number;
-  /** Set while the node allows turns (`turns.ts`). Releases up to 0.5.0 never set it. */
+  /**
+   * Set while the node allows turns: short periods in which nodes reuse their permits without
+   * writing the ledger (see `turns.ts`). Releases up to 0.5.0 never set it.
+   */
   readonly takesTurns?: true;
 }
 
@@ -67,15 +73,24 @@ export interface Ledger {
   readonly members: readonly Member[];
   /** The groups (such as tenants) that wait for permits, in the order in which they get them. */
   readonly groups: readonly string[];
-  /** The log of `rate`. It reaches back as far as the longest window in use. */
+  /**
+   * The log of recently started attempts, by which `rate` is enforced. It reaches back as far as
+   * the longest window in use.
+   */
   readonly starts: Starts;
-  /** The logs of `groupRate`. Absent if they are empty. */
+  /**
+   * For each group, the log of recently started attempts, by which `groupRate` is enforced. Absent
+   * if all logs are empty.
+   */
   readonly groupStarts?: readonly (readonly [group: string, starts: Starts])[];
   /** No attempt starts before this time, by the store's clock. */
   readonly pausedUntil?: number;
   /** The operator who has paused the limit. */
   readonly pausedBy?: string;
-  /** Only in the row that lists the limits of a kind, which is otherwise an empty ledger. */
+  /**
+   * The limits that the steps of a kind have chosen from their input. Only the special row of
+   * `chosen-limits.ts` has this field, and that row is otherwise an empty ledger.
+   */
   readonly chosen?: readonly ChosenLimit[];
 }
 

@@ -41,7 +41,10 @@ export interface Update {
   readonly rateWaitMs: number;
 }
 
-/** `pauseMs` makes the limit pause for at least that long from now. */
+/**
+ * Computes the next ledger from the old one and this node's `report`, and the permits that this
+ * node gets. A positive `pauseMs` pauses the limit for at least that long from now.
+ */
 export function updateLedger(old: Ledger, report: Report, time: StoreTime, pauseMs = 0): Update {
   const { members: all, unlogged } = withReport(old, report, time);
   const rates = all.flatMap(({ rules }) => rules.flatMap(({ rate }) => rate ?? []));
@@ -127,7 +130,11 @@ function withGrants(report: Report, granted: readonly string[]): Report {
   };
 }
 
-/** Takes each permit from the highest priority of its group, as the node's queue will. */
+/**
+ * Subtracts the granted permits from the node's prioritised requests (`urgent`). Each permit is
+ * subtracted from the highest priority of its group, because the node's queue will give it to that
+ * priority.
+ */
 function withoutGranted(urgent: readonly Lane[], granted: readonly string[]): readonly Lane[] {
   const left = merged(granted.map((group) => [group, 1]));
   return urgent.flatMap(([group, priority, count]) => {

@@ -1,4 +1,7 @@
-/** Decides which waiting attempts can use the slots that `perNode` leaves to a node. */
+/**
+ * Decides which waiting attempts can use a node's free slots under a limit's option `perNode`. A
+ * lane is the set of waiting attempts with one group and one priority.
+ */
 import type { Lane } from '../machine/ticket-queue.ts';
 import { GroupRates } from './group-rates.ts';
 import { heldByGroup, lowest, type Rules } from './ledger-state.ts';
@@ -8,8 +11,9 @@ import type { Sight } from './stored-ledger.ts';
 export type GroupRoom = (group: string) => number;
 
 /**
- * How many permits `perGroup` and `groupRate` leave to the member `id`, including those that it
- * holds. Null if no node has either option.
+ * Returns a function that says how many permits of a group the node `id` may hold under `perGroup`
+ * and `groupRate`, including those that it already holds. Returns null if no node has either
+ * option.
  */
 export function groupCapsOf(
   id: number,
@@ -25,7 +29,10 @@ export function groupCapsOf(
   return (group) => (rates.isFull(group) ? 0 : perGroup - (others.get(group) ?? 0));
 }
 
-/** How many of `slots` the lanes could fill. The lanes of one group share its room. */
+/**
+ * How many of the waiting attempts in `lanes` could start, up to `slots`. `roomOf` says how many
+ * more permits a group can get, over all of its lanes.
+ */
 export function startableIn(lanes: Iterable<Lane>, slots: number, roomOf: GroupRoom): number {
   const taken = new Map<string, number>();
   let total = 0;

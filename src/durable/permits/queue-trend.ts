@@ -1,4 +1,7 @@
-/** Tells a backlog that is being worked off from the queue of a service that keeps getting jobs. */
+/**
+ * Detects whether a queue for permits is a backlog that is being drained, as opposed to the queue
+ * of a service that keeps receiving new jobs.
+ */
 
 /** The weight of the latest event. About the last 16 arrivals and starts decide the trend. */
 const WEIGHT = 1 / 16;

@@ -1,4 +1,7 @@
-/** The log of recent starts by which a ledger enforces rates. Times are only ever rounded up. */
+/**
+ * The log of recently started attempts, by which the shared state of a `limit()` enforces its
+ * rates. Start times are only ever rounded up, so rounding cannot let a rate be exceeded.
+ */
 import { PERMITS } from '../../limits/steps.ts';
 import type { Rate } from '../machine/limit.ts';
 import { merged, type Starts, type StoreTime, sum } from './ledger-state.ts';
@@ -23,15 +26,17 @@ export function logStarts(
 }
 
 /**
- * Rounds a start more coarsely once it counts only in longer windows, so that the log stays small.
- * The rounding never moves it back into a window that it has left. Null if it has left all.
+ * Rounds a logged start time more coarsely once it has left the shortest window, so that entries
+ * merge and the log stays small. The rounding never moves the time back into a window that it has
+ * left. Returns null if it has left all windows.
  */
 function agedTime(at: number, windows: readonly number[], now: number): number | null {
   const next = windows.findIndex((windowMs) => at + windowMs > now);
   const [leftMs, nextMs] = [windows[next - 1], windows[next]];
   if (nextMs === undefined) return null;
   if (leftMs === undefined) return at;
-  // Each power of two is a multiple of the smaller ones, so repeated rounding does not add up.
+  // Round to a power of two. Each is a multiple of the smaller ones, so the errors of repeated
+  // rounding do not accumulate.
   const mostMs = Math.max(1, Math.min(stepOf(nextMs), now - leftMs - at));
   return roundedUp(at, 2 ** Math.floor(Math.log2(mostMs)));
 }

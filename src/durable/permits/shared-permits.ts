@@ -1,7 +1,10 @@
 /**
- * The permits of one `limit()` on this node. Attempts wait in the node's own queue, and the limit's
- * shared row in the store (the ledger) decides how many may start. While nothing waits or runs, no
- * statement is sent.
+ * The permits of one `limit()` on this node. Step attempts wait in the node's own queue, and the
+ * limit's shared row in the store (the ledger) decides how many may start. While no attempt waits
+ * or runs, the store is not queried.
+ *
+ * A turn is a short period in which the node passes released permits on to its next attempts
+ * without writing the ledger (see `turns.ts`).
  */
 import { StoreError } from '../../errors/stores.ts';
 import { PERMITS } from '../../limits/steps.ts';
@@ -51,7 +54,10 @@ export interface LimitHost extends LedgerHost {
    * the compare-and-swap. If the request is lost, the next conflict sends it again.
    */
   requestPause(node: string, limit: string, pauseMs: number): void;
-  /** Whether all nodes allow turns (`turns.ts`), even those without an entry in the ledger. */
+  /**
+   * Whether all nodes allow permits of this limit to be reused without a write to the ledger (see
+   * `turns.ts`). This includes the nodes that have no entry in the ledger.
+   */
   allowsTurns(limit: string, hasOnlyPerNode: boolean): boolean;
   /** Called while attempts wait because this node has reached a limit's `perNode`. */
   full(): void;
@@ -116,16 +122,28 @@ export class SharedPermits extends Permits {
    * options. The map is cleared when no attempt waits or runs.
    */
   readonly #rules = new Map<string, Rules>();
-  /** The latest limit in `#rules`. Most attempts repeat it. */
+  /**
+   * The limit that was last passed to `use`. Most calls pass the same one again, and can return
+   * early.
+   */
   #lastUsed: AnyLimit | null = null;
   /** The lowest `perNode` in `#rules`. */
   #perNode = NO_LIMIT;
   #hasOnlyPerNode = false;
-  /** False if a step that has added to `#rules` forbids turns. */
+  /**
+   * False if a step that uses this limit on this node forbids the reuse of permits without a write
+   * to the ledger (see `forbidsTurns`).
+   */
   #takesTurns = true;
-  /** The latest turn, which may be over. Null if the ledger forbids turns, or may have changed. */
+  /**
+   * The latest turn (a period of reusing permits without a write), which may be over. Null if the
+   * ledger forbids turns, or may have changed since this node last saw it.
+   */
   #turn: Turn | null = null;
-  /** The result of `groupCapsOf` for the last ledger. It is null without `perNode`. */
+  /**
+   * How many permits of each group this node may hold, according to the last ledger that it saw.
+   * Null if the limit has no `perNode`, or neither `perGroup` nor `groupRate`.
+   */
   #groupCaps: GroupRoom | null = null;
   readonly #alarm: Alarm;
   readonly #trend = new QueueTrend();
@@ -195,7 +213,10 @@ export class SharedPermits extends Permits {
     return this.queue.items((group) => roomOf(group) > 0);
   }
 
-  /** How many waiting attempts `slots` free slots would start. Their groups hold back the rest. */
+  /**
+   * How many waiting attempts could start in `slots` free slots. Attempts that `perGroup` or
+   * `groupRate` holds back are not counted.
+   */
   #countStartable(slots: number): number {
     if (this.#groupCaps === null) return Math.min(slots, this.queue.size);
     return startableIn(this.queue.lanes(), slots, this.#groupRoom());
@@ -263,10 +284,13 @@ export class SharedPermits extends Permits {
     if (permit?.phase === 'starting') this.#starts += 1;
     this.#host.clock.clearTimeout(permit?.timer ?? null);
     this.#held.delete(ticket);
-    // An unused permit waits for `#sync`, since a queue of attempts that each decline it at once
-    // would overflow the stack.
+    // Reuse the permit immediately only if its attempt has run. An unused permit is left for
+    // `#sync`: if a long queue of attempts each declined it synchronously, the recursion would
+    // overflow the stack.
     if (permit?.phase === 'running' && this.#reuse(permit.swappedAt)) {
-      // With fewer permits, `maxUnstarted` cannot have kept the node from asking for more.
+      // Skip the synchronisation, since the node's entry in the ledger is still right. That is not
+      // certain if it holds `maxUnstarted` permits or more, because that bound may have kept it
+      // from requesting further ones.
       if (this.queue.size > 0 && this.#held.size < PERMITS.maxUnstarted) return;
     }
     this.#changed();
@@ -290,7 +314,10 @@ export class SharedPermits extends Permits {
     return !this.#hasExpired && this.#host.allowsTurns(this.#name, this.#hasOnlyPerNode);
   }
 
-  /** How many released permits of the latest turn the waiting attempts could use. */
+  /**
+   * How many permits the latest turn allows this node to give to waiting attempts, beyond those
+   * that are in use.
+   */
   get #spare(): number {
     const spare = Math.min(this.queue.size, (this.#turn?.permits ?? 0) - this.#held.size);
     if (spare <= 0 || !this.#mayTakeTurns) return 0;
@@ -299,8 +326,9 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * Gives a released permit to the next attempt without a write, if the turn allows that. A permit
-   * whose `swappedAt` is no longer known counts as old.
+   * Gives a released permit to the next waiting attempt without a write to the ledger, if the
+   * current turn allows that. `swappedAt` is when the ledger granted the permit. If that is
+   * unknown, the permit is treated as granted long ago.
    */
   #reuse(swappedAt = Number.NEGATIVE_INFINITY): boolean {
     if (!this.#isInTurn || this.#spare <= 0) return false;
@@ -317,15 +345,22 @@ export class SharedPermits extends Permits {
     this.#turn = isInDoubt ? null : turnOf(this.#id, sight, granted, this.#trend.isDraining);
   }
 
-  /** A second set of options may be stricter, and must apply before it is in the ledger. */
+  /**
+   * Whether this node allows turns. It does not if its steps use the limit with several sets of
+   * options: a new set may be stricter, and must apply even before it has been written to the
+   * ledger.
+   */
   get #offersTurns(): boolean {
     return this.#takesTurns && this.#rules.size === 1;
   }
 
   /**
-   * From when this node's queue counts as blocked by its running attempts. Those may be waiting for
-   * the queued ones, so the node then suspends the turns of all nodes until it gets another permit.
-   * That happens after one turn if a running attempt may have added the last step itself.
+   * The time from which this node's queue counts as stalled, because it has got no new permit for
+   * too long. Its running attempts may be waiting for the queued ones, so the node then suspends
+   * the turns of all nodes until it gets another permit.
+   *
+   * The wait is only `turnMs` if an attempt was queued after the last grant, since a running
+   * attempt may have queued it. Otherwise it is `stalledMs`.
    */
   #stalledAt(ledger: Ledger): number {
     const { size } = this.#held;
@@ -459,13 +494,15 @@ export class SharedPermits extends Permits {
       const validMs = graceMsOf(report) * PERMITS.validShare - (time.latest - time.earliest);
       this.#validUntil = { now: now + validMs, wallNow: wallNow + validMs };
       if (this.#newPause === newPause) this.#newPause = null;
-      // An error whose pause ends within the present one has changed nothing.
+      // Report the pause only if it has extended the stored one. A `retryAfterMs` that ends within
+      // the current pause changes nothing.
       if (pauseMs > 0 && ledger.pausedUntil !== old.pausedUntil) {
         const isLong = pauseMs > PERMITS.longRetryAfterMs;
         this.#host.paused(this.#name, Math.ceil(wallNow + pauseMs), isLong);
       }
-      // A new pause concerns all nodes, which may hold permits that they have not used yet. So
-      // does the end of turns, since a node does not read the ledger during one.
+      // Notify all nodes of a new pause, because they may hold permits that they have not used yet.
+      // Also notify them all when turns are no longer allowed, because a node does not read the
+      // ledger during a turn.
       const concernsAll = newPause !== null || (allowsTurns(old) && !allowsTurns(ledger));
       const others = ledger.members.filter(({ id }) => id !== this.#id).map(({ node }) => node);
       const takers = entitled.length > 0 ? entitled : nodesHoldingBack(this.#id, ledger);
@@ -498,7 +535,8 @@ export class SharedPermits extends Permits {
 
   #isStored(report: Report): boolean {
     if (this.#entry.phase !== 'stored') return false;
-    // While nodes take turns, no rule depends on which group holds a permit.
+    // While turns are allowed, no rule depends on which group holds a permit. So compare only the
+    // total, which saves a write when a permit passes to another group.
     const byGroup = !this.#mayTakeTurns;
     return summaryOf(report, byGroup) === summaryOf(this.#entry.report, byGroup);
   }
@@ -518,7 +556,11 @@ export class SharedPermits extends Permits {
     if (groups.length > 0) this.#changed();
   }
 
-  /** If the node is full, or the group no longer waits, the next write gives the permit back. */
+  /**
+   * Gives a permit to the group's next waiting attempt. If the node has reached `perNode`, or the
+   * group has no waiting attempt, the permit stays unused and the next write to the ledger returns
+   * it.
+   */
   #give(group: string, swappedAt?: number): void {
     const ticket = this.#held.size < this.#perNode ? this.queue.take(group) : undefined;
     if (ticket === undefined) return;
@@ -578,8 +620,9 @@ export class SharedPermits extends Permits {
    * `perGroup` or `groupRate` do not count towards that maximum, so that they cannot crowd out the
    * groups that can get a permit.
    *
-   * The node asks for no more than `perGroup` leaves beside its own permits, and so omits the
-   * groups that these saturate. It writes the ledger anyway when it releases one of them.
+   * For each group, the node requests at most `perGroup` minus the permits that it already holds.
+   * So it omits a group for which it holds `perGroup` permits itself. That loses nothing, because
+   * it writes the ledger anyway when it releases one of them.
    */
   #wantedLanes(ledger: Ledger, own: Report, most: number, now: number): readonly Lane[] {
     const { members } = ledger;

@@ -20,16 +20,28 @@ export class StorePermits implements PermitSource {
   readonly #host: LimitHost;
   readonly #limits = new Map<string, SharedPermits>();
   readonly #chosenByKind = new Map<string, ChosenLimits>();
-  /** The limits for which a served step forbids turns, even while that step waits elsewhere. */
+  /**
+   * The limits whose permits must not be reused without a write to the store (see `turns.ts`),
+   * because a step of a served machine forbids that. This holds even while that step waits only on
+   * other nodes.
+   */
   readonly #withoutTurns = new Set<string>();
-  /** Set if such a step chooses its limit, and so could choose any. */
+  /**
+   * True if a step that forbids turns chooses its limit from its input, and so could use any limit.
+   */
   #mayForbidAny = false;
-  /** Set in `explore`. */
+  /**
+   * Turns off the reuse of permits without a write (turns) for all limits. The test tool `explore`
+   * sets it.
+   */
   readonly #forbidsAllTurns: boolean;
   /** The `perNode` of the fixed limits of served steps, or 0 if a limit has none. */
   readonly #declared = new Map<string, number>();
   #choosesLimits = false;
-  /** The number of limits at which the idle ones are dropped. Steps can choose any number. */
+  /**
+   * When `#limits` reaches this size, its idle entries are dropped. It would otherwise grow without
+   * bound, since steps can choose any number of limits.
+   */
   #dropsAt: number = PERMITS.maxIdleLimits;
 
   /**
@@ -56,7 +68,10 @@ export class StorePermits implements PermitSource {
     }
   }
 
-  /** The limits on which other nodes must take no turns either. */
+  /**
+   * The limits for which a step on this node forbids turns (reusing permits without a write). Other
+   * nodes must respect that too.
+   */
   get withoutTurns(): readonly string[] {
     return [...this.#withoutTurns, ...(this.#mayForbidAny ? [ALL_LIMITS] : [])];
   }
@@ -71,9 +86,11 @@ export class StorePermits implements PermitSource {
   }
 
   /**
-   * How many more attempts this node could start under the limit's `perNode`. The value of a chosen
-   * limit is unknown before its first use, but at least 1. A node with a backlog does not count on
-   * that, since its function might choose one of the full limits instead.
+   * How many more attempts this node could start under the limit's `perNode`.
+   *
+   * If steps choose limits from their input, the `perNode` of such a limit is unknown until its
+   * first use here, so 1 is assumed. But 0 is assumed if this node has a backlog under another
+   * limit, because its own version of the step might choose that full limit instead.
    */
   roomOf(limit: string): number {
     const known = this.#limits.get(limit)?.room ?? this.#declared.get(limit);

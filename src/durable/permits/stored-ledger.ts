@@ -11,8 +11,9 @@ import type { LimitRow, LimitSession } from '../store/limit-session.ts';
 import { EMPTY_LEDGER, type Ledger, type StoreTime } from './ledger-state.ts';
 
 /**
- * A limit's row in the store holds the JSON of `[format, ledger]`. Release 0.2.0 knows only format
- * 1, and would drop a pause and the starts of groups. So a ledger has format 2 while it has either.
+ * A limit's row in the store holds the JSON of `[format, ledger]`. Release 0.2.0 reads only format
+ * 1, and would drop a pause and the state of `groupRate` when it rewrites the row. So a ledger is
+ * written in format 2 while it contains either.
  */
 function formatOf({ pausedUntil, groupStarts, members }: Ledger): 1 | 2 {
   const hasGroupStarts =
@@ -26,7 +27,7 @@ export interface LedgerHost {
   readonly random: Random;
 }
 
-/** The ledger as a read or a swap has shown it. */
+/** The ledger as this node has last read or written it, with an estimate of the store's clock. */
 export interface Sight {
   readonly ledger: Ledger;
   readonly time: StoreTime;

@@ -1,8 +1,14 @@
 /**
- * The rules for turns. Each sight of the ledger starts a turn, during which a node passes the
- * permits of its stored entry from one attempt to the next. It holds no more permits than that
- * entry says, so it need not write the ledger. It does not read the ledger either, so turns suit
- * only limits that count nothing but running attempts.
+ * The rules for turns, an optimisation that saves writes to a limit's shared row in the store (the
+ * ledger).
+ *
+ * A turn is a short period that begins whenever a node reads or writes the ledger. During a turn,
+ * the node passes each released permit directly to its next waiting attempt. It never holds more
+ * permits than its entry in the ledger says, so it need not write the ledger. It does not read the
+ * ledger either, so turns are allowed only for limits that count nothing but running attempts.
+ *
+ * A member is a node with an entry in the ledger. Its share is the limit's concurrency divided by
+ * the number of members.
  */
 import { PERMITS } from '../../limits/steps.ts';
 import type { StepRules } from '../machine/attempts.ts';
@@ -16,13 +22,17 @@ export interface Turn {
   /** The node reuses a released permit while it holds fewer than this. */
   readonly permits: number;
   /**
-   * True if the node has given up its share. It then reuses a permit only for `turnMs` after the
-   * ledger granted it, so that every permit is soon offered to the other nodes again.
+   * True if the node has given up its equal share of the limit in favour of other nodes. It then
+   * reuses a permit only for `turnMs` after the ledger granted it, so that every permit is soon
+   * offered to the other nodes again.
    */
   readonly yieldsShare: boolean;
 }
 
-/** Nodes do not compete for the permits of such a limit, so each orders its own queue. */
+/**
+ * Whether `perNode` is the limit's only restriction. Nodes do not compete for the permits of such a
+ * limit, so each node can apply groups and priorities to its own queue alone.
+ */
 export function hasOnlyPerNode(limit: AnyLimit): boolean {
   const { perNode, concurrency, rate, perGroup, groupRate, pauseOnRetryAfter } = limit;
   return (
@@ -30,7 +40,10 @@ export function hasOnlyPerNode(limit: AnyLimit): boolean {
   );
 }
 
-/** Whether the step has a rule that the ledger must apply to each start on any node. */
+/**
+ * Whether the step forbids turns, because it has a rule that the ledger must apply to each start on
+ * any node: a rate, `pauseOnRetryAfter`, a group or a priority.
+ */
 export function forbidsTurns({ limit, group, priority = 0 }: StepRules): boolean {
   if (group !== undefined || priority !== 0)
     return typeof limit !== 'object' || !hasOnlyPerNode(limit);
@@ -39,7 +52,11 @@ export function forbidsTurns({ limit, group, priority = 0 }: StepRules): boolean
   );
 }
 
-/** Too many permits are held after a node lowers `concurrency`, or returns from an outage. */
+/**
+ * Whether nodes may reuse permits without a write: the limit is not paused, every member allows
+ * turns, and the members hold no more permits than the limit has. They can hold too many after a
+ * node lowers `concurrency`, or returns from an outage.
+ */
 export function allowsTurns({ members, pausedUntil }: Ledger): boolean {
   if (pausedUntil !== undefined || !members.every(({ takesTurns }) => takesTurns)) return false;
   return freeOf(members) >= 0;
@@ -58,7 +75,10 @@ function shareOf(members: readonly Member[]): number {
   return Math.floor(capacityOf(members) / members.length);
 }
 
-/** The other members that wait for permits, except those that `allocate` skips. */
+/**
+ * The other members that wait for permits, except those that have not written the ledger lately,
+ * which `allocate` skips too.
+ */
 function waitingBeside(own: Report, members: readonly Member[]): readonly Member[] {
   return members.filter(
     ({ id, wants, silentMs }) =>
@@ -66,7 +86,7 @@ function waitingBeside(own: Report, members: readonly Member[]): readonly Member
   );
 }
 
-/** The other members that wait below their share. */
+/** The other members that wait for permits and hold fewer than their equal share of the limit. */
 function shortBeside(own: Report, members: readonly Member[]): readonly Member[] {
   const share = shareOf(members);
   return waitingBeside(own, members).filter((each) => heldBy(each) < share);
@@ -82,13 +102,14 @@ function isBacklogged({ queued = 0 }: Report, capacity: number): boolean {
 }
 
 /**
- * A member that is draining a backlog gives up its share while a member with few steps holds its
- * own share and waits for more. Otherwise a steady service that needs more than its share would
- * fall further behind for as long as the backlog lasts.
+ * Whether this member gives up its equal share of the limit. It does so if it is draining a large
+ * backlog, while another member with few steps already holds its own share and waits for more.
+ * Otherwise a steady service that needs more than its share would fall further behind for as long
+ * as the backlog lasts.
  *
- * In all other cases members keep their shares, which saves most writes of the ledger and protects
- * short attempts from long ones. In particular, a member whose queue is not draining may itself be
- * a steady service, which would never catch up without its share.
+ * In all other cases members keep their shares, which saves most writes of the ledger and keeps
+ * long attempts from taking all permits away from short ones. In particular, a member whose queue
+ * is not draining may itself be a steady service, which would never catch up without its share.
  */
 function yieldsShare(own: Report, members: readonly Member[], isDraining: boolean): boolean {
   const capacity = capacityOf(members);
@@ -99,15 +120,20 @@ function yieldsShare(own: Report, members: readonly Member[], isDraining: boolea
   );
 }
 
-/** Steps that take turns under `perGroup` have no `group`, and so are all in one. */
+/**
+ * The most permits that all members may hold together. `perGroup` bounds that too: turns are
+ * allowed only for steps without the option `group`, so all attempts are in the same group.
+ */
 function capacityOf(members: readonly Member[]): number {
   const rules = members.flatMap((member) => member.rules);
   return Math.min(lowest(rules, 'concurrency'), lowest(rules, 'perGroup'));
 }
 
 /**
- * The turn of the member `id`, to which the sight's statement has `granted` new permits. The turn
- * counts from before that statement, so that it ends within `turnMs` of any later write.
+ * Returns the turn that begins for the member `id` after it has read or written the ledger, or null
+ * if it may not reuse permits. `granted` is the number of new permits that it got from that write.
+ * The turn counts from when the statement was sent, so that it ends within `turnMs` of any later
+ * write by another node.
  */
 export function turnOf(
   id: number,
@@ -116,7 +142,8 @@ export function turnOf(
   isDraining = false,
 ): Turn | null {
   const own = ledger.members.find((member) => member.id === id);
-  // On so slow a store, a turn would be over before the read that renews it has returned.
+  // If a round trip to the store takes longer than a turn, the turn would be over before the read
+  // that renews it has returned.
   const isSlow = time.latest - time.earliest >= PERMITS.turnMs;
   if (own === undefined || isSlow || !allowsTurns(ledger)) return null;
   const yields = yieldsShare(own, ledger.members, isDraining);
@@ -125,12 +152,14 @@ export function turnOf(
 }
 
 /**
- * A member keeps an equal share of the limit. The surplus goes round by swaps, and stays only for
- * the turn that a grant starts.
+ * How many permits a member may keep reusing during a turn. Normally that is its equal share of the
+ * limit. It keeps permits beyond that share only for the turn in which they were granted, so that
+ * they rotate among the nodes through the ledger.
  *
- * Long attempts may hold the surplus, so a member below its share cannot wait for that. While no
- * permit is free, the others keep at most one more than it has, and none if it has none. If they
- * always kept none, they would fall below their own shares, and make each other swap again.
+ * A member that is below its share cannot rely on that rotation, because long attempts may hold
+ * those extra permits. So while no permit is free, the other members keep at most one more permit
+ * than that member holds, and none if it holds none. If they always kept none, they would fall
+ * below their own shares, and force each other to write the ledger again.
  */
 function mostKeptBy(own: Member, { members }: Ledger, granted: number): number {
   const short = freeOf(members) > 0 ? [] : shortBeside(own, members);
@@ -140,10 +169,10 @@ function mostKeptBy(own: Member, { members }: Ledger, granted: number): number {
 }
 
 /**
- * How many more permits a member that takes turns may request. It wants no surplus while another
- * is below its share, since its swaps would compete with those of that member. A member with few
- * steps does not hold back for members that have a backlog, because they may be below their shares
- * only to make room for it.
+ * How many more permits a member may request while turns are in use. While another member waits
+ * below its equal share, this one requests nothing beyond its own share, since its writes to the
+ * ledger would compete with those of that member. But a member with few steps does not hold back
+ * for members that have a backlog, because they may be below their shares only to make room for it.
  */
 export function mostWantedBy(own: Report, { members }: Ledger, isDraining = false): number {
   const short = shortBeside(own, members);
@@ -165,8 +194,8 @@ export function nodesHoldingBack(id: number, ledger: Ledger): readonly string[] 
 }
 
 /**
- * How long turns can outlast a write that replaces this ledger. It ignores `allowsTurns`, because
- * a node may not have seen the ledger yet.
+ * How long nodes may keep reusing permits after a write has replaced this ledger. It ignores
+ * `allowsTurns`, because a node may still be in a turn that began with an earlier ledger.
  */
 export function turnsLeftMs({ members }: Ledger): number {
   return members.some(({ takesTurns, held }) => takesTurns && held.length > 0) ? PERMITS.turnMs : 0;

@@ -30,8 +30,9 @@ export class ShardGates {
   }
 
   /**
-   * Notes that unloaded entities of the shard have steps without a place in the queues for permits.
-   * If the shard is draining, they wait at its gate together, as the steps of loaded entities do.
+   * Records that unloaded entities of the shard have waiting steps that are not in the queues for
+   * permits. If the shard is draining (about to move to another node), one callback waits at its
+   * gate for all of them, and queues them again when attempts may start.
    */
   holdSleepers(kind: string, shard: number): void {
     const gate = this.#gates.get(kind)?.get(shard);
@@ -39,7 +40,7 @@ export class ShardGates {
     this.#holdingSleepers.add(gate);
     gate.wait(() => {
       this.#holdingSleepers.delete(gate);
-      // The caller of `reopen` queues them itself.
+      // If the gate has been reopened, the caller of `reopen` queues these entities itself.
       if (gate.isDraining) this.#requeue(kind, shard);
     });
   }

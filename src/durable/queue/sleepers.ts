@@ -45,7 +45,8 @@ export class Sleeper implements TicketHolder {
     this.#tickets = tickets;
     for (const { ticket } of tickets) {
       ticket.holder = this;
-      // An entity that a call loads again stays cached, or each further call would cost a read.
+      // Clear the mark `far`, which makes an entity unload immediately. If a call loads the entity
+      // again, it should stay in memory, or each further call would cost a read from the store.
       if (ticket.distance === 'far') ticket.distance = null;
     }
     // Set a timer for the entity's next delay. The poll for due entities would not find that delay.

@@ -1,6 +1,7 @@
 /**
- * Owns the waiting steps of this node's shards: the gate of each shard, the tickets of unloaded
- * entities, and the scans that rebuild those tickets from the store.
+ * Manages the steps that wait for permits in this node's shards. It owns the gate that lets each
+ * shard's attempts start, the queue entries (tickets) of unloaded entities, and the scans that
+ * rebuild those tickets from the store.
  */
 import type { EntityAssignment, EntityHost } from '../entity/host/entity-host.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
@@ -56,7 +57,10 @@ export class StepQueue {
     });
   }
 
-  /** Returns the kind's filter for polls of due entities, which queues the waiting ones. */
+  /**
+   * Creates the kind's `BacklogScan`. It wraps the poll for due entities, and puts the entities
+   * that are stored as waiting for a permit back into the queues.
+   */
   createScan(kind: string, store: ScanHost['store'], waking: ScanHost['waking']): BacklogScan {
     const scan = new BacklogScan({
       store,
@@ -112,7 +116,8 @@ export class StepQueue {
 
   drain(kind: string, shard: number, mustMove: boolean): void {
     const gate = this.#gates.of(kind, shard);
-    // Each rebalance repeats this call. Steps that the gate has let back in keep their places.
+    // Each rebalance repeats this call. Dequeue the unloaded entities only the first time, so that
+    // steps which the gate has admitted again since then keep their positions in the queue.
     const isRepeated = gate.isDraining && !mustMove;
     gate.drain(mustMove);
     if (!isRepeated && this.#sleepers.dequeue(kind, shard)) this.#gates.holdSleepers(kind, shard);
@@ -127,7 +132,11 @@ export class StepQueue {
     this.#gates.reopen(kind, shard);
   }
 
-  /** The tickets go first, or the permits that `dropEntities` frees would wake their entities. */
+  /**
+   * Cleans up after this node has lost a shard. The tickets of unloaded entities are removed first,
+   * because otherwise the permits that `dropEntities` frees would go to them, and wake their
+   * entities.
+   */
   lose(kind: string, shard: number, dropEntities: () => void): void {
     this.#sleepers.removeShard(kind, shard);
     dropEntities();
@@ -146,7 +155,10 @@ export class StepQueue {
     for (const scan of this.#scans.values()) scan.stop();
   }
 
-  /** See `ScanHost.read`. */
+  /**
+   * Reads an entity's record. Resolves to a function that queues its waiting steps without loading
+   * the entity, and that returns false if this is not possible.
+   */
   async #read(name: string, key: string): Promise<() => boolean> {
     const assignment = this.#owner.assignmentOf(name, key);
     if (assignment === null) return () => false;

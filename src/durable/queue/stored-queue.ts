@@ -1,6 +1,7 @@
 /**
- * Reads from a record which steps wait for permits, without restoring the machine. The result is a
- * hint: a ticket that turns out wrong only wakes its entity, which then queues by itself.
+ * Reads from a record which steps wait for permits, without restoring the machine. The result need
+ * not be exact: a wrong queue entry (ticket) only wakes its entity, which then queues its real
+ * steps.
  */
 import type { AnyActorLogic } from 'xstate';
 import { PERMITS } from '../../limits/steps.ts';
@@ -30,15 +31,18 @@ export interface StoredQueue {
   readonly nextDelay: number | null;
 }
 
-/** Null if the entity has to be loaded, as when it has other work or needs a migration. */
+/**
+ * Returns the waiting steps of a stored entity. Returns null if the entity has to be loaded
+ * instead, as when it has other work or needs a migration.
+ */
 export function storedQueueOf(
   stored: StoredEntity,
   kind: EntityKind,
   form: RecordForm,
 ): StoredQueue | null {
   if (!isQueuedDue(stored.row?.due) || stored.isStopped || stored.attempts !== 0) return null;
-  // Under `maxAwake`, a sleeper could get the permit while loaded entities hold all slots and wait
-  // for that permit.
+  // With `maxAwake`, this could deadlock: an unloaded entity could get the permit but no slot to
+  // load into, while the loaded entities hold all slots and wait for that permit.
   if (Number.isFinite(kind.maxAwake)) return null;
   try {
     const { envelope } = stored;

@@ -18,7 +18,10 @@ const REPORTED_SHARE = 0.5;
  * names at most this many, so that it fits on one log line.
  */
 const MAX_OTHER_STEPS = 4;
-/** Bounds a node's diagnosis, since spawned machines may have any number of inline steps. */
+/**
+ * The most step names that `stepsSince` returns for a node's diagnostics. A bound is needed because
+ * spawned machines may have any number of inline steps.
+ */
 const MAX_NAMED_STEPS = 64;
 
 export interface BlockReporter {

@@ -5,7 +5,10 @@ import { failuresOf } from '../feed/retry-note.ts';
 import { feedKindOf } from '../record/transition-entry.ts';
 import type { FeedSession } from '../store/feed-session.ts';
 
-/** Null if no feed has failed on the entity's oldest waiting entry. */
+/**
+ * Returns the feeds whose handler has failed on the oldest entry that waits for this entity, or
+ * null if there are none.
+ */
 export async function feedHolderOf(
   store: Pick<FeedSession, 'firstSteps'>,
   kind: Pick<EntityKind, 'name' | 'feeds'>,

@@ -3,7 +3,10 @@ import type { InstanceView } from '../../inventory/view.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { Envelope } from '../record/envelope.ts';
 
-/** The outputs that a halt has kept, redacted like the context. `version` is the machine's. */
+/**
+ * Lists the step outputs that were saved when the entity halted, with secrets redacted as in the
+ * context. `version` is the current version of the machine.
+ */
 export function keptOutputsIn(
   envelope: Pick<Envelope, 'outputs'> | undefined,
   version: number,
@@ -16,7 +19,8 @@ export function keptOutputsIn(
     key: kept.key,
     attempt: kept.attempt,
     isOutdated: kept.version !== version,
-    // A sequence stores an output under the name of its step, where that name would hide it.
+    // Hide the whole output if the step's name looks like a secret. A sequence would store the
+    // output under that name in its context, where it would be redacted too.
     output: isSecret(kept.name) ? HIDDEN : shown(form.outside.read(kept.output), isSecret, secrets),
   }));
   return keptOutputs ? { keptOutputs } : {};

@@ -4,7 +4,8 @@
  * minified build. So a record also stores a signature: hashes of the parts of the code that build
  * tools keep. Another build uses it to find the action, or to report an ambiguous match.
  *
- * Released machines rely on this guess. Add no case: `requireNames` is the remedy.
+ * This heuristic is kept because existing applications rely on it. Do not extend it: applications
+ * that need reliable matching should name their actions and set `requireNames: true`.
  */
 import type { ExecutableActionObject } from 'xstate';
 import { answerOf } from '../../actors/refs/reply.ts';

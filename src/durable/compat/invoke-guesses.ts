@@ -3,7 +3,9 @@
  * a changed machine invokes the same actor in several places without ids. The old machine is not
  * stored, but the child's input is, and it often matches only one `invoke`.
  *
- * Released machines rely on these guesses. Add no case: `requireNames` is the remedy.
+ * These heuristics are kept because existing applications rely on them. Do not extend them:
+ * applications that need reliable matching should give each `invoke` an id and set
+ * `requireNames: true`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { namesInvoke, type StateNode } from '../../xstate/machines.ts';
@@ -92,8 +94,9 @@ export function rivalOf(match: Match): { readonly rival: Slot; readonly isSure: 
   const { definition, node, index } = match.slot;
   if (all.length < 2 || (state === undefined && !hasFixedInput(definition))) return null;
   const isOwn = givesInput(definition, snapshot, state);
-  // A child that has stayed belongs to this `invoke` if their inputs are equal (`isOwn`). It is
-  // also accepted if it has no stored input, since the new version may have added an `input`.
+  // A child whose id or state is unchanged (`hasStayed`) belongs to this `invoke` if their inputs
+  // are equal (`isOwn`). It is also accepted if it has no stored input, since the new version may
+  // have added an `input`.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return null;
   const served = [...match.matches]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
@@ -108,8 +111,8 @@ export function rivalOf(match: Match): { readonly rival: Slot; readonly isSure: 
   const matchesHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const rival = likely[0] ?? candidates[0];
   if (matchesHere || rival === undefined) return null;
-  // It is sure only if the child's input proves that it belongs to another `invoke`. The proof must
-  // be stronger if the child has stayed:
+  // `isSure` is true only if the child's input proves that it belongs to another `invoke`. The
+  // proof must be stronger if the child's id or state is unchanged (`hasStayed`):
   // - Both `invoke` entries must have a constant `input`. An input function may return a different
   //   value than it did when the child started.
   // - The child's id must not be the explicit `id` of the matched `invoke`.

@@ -13,11 +13,15 @@ import type { Clock, Timer } from '../../ports.ts';
 
 type GateClock = Pick<Clock, 'now' | 'setTimeout' | 'clearTimeout'>;
 
-/** Attempts are held for this long behind a running attempt that may take much longer. */
+/**
+ * How long new attempts are held back while the shard waits for a running attempt that may take
+ * much longer. After this time the draining starts over, which lets the held attempts start.
+ */
 const HOLD_MS = 5_000;
 /**
- * Attempts are held for up to this long if the timeouts of the running ones then force the move. So
- * a shard whose steps have the default timeout always moves, however busy it is.
+ * New attempts are held back for up to this long if all running attempts will have timed out by
+ * then, so that the move is certain. A shard whose steps have the default timeout therefore always
+ * moves, however busy it is.
  */
 const CERTAIN_HOLD_MS = STEPS.timeoutMs;
 

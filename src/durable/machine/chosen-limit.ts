@@ -10,8 +10,9 @@ import { type AnyLimit, isLimit } from './limit.ts';
 const MAX_MESSAGE_LENGTH = 1_000;
 
 /**
- * The rules of an attempt with this input. The choice is not stored, so the current code makes it
- * again for each attempt, and for each queued step after a restart. `name` is that of the step.
+ * Returns the rules for an attempt with this input, calling the option `limit` if it is a function.
+ * The chosen limit is not stored, so the function is called again for each attempt, and for each
+ * queued step after a restart. `name` is the name of the step.
  *
  * @throws InvalidArgumentError with the path `limit`
  */
@@ -52,7 +53,10 @@ export function checkGroup(limit: AnyLimit, group: unknown, path = 'group'): voi
   }
 }
 
-/** For each step, the limits that it has chosen by name, the most recently used last. */
+/**
+ * For each step, the limits that its function `limit` has returned, keyed by name, with the most
+ * recently used one last.
+ */
 const plainLimits = new WeakMap<StepRules, Map<string, AnyLimit>>();
 
 /**

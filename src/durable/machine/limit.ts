@@ -28,13 +28,14 @@ export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
    * The most attempts that run at once on one node, over all kinds of a store. Each node applies
    * its own value. Default: no limit.
    *
-   * When a step has waited 250 ms on a full node, a node with room takes over its shard, and
-   * returns an idle one. So any entity of the kind may change nodes between two steps or attempts.
-   * A shard stays while one of its entities runs a step, a promise, a callback or an observable.
-   * The parallel steps of an entity therefore run on one node. A step that `perGroup` or
-   * `groupRate` holds back causes no move, and takes up no room.
+   * When a step has waited 250 ms on a node that is at this limit, a node with spare capacity takes
+   * over the step's shard, and hands back an idle shard in exchange. So any entity of the kind may
+   * change nodes between two steps or attempts. A shard does not move while one of its entities
+   * runs a step, a promise, a callback or an observable. The parallel steps of an entity therefore
+   * run on one node. A step that `perGroup` or `groupRate` holds back causes no move, and does not
+   * count toward `perNode`.
    *
-   * While all nodes are full, priorities and groups order only the queue of each node.
+   * While all nodes are at this limit, priorities and groups order only the queue of each node.
    */
   readonly perNode?: number | undefined;
   /** The most attempts of one `group` that run at once. Default: no limit. */
@@ -74,7 +75,7 @@ export interface Limit<TRate extends Rate | readonly Rate[] = Rate> extends Limi
 
 export type AnyLimit = Limit<Rate | readonly Rate[]>;
 
-/** Stands for all limits in a list of names. It is no valid name. */
+/** The wildcard that stands for all limits in a list of names. No limit can have this name. */
 export const ALL_LIMITS = '*';
 
 const OPTIONS = [

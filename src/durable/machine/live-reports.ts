@@ -1,4 +1,7 @@
-/** The newest progress report of each running attempt, which pages get before it is stored. */
+/**
+ * Holds the newest progress report of each running attempt in memory, so that web pages can get it
+ * before it is stored.
+ */
 
 export interface LiveReport {
   /** The path of the step's actor, as in `OpenStep.id`. */
@@ -38,7 +41,9 @@ export function withLiveReports<TStep extends Omit<LiveReport, 'progress'> & { s
 type Listener = (report: EncodedReport) => void;
 
 export class LiveReports {
-  /** By `kind/key`, and then by the object that runs the attempt. */
+  /**
+   * The newest reports, keyed by entity (`kind/key`), and then by the object that runs the attempt.
+   */
   readonly #newest = new Map<string, Map<object, EncodedReport>>();
   readonly #listeners = new Map<string, Set<Listener>>();
 

@@ -5,7 +5,10 @@ import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { snapshotGuard } from '../../xstate/logic.ts';
 
-/** It uses `Symbol.for`, because the user's machine may import a second copy of this package. */
+/**
+ * The property under which the guard carries the id of its step. It is a registered symbol, because
+ * the user's machine may import a second copy of this package.
+ */
 const STEP_ID = Symbol.for('chartmesh.hasNoAttempt');
 
 /**
@@ -15,8 +18,9 @@ const STEP_ID = Symbol.for('chartmesh.hasNoAttempt');
 export const unattempted = new WeakSet<object>();
 
 /**
- * True on the actor of an entity's step from the count of its first attempt until the next record
- * is encoded. The call waits for that record, so an event can still prevent it.
+ * A property of a step's actor in an entity. It is true from when the first attempt is counted
+ * until the entity's next record is encoded. The step's function is called only after that record
+ * is stored, so during this time an event can still prevent the call.
  */
 export const IS_UNWRITTEN = Symbol.for('chartmesh.isUnwritten');
 
@@ -69,8 +73,8 @@ export function guardedStepOf(guard: unknown): string | undefined {
 }
 
 /**
- * Gives a snapshot from `resolveState`, which has no children, what `hasNoAttempt` reads of the
- * stored steps.
+ * Adds stand-ins for the stored steps to a snapshot from `resolveState`, which has no children, so
+ * that `hasNoAttempt` can be evaluated on it.
  */
 export function withSteps(
   snapshot: AnyMachineSnapshot,

@@ -8,7 +8,8 @@ import type { Permits } from './permits.ts';
 export interface PermitSource {
   /**
    * Returns the semaphore of a step. `name` is the step's name, which labels the metric for the
-   * length of its queue. A limit that the step has chosen is listed for `kind`.
+   * length of its queue. If the step's option `limit` is a function, the limit that it has returned
+   * is recorded as used by `kind`.
    */
   of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits;
   /** Announces a machine that this node serves, before any of its steps asks for a permit. */

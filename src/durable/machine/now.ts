@@ -1,4 +1,7 @@
-/** The time as a machine reads it, so that simulations and late delays get the right one. */
+/**
+ * The functions with which a machine reads the time. Unlike `Date.now()`, they follow a simulated
+ * clock, and can return the scheduled time of a delay that has fired late.
+ */
 import type { ActorRefLike } from 'xstate';
 import { plainDate } from '../../system/plain.ts';
 import { clockOf } from '../../xstate/actors.ts';
@@ -6,7 +9,10 @@ import { type MachineTime, running } from '../../xstate/running-clock.ts';
 
 export { withClock } from '../../xstate/running-clock.ts';
 
-/** Runs synchronous code that gives an entity an event. `at` is undefined for a direct call. */
+/**
+ * Calls `run`, which synchronously delivers an event to an entity, so that `receivedAt()` returns
+ * `at` meanwhile. `at` is undefined for an event that was not stored first, such as an `ask`.
+ */
 export function withReceivedAt<T>(at: number | undefined, run: () => T): T {
   const holder = running();
   const outer = holder.receivedAt;

@@ -20,8 +20,9 @@ export interface TicketHolder {
 }
 
 /**
- * Whether a waiting entity is worth its memory. A `far` one is unloaded at once, and a `near` one
- * is not unloaded to make room. Null treats it like any idle entity.
+ * How far a ticket is from the head of its queue, which decides whether its entity stays in memory.
+ * The entity of a `far` ticket is unloaded immediately. That of a `near` ticket is not unloaded to
+ * make room for others. With null, it is treated like any idle entity.
  */
 export type Distance = 'far' | 'near' | null;
 
@@ -67,7 +68,10 @@ export abstract class Permits {
   protected readonly queue = new TicketQueue<Ticket>();
   readonly #timers: Timers<unknown> | null;
   #watch: { readonly timer: unknown } | null = null;
-  /** The number of grants since the head was last announced, and the time of the first. */
+  /**
+   * The number of grants since `announceHead` last notified tickets. `#grantsSince` is the time of
+   * the first of those grants.
+   */
   #grants = 0;
   #grantsSince = 0;
 
@@ -112,9 +116,10 @@ export abstract class Permits {
   protected abstract get running(): Iterable<Ticket>;
 
   /**
-   * Subclasses call this after each grant to a queued ticket. Whenever half of the queue's head has
-   * been served, it tells the tickets that have moved up. Their entities then share one read, and
-   * no permit waits for a read.
+   * Notifies the tickets near the head of the queue that they will soon get a permit. Subclasses
+   * call this after each grant to a queued ticket. It notifies in batches, whenever half of the
+   * head has been served. The unloaded entities of a batch are then loaded with one read from the
+   * store, before their permits are granted.
    */
   protected announceHead(held: number, now: number): void {
     if (this.#grants === 0) this.#grantsSince = now;

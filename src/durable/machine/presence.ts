@@ -1,6 +1,7 @@
 /**
- * Presence is ordinary state: leases in the context, and one delay. So it moves with a room, is
- * stored with an entity, and expires when a web process dies.
+ * Tracks which callers are viewing a room or an entity (presence). Presence is kept as ordinary
+ * machine state: leases in the context, which web handlers renew, and one delay that expires them.
+ * So it moves with a room, is stored with an entity, and expires when a web process dies.
  */
 import { type ActionFunction, type EventObject, enqueueActions } from 'xstate';
 import { PRESENCE } from '../../limits/presence.ts';
@@ -90,7 +91,8 @@ export function trackPresence(): unknown {
       const at = now(self);
       const leases = (context.presence ?? []).map((lease) => extended(lease, at));
       const isSeparate = Reflect.has(self.system, SEPARATES_DEPARTURES);
-      // There, only the delay lets callers leave, so that a departure cannot fail a report.
+      // Where departures are separate events (`isSeparate`), only the delay expires leases. An
+      // error in handling `viewer.left` then cannot make a handler's report fail.
       const expires = !isSeparate || event.from === undefined;
       const presence = withReport(leases, event, at).filter(
         ({ callers, until }) => callers.length > 0 && (until > at || !expires),
@@ -99,7 +101,8 @@ export function trackPresence(): unknown {
       const left = without(context.online, all);
       const joined = without(all, context.online);
       enqueue.assign({ presence, online: [...without(context.online, left), ...joined] });
-      // An overdue lease already has its delay. A new one would reset the count of its retries.
+      // If a lease is already overdue, keep the existing delay. Replacing it would reset the count
+      // of that delay's retries.
       const delay = Math.min(...presence.map(({ until }) => until)) - at;
       if (delay > 0) {
         enqueue.cancel(PRESENCE_DELAY);
@@ -133,7 +136,10 @@ function check({ online, presence = [] }: Tracked, event: Report): void {
   );
 }
 
-/** The extension counts from now, because the machine may have been unable to receive reports. */
+/**
+ * Extends an expired lease once. The extension counts from the current time, because the machine
+ * may have been unable to receive the reports that would have renewed the lease.
+ */
 function extended(lease: Lease, at: number): Lease {
   const { from, callers, until, isExtended } = lease;
   const isOverdue = at >= (from === null ? until + PRESENCE.lateMs : until);

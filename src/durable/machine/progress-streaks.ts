@@ -3,7 +3,10 @@
  * keeps the counts, because an entity may be unloaded during each backoff.
  */
 
-/** The counts only serve a warning, for which a sample of the failing steps is enough. */
+/**
+ * The most steps that are tracked. The counts are used only for a warning, for which a sample of
+ * the failing steps is enough.
+ */
 const MAX_STEPS = 1_000;
 /** A step that has not failed for this long has probably ended, and makes room for another. */
 const STALE_MS = 600_000;
@@ -18,7 +21,10 @@ export class ProgressStreaks {
   /** Ordered by the time of the last failure. */
   readonly #streaks = new Map<string, Streak>();
 
-  /** Adds such a failure of the step with this id, and returns the length of its streak. */
+  /**
+   * Records that an attempt of the step with this id has failed after storing a new checkpoint.
+   * Returns how many consecutive attempts have failed in that way.
+   */
   add(id: string, attempt: number, now: number): number {
     const before = this.#streaks.get(id);
     this.#streaks.delete(id);

@@ -9,7 +9,10 @@ export interface Position {
   readonly priority: number;
   /** When the step began to wait, in milliseconds since 1970. */
   readonly queuedAt: number;
-  /** See `StoredStep.enteredAt`. It does not affect the order. */
+  /**
+   * When the step entered the queue, if that was after `queuedAt`. It is used for a metric, and
+   * does not affect the order.
+   */
   readonly enteredAt?: number | undefined;
 }
 
@@ -131,7 +134,8 @@ function precedes(a: Queued, b: Queued): boolean {
 
 /** Reads the first items of a heap in order, in a time that does not depend on its size. */
 function oldestOf<T extends Queued>(heap: readonly T[], count: number): readonly T[] {
-  // Behind `at`, the list has the children of the items up to `at`, oldest first.
+  // `sorted` is both the result and the list of candidates. The items up to index `at` are final.
+  // They are followed by their remaining children in the heap, oldest first.
   const sorted = heap.slice(0, 1);
   for (const [at, { index }] of sorted.entries()) {
     if (at + 1 >= count) break;

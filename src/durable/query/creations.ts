@@ -1,11 +1,17 @@
-/** Finds the creations that wait in the inbox, whose entities no record shows yet. */
+/**
+ * Finds the requests to create an entity that still wait in the inbox. These entities have no
+ * record yet, so a search of the records would miss them.
+ */
 import { LISTS } from '../../limits/durable.ts';
 import type { InboxSearch, Searches } from '../store/search.ts';
 import { pause } from '../support/timers.ts';
 import { type CheckedFilter, checkFilter } from './filter.ts';
 import type { SearchHost } from './search-plan.ts';
 
-/** So many of the longest keys fit into a message. */
+/**
+ * The number of inbox rows in one page. This many keys of the maximum length fit into one message
+ * between nodes.
+ */
 const PAGE_MESSAGES = 200;
 
 /** Counts the creations in one page of a kind's inbox. @throws StoreError */
@@ -21,9 +27,10 @@ export async function countCreations(
 }
 
 /**
- * The creations that a `count` adds to its records. Call it before the records are counted, so that
- * a job that leaves the inbox meanwhile is not missed. The console shows them apart, and is
- * recognized by `countUpTo`.
+ * Counts the creations that wait in the inbox, which `count({ status: 'queued' })` adds to the
+ * number of records. Call it before the records are counted, so that a job that leaves the inbox
+ * meanwhile is not missed. It returns 0 for the web console, which shows creations separately, and
+ * whose filters are recognized by their option `countUpTo`.
  *
  * @throws StoreError
  */
@@ -46,8 +53,8 @@ export async function queuedCreations(host: SearchHost, kind: string, filter: Ch
 }
 
 /**
- * Lists a page of the halted entities behind which a creation waits. `args` has `keyPrefix` and
- * `after`, as in `list`. Only `next` shows the end, since a page may be empty.
+ * Lists a page of the keys of halted entities for which a creation is blocked in the inbox. `args`
+ * has `keyPrefix` and `after`, as in `list`. Only `next` shows the end, since a page may be empty.
  *
  * @throws InvalidEntityOptionError, StoreError
  */

@@ -7,7 +7,10 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 
-/** A position has a colon before its key, which may contain a tilde. */
+/**
+ * Matches a cursor of the form `sort~position`. A bare position does not match even if its key
+ * contains a tilde, because a colon precedes the key.
+ */
 const NAMED = /^([^:~]+)~(.*)$/s;
 
 export const namedCursor = (sort: string, position: string) => `${sort}~${position}`;

@@ -6,8 +6,8 @@ import { search } from './search-plan.ts';
 import { Selection } from './selection.ts';
 
 /**
- * Returns null if only a node of the kind can tell: a stored state is truncated, or a record of
- * format 1 lacks its status.
+ * Counts the matching entities. Returns null if that needs the kind's machine: a stored state name
+ * is truncated, or a record of storage format 1 lacks its status.
  *
  * @throws StoreError
  */
@@ -28,7 +28,8 @@ export async function countDirectly(
   const creations = await queuedCreations(host, name, filter);
   const now = host.clock.wallNow();
   const conditions = await selection.conditions(host.store, signaturesOf(host, name), now);
-  // The skipped groups rest on a guess of which states are final, so count them too.
+  // Clear `skippedSorts`, so that no group of records is skipped. Without the machine, that list
+  // relies on a guess of which states are final.
   const { totals } = await search(host, { ...conditions, skippedSorts: [] }, '', null);
   const needsStatus = status === 'active' || status === 'done';
   if (totals.some((group) => selection.doubts(group) || (group.isOld && needsStatus))) return null;

@@ -6,8 +6,9 @@ import type { Signature, Signatures } from './signatures.ts';
 import { hasState, positionOf, type StateSource, traceFault } from './stored-states.ts';
 
 /**
- * Returns the stored states that are final in every version that has unfinished records, and the
- * state of tombstones.
+ * Returns the stored state names in which no active entity can be: those that are final in every
+ * machine version that still has unfinished records, and `forgotten`, which marks the rows of
+ * deleted entities.
  *
  * @throws StoreError
  */
@@ -20,7 +21,8 @@ export async function inactiveStates(
   // Without the machine, only the records show which states are final.
   if (kind.machine === null) return finals.map(({ state }) => state);
   const isFinalIn = ({ state, versions }: FinalState, version: number) => {
-    // A function hides what the name meant in that version, unless one of its records shows it.
+    // If a migration is a function, the state's name cannot be translated. The state then counts as
+    // final in that version only if a finished record of that version is in it.
     if (traceFault(kind, version) !== null) return versions.includes(version);
     const { isFinal, value } = positionOf(kind, state, version);
     return isFinal || value === null;
@@ -31,7 +33,8 @@ export async function inactiveStates(
       : 'may be active in a final state';
   let stored = await signatures.listed();
   if (stored.some((signature) => judge(signature) !== null)) {
-    // The listed version may have no unfinished record any more.
+    // The stored list of versions may be out of date, so scan the records to check whether the
+    // version still has unfinished ones.
     stored = await signatures.all(judge).catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return stored;
       throw error;

@@ -32,7 +32,8 @@ export async function lastHourOf(host: HourHost, limit = MAX_COUNTED): Promise<L
     const counts = Array<number>(MINUTES).fill(0);
     let [total, oldest] = [0, 0];
     for (const { minute, count } of minutes) {
-      // The clock of another node may be ahead.
+      // Count a future minute as the current one, since the clock of the node that wrote the record
+      // may be ahead.
       oldest = Math.min(minute - first, MINUTES - 1);
       counts[oldest] = (counts[oldest] ?? 0) + count;
       total += count;

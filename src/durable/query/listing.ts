@@ -163,7 +163,10 @@ class Listing {
     }
   }
 
-  /** A result of `upTo` or more is a lower bound. */
+  /**
+   * Counts the matching entities. It may stop once it has reached `upTo`, so such a result is only
+   * a lower bound.
+   */
   async count(upTo = Number.POSITIVE_INFINITY): Promise<number> {
     const selection = this.#selection;
     const isInDoubt = (totals: Totals) => totals.some((group) => selection.doubts(group));
@@ -208,7 +211,10 @@ class Listing {
     return { records: records.sort((a, b) => order.compare(a.position, b.position)), next };
   }
 
-  /** The keys that match the filter. It omits their states, which may not fit a message. */
+  /**
+   * Returns an item for each of the given keys whose entity matches the filter. The items omit the
+   * entities' states, which might not fit into a message.
+   */
   async matching(keys: readonly string[]): Promise<ListedItem[]> {
     const records = await this.#loadAll(keys);
     return records.filter((record) => this.#takes(record)).map(bareItemOf);
@@ -249,7 +255,9 @@ function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedIt
   const { key, columns } = record;
   const state = stateOf(record, host);
   const own = bareItemOf(record);
-  // Operators' lists need the column: an item lacks the steps' inputs, which an error may quote.
+  // Also pass on the redacted error from the column `halted`, for operators' lists. They cannot
+  // redact the error themselves, because it may quote a step's input, which an item does not
+  // contain.
   const isRedacted = columns.halted !== null && columns.halted !== fieldsOf(state).halted;
   const redacted = isRedacted && { redactedHalted: columns.halted };
   const item = { ...state, ...own, ...redacted, ...(cursor !== null && { cursor }) };

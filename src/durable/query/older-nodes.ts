@@ -6,8 +6,9 @@ import { fieldsOf } from '../../fields.ts';
 const LATER_OPTIONS = ['keyPrefix', 'internal'];
 
 /**
- * Sends a filter that `checkFilter` has accepted. An older node's "unknown option" would blame the
- * caller, so it becomes `not_served`.
+ * Sends a filter that `checkFilter` has accepted. If a node of an older release refuses it with
+ * "unknown option", that error would wrongly blame the caller, so it is replaced by an
+ * `EntityError` with the reason `not_served`.
  */
 export async function askWithFilter<T>(
   kind: string,

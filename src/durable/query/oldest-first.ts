@@ -25,7 +25,10 @@ export interface OldestFirstHost extends Omit<ListHost, 'kind' | 'maxBytes'> {
 
 export interface RowFilter extends Omit<InstanceFilter, 'after'> {
   readonly after: SinceSearch['after'];
-  /** With a prefix, the rows come in key order, which is that of the index that it bounds. */
+  /**
+   * With a prefix, the rows are ordered by key instead of by age, because the search scans a range
+   * of the index on keys.
+   */
   readonly keyPrefix?: string | undefined;
   /** With a status, the rows come in key order too. */
   readonly status?: Status | undefined;

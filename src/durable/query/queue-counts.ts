@@ -8,8 +8,9 @@ import { countCreations } from './creations.ts';
 const NONE = { count: 0, isCapped: false };
 
 /**
- * No statement reads more than `maxRows` entries of an index. With `isIdle`, the caller knows that
- * no entity is active.
+ * Counts a kind's waiting creations, and its queued, running and delayed entities. No statement
+ * reads more than `maxRows` entries of an index. With `isIdle`, the caller knows that no entity is
+ * active, so only creations are counted.
  *
  * @throws StoreError
  */
@@ -34,7 +35,8 @@ export async function queueCounts(
     return { count: totals.reduce((sum, group) => sum + group.count, 0), isCapped: false };
   };
   const many = { count: maxRows, isCapped: true };
-  // The deadlines of retention share the range of delays, so a full range proves nothing.
+  // The column `due` also holds the retention deadlines of finished entities. So if the scan of
+  // that index reaches `maxRows`, there may still be few delayed entities: try the index on states.
   const delayed = (await count('delayed', 'due')) ?? (await count('delayed', 'states'));
   return {
     creations,

@@ -17,7 +17,7 @@ export interface SearchHost {
 
 interface SearchOptions {
   readonly descending?: boolean;
-  /** Ends a count early. It gets the totals so far. */
+  /** Called with the totals so far. If it returns true, the count ends early. */
   readonly isEnough?: ((totals: Found['totals']) => boolean) | undefined;
 }
 
@@ -76,6 +76,7 @@ function indexesFor(conditions: Conditions): readonly IndexName[] {
   // Skip the index of all keys if the filter has a `where` (`fields`). The index on a `where` field
   // also returns its entities in key order, and has fewer rows to scan, so it is always faster.
   if (fields.length > 0) return indexes;
-  // A prefix bounds the scan of keys, and none of the other indexes.
+  // With a key prefix, try the index on keys first, since it is the only one whose scan the prefix
+  // narrows.
   return keyPrefix ? ['keys', ...indexes] : [...indexes, 'keys'];
 }

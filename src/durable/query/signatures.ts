@@ -32,7 +32,7 @@ export interface Signature {
    */
   readonly isOld: boolean;
   readonly names: readonly string[];
-  /** True if only finished records are meant. */
+  /** True if this entry describes only finished records. */
   readonly isFinished: boolean;
 }
 
@@ -50,8 +50,9 @@ export type Judge = (signature: Signature) => string | null;
 const SCANNED: SignatureNote = { shape: '*', writer: '' };
 
 /**
- * The `writer` of a note whose records are all finished. A node that writes the signature again
- * replaces that note by its own, as it does with the notes of ended leases, in any release.
+ * The value of `writer` in a note whose signature only finished records have. If a node of any
+ * release writes a record with that signature again, it replaces this note with its own, just as it
+ * replaces the notes of ended leases.
  */
 const FINISHED = 'finished';
 

@@ -6,8 +6,9 @@
 import type { StoredDeferrals } from './entity-record.ts';
 
 /**
- * The type of the queue for released events that were refused, and have yet to become dead letters.
- * No state can defer a type with this prefix.
+ * The type of the queue for events that were refused after their deferral ended, and have yet to
+ * become dead letters. It cannot collide with a real event type, because no state can defer a type
+ * that begins with `xstate.`.
  */
 export const REFUSED_QUEUE = 'xstate.refused';
 
@@ -20,7 +21,10 @@ export function isDeferredQueue(kind: string): boolean {
   return kind.includes('//');
 }
 
-/** The lengths of an entity's queues, as readers see them. */
+/**
+ * For each event type, how many of an entity's deferred events wait in the store, as the field
+ * `overflow` of a snapshot.
+ */
 export function overflowIn(stored: StoredDeferrals | undefined): {
   readonly overflow?: Readonly<Record<string, number>>;
 } {

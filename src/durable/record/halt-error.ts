@@ -1,11 +1,14 @@
 /**
- * Lists and statistics read the column `halted` without the record, so they could not hide the
- * secrets that the error quotes. The column is therefore redacted, and the envelope keeps the whole
- * error for readers of the record.
+ * The error of a halted entity is stored twice if it quotes a secret. The column `halted` holds a
+ * redacted copy, because lists and statistics read that column without the record, and so could not
+ * recognise the secrets. The envelope keeps the whole error for readers of the record.
  */
 
 export interface HaltError {
-  /** The value of the column. Earlier releases may change the column and keep the envelope. */
+  /**
+   * The value that was written to the column `halted`. An earlier release may change that column
+   * and keep the envelope, so `whole` is valid only while the two are equal.
+   */
   readonly redacted: string;
   readonly whole: string;
 }

@@ -16,11 +16,13 @@ export interface HaltedCall {
 }
 
 /**
- * The list after a halt; `known` itself if nothing changes. `added` is the step whose error is the
- * cause. If it has an entry already, that stays, because it has the original error.
+ * Returns the list of calls to store with a new halt, or `known` itself if nothing changes. `added`
+ * is the step whose error has caused the halt. If it has an entry already, that entry is kept,
+ * because it holds the original error.
  *
- * Operators see only the latest cause. So a step of an earlier halt stays repeatable only if a
- * confirmed `retry` has just ordered its repetition (`wasRepeating`).
+ * Operators see only the cause of the latest halt. So the entry of a step that caused an earlier
+ * halt, which lets `retry` repeat that step, is kept only if a confirmed `retry` has just ordered
+ * its repetition (`wasRepeating`).
  */
 export function callsAfterHalt(
   known: readonly HaltedCall[] | undefined,

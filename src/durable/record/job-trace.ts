@@ -52,8 +52,9 @@ function stepIn(parts: StepParts): TracedStep {
 }
 
 /**
- * A halt keeps the last good record, which lacks the attempt that has halted the job. So the
- * envelope has the trace as of the halt, until the next record is written. Only its steps count,
+ * Returns the trace of a job that may be halted. A halt keeps the last good record, whose trace
+ * (`stored`) lacks the attempt that has halted the job. So until the next record is written, the
+ * envelope holds the trace as of the halt (`atHalt`). Only the steps are taken from `atHalt`,
  * because a `cancel` that was not stored before the halt has had no effect.
  */
 export function traceAfterHalt(

@@ -1,7 +1,7 @@
 /**
- * A halt keeps the last good record, in which a step that has succeeded is still running. The
- * envelope holds the outputs of such steps until the machine has taken them. Releases up to 0.4.0
- * ignore the list, and drop it when they write.
+ * When an entity halts, it keeps its last good record, which may show a step as running although it
+ * has succeeded. The envelope holds the outputs of such steps until the resumed machine has
+ * processed them. Releases up to 0.4.0 ignore the list, and drop it when they write.
  */
 
 /** One attempt of a step. */

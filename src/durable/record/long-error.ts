@@ -1,10 +1,19 @@
-/** Shortens the error of a failed sequence, whose state has it twice, to fit a message. */
+/**
+ * Shortens the error in the state of a failed sequence, so that the state fits into a message
+ * between nodes. The state contains the error twice: in its context and in its output.
+ */
 import { fieldsOf } from '../../fields.ts';
 
-/** A program's output names the command at its start, and often the cause at its end. */
+/**
+ * The number of characters to keep at each end of the error. If the error quotes the output of a
+ * program, its start names the command, and its end often gives the cause.
+ */
 const KEPT_AT_EACH_END = 2_000;
 
-/** Null unless this is the state of a sequence that has failed with a long error. */
+/**
+ * Returns a copy of the state with its error shortened. Returns null unless this is the state of a
+ * sequence that has failed with a long error.
+ */
 export function withShortError<TState>(state: TState): TState | null {
   const { context, output } = fieldsOf(state);
   const { outcome, error } = fieldsOf(output);

@@ -34,15 +34,24 @@ export interface EventMessage {
    * In an event that waits in a queue (`deferred-queue.ts`), it is the entity's generation id.
    */
   readonly deferredId?: string;
-  /** In an event that waits in a queue: when its first row was stored, for `receivedAt()`. */
+  /**
+   * Only for a deferred event that waits in the store (`deferred-queue.ts`): when its original
+   * inbox row was stored, for `receivedAt()`.
+   */
   readonly storedAt?: number | undefined;
-  /** Set in a creation that its parent has returned (see `refused-creations.ts`). */
+  /**
+   * Set if the creation of a child was refused, and the parent has sent the message back because it
+   * no longer waits for that child (see `refused-creations.ts`).
+   */
   readonly refusal?: readonly [reason: string, error: string];
 }
 
 /** Marks the reply to a refused creation for which no dead letter is stored. */
 export interface RefusedCreation {
-  /** The message to return if the parent no longer waits. Null if the refusal is only logged. */
+  /**
+   * The creation message, which the parent sends back if it no longer waits for the child. Null if
+   * the refusal is only logged.
+   */
   readonly body: Uint8Array | null;
 }
 

@@ -32,7 +32,10 @@ export function onceId(idempotencyKey: string): string {
   return `=${idempotencyKey}`;
 }
 
-/** The id of a refused creation that its parent returns. It is no caller's idempotency key. */
+/**
+ * The request id of a refused creation that the parent sends back. It cannot collide with an id
+ * that is built from a caller's idempotency key.
+ */
 export function returnedCreationId(life: string, id: string): string {
   return `${forwardedId({ life, id })}#returned`;
 }
@@ -53,5 +56,8 @@ export function forwardedId({ life, id }: { readonly life: string; readonly id: 
   return `${life}/${encodeURIComponent(id)}`;
 }
 
-/** The prefix of the receipts of `reopen`, whose lifetime does not follow `onceForMs`. */
+/**
+ * The prefix of the request ids of `reopen`. The stored replies to these requests do not expire
+ * after `onceForMs`, as other replies do.
+ */
 export const REOPENING = '=chartmesh.reopen/';

@@ -1,4 +1,7 @@
-/** What the leases say about the retention of a kind. */
+/**
+ * Each node announces its retention options for a kind (`forgetAfterMs` and `history.keepMs`) in
+ * its lease. This module combines those announcements.
+ */
 import type { LeaseRow } from '../store/entity-store.ts';
 import { type Served, servedIn } from '../store/served.ts';
 import { longer } from './schedule.ts';
@@ -28,7 +31,10 @@ export interface Announced {
   readonly hasOlder: boolean;
 }
 
-/** Releases up to 0.3.0 remember no retention, and do not announce that of the history. */
+/**
+ * Whether the node runs release 0.3.0 or earlier. Those releases do not announce `history.keepMs`,
+ * and do not record a kind's retention in the store.
+ */
 const isOlder = ({ keepHistoryMs }: Served) => keepHistoryMs === undefined;
 
 /** Combines this node's definition of a kind with what the active `leases` announce. */
@@ -65,9 +71,10 @@ export function announcedByOlder(
 }
 
 /**
- * One string for each lease of an older release that lists the kind. The string changes for as long
- * as that node serves the kind. An ended lease stays in the store while it owns shards, so the next
- * node of the kind finds it, however much later it starts.
+ * Returns a fingerprint of each lease of release 0.3.0 or earlier that lists the kind. The
+ * fingerprint includes the renewal count, so it keeps changing while that node serves the kind. An
+ * ended lease stays in the store while it owns shards, so the next node of the kind finds it,
+ * however much later that node starts.
  */
 export function olderLeasesOf(
   kind: string,

@@ -6,7 +6,10 @@ import { Alarm } from '../support/timers.ts';
 
 /** The delay of the first report, so that it covers a batch rather than one entity. */
 const FIRST_MS = 5_000;
-/** The shortest time between two reports of the same data of a kind. */
+/**
+ * The shortest time between two reports about the same kind and the same type of data, such as its
+ * history.
+ */
 const INTERVAL_MS = 600_000;
 
 interface Sum {
@@ -39,7 +42,7 @@ export class DeletionCounts {
     else if (isFirst) sum.alarm.set(Math.max(FIRST_MS, sum.notBefore - this.#clock.now()));
   }
 
-  /** Reports what is left. */
+  /** Reports the deletions that have not been reported yet. */
   stop(): void {
     this.#isStopped = true;
     for (const sum of this.#sums.values()) sum.flush();

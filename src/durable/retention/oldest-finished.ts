@@ -7,9 +7,15 @@ import type { RetainedKind } from './announced.ts';
 const PAGE = 500;
 /** The column `state` of the rows that deleted entities leave behind. */
 const TOMBSTONE = 'forgotten';
-/** How many pages of active entities `oldestFinished` passes before it settles for a bound. */
+/**
+ * How many pages without a finished entity `oldestFinished` reads before it gives up, and returns
+ * only a lower bound for the time.
+ */
 const MAX_PAGES = 20;
-/** A deadline may lie this much later than the retention says, for a caller that still waits. */
+/**
+ * A stored deletion deadline may be this much later than the retention implies, because an entity
+ * is kept while a caller still waits for it.
+ */
 const SLACK_MS = 60_000;
 
 export interface AgePage {
@@ -24,8 +30,10 @@ export interface AgePage {
 }
 
 /**
- * Reads a page of any status first, and searches for finished entities only within its range. A
- * search by status alone would read all old active entities again for each page.
+ * Reads the next page of entities in the order in which they entered their state, and finds those
+ * that had finished by `cutoff`. It reads a page of any status first, and searches for finished
+ * entities only within that range. A search by status alone would read all old active entities
+ * again for each page.
  */
 export async function pageByAge(
   store: Pick<StoreSession, 'find'>,
@@ -37,7 +45,8 @@ export async function pageByAge(
     const { rows = [] } = await store.find({
       kind: kind.name,
       order: 'since',
-      // The store would read every tombstone only to leave it out.
+      // Skip the rows that deleted entities leave behind, or the store would read each one only to
+      // discard it.
       skippedStates: kind.statePaths.includes(TOMBSTONE) ? [] : [TOMBSTONE],
       skippedSorts: [],
       fields: [],
@@ -61,13 +70,17 @@ export interface OldestFinished {
   /** No entity finished earlier than this, in milliseconds since 1970. */
   readonly at: number;
   /**
-   * False if one of the oldest finished entities has no deadline, or one of a longer retention.
-   * Null if the search has ended before it reached a finished entity.
+   * Whether the stored deletion deadlines of the oldest finished entities match the retention. It
+   * is false if one of them has no deadline, or a later one. It is null if the search has ended
+   * before it reached a finished entity.
    */
   readonly doAgree: boolean | null;
 }
 
-/** Whether the deadline of a finished entity is that of a retention of at most `keepMs`. */
+/**
+ * Whether a finished entity has a stored deletion deadline that is at most `keepMs` (plus some
+ * slack) after it finished.
+ */
 export function hasDeadlineWithin(
   { since, due }: Pick<FoundRow, 'since' | 'due'>,
   keepMs: number,
@@ -75,7 +88,10 @@ export function hasDeadlineWithin(
   return due !== null && due <= since + keepMs + SLACK_MS;
 }
 
-/** Looks at the kind's oldest finished entities. Returns null if it has none. */
+/**
+ * Finds when the kind's oldest finished entity finished, and whether the stored deadlines match
+ * `keepMs`. Returns null if the kind has no finished entity.
+ */
 export async function oldestFinished(
   store: Pick<StoreSession, 'find'>,
   kind: RetainedKind,

@@ -1,4 +1,7 @@
-/** Brings the retention that the store remembers for a kind into line with the running nodes. */
+/**
+ * The store records the retention of each kind, so that a shortened value can be detected and
+ * phased in. This module updates that row from the options of the running nodes.
+ */
 import * as v from 'valibot';
 import type { StoreSession } from '../store/entity-store.ts';
 import type { RetentionRow, RetentionSession, StoredLease } from '../store/retention-session.ts';
@@ -35,7 +38,7 @@ const FOREVER: Schedule = { keepMs: null };
 export interface Remembered {
   readonly entities: Schedule;
   readonly history: Schedule;
-  /** The settings of the nodes from which the schedules follow. */
+  /** The retention options of the running nodes, from which the two schedules were computed. */
   readonly announced: Announced;
 }
 
@@ -88,8 +91,11 @@ export async function remember(
 }
 
 /**
- * An unknown retention counts as forever, but raises no alarm if the stored deadlines agree. If
- * they are out of reach behind many active entities, the leases of the older release decide.
+ * Computes the next schedule for `forgetAfterMs`. If the former retention is unknown, it is taken
+ * to be forever, so the current value is phased in as a shortening. That causes no warning if the
+ * deadlines stored with the oldest finished entities match the current value. If the search cannot
+ * reach those entities, because many active ones come first, the values that nodes of an older
+ * release have announced are used instead.
  */
 async function nextForEntities(
   store: Pick<StoreSession, 'find'>,
@@ -116,9 +122,11 @@ async function nextForEntities(
 }
 
 /**
- * The value that `clean` applies is the truth, since all releases write and obey it. It changes
- * only once a shortening has reached the oldest entry, so no history gets a hole in its middle. It
- * also stays if no node has a history, so the existing entries still expire.
+ * Computes the next schedule for `history.keepMs`. The stored `historyMs`, which the store's
+ * `clean` applies, takes precedence over the stored schedule, since all releases write and obey it.
+ * It changes only once a shorter retention applies to the oldest entry too, so that no history
+ * loses entries from its middle. It also stays if no node has a history, so that the existing
+ * entries still expire.
  */
 function nextForHistory(
   { historyMs, oldestEntryAt }: RetentionRow,

@@ -22,7 +22,10 @@ const CLEAN_MS = 60_000;
 export interface RetentionHost {
   readonly store: Pick<StoreSession, 'find' | 'clean'> & RetentionSession;
   readonly clock: Clock;
-  /** After so long without a renewal, this node may have missed a node with another retention. */
+  /**
+   * If this node has not renewed its lease for this long, it may have missed a node with another
+   * retention, and must read the retention again.
+   */
   readonly gapMs: number;
   /** Only nodes with shards clean the store. */
   hasShards(): boolean;
@@ -33,11 +36,17 @@ export interface RetentionHost {
 
 interface View {
   readonly kind: RetainedKind;
-  /** The last result. Null before the first one. */
+  /** The kind's retention as this node last read it. Null before the first read. */
   remembered: Remembered | null;
-  /** Since when the result may be outdated, on the monotonic clock. Null if it is current. */
+  /**
+   * The time since which `remembered` may be outdated, on the monotonic clock. Null if it is
+   * current.
+   */
   doubtedAt: number | null;
-  /** Counts the doubts, so that a reading cannot settle one that arose after it was sent. */
+  /**
+   * Incremented whenever `remembered` may have become outdated. A read marks it as current again
+   * only if this number has not changed since the read was sent.
+   */
   doubts: number;
   /** The shortenings that this node has warned of, and that are still pending. */
   warned: readonly string[];
@@ -68,7 +77,10 @@ export class Retentions {
     this.#cleaning.set(CLEAN_MS);
   }
 
-  /** Call it before the node claims shards of the kind, which hides who has served it last. */
+  /**
+   * Starts tracking a kind's retention. Call it before the node claims shards of the kind, because
+   * claiming them erases the evidence of which node served the kind last.
+   */
   serve(kind: RetainedKind): void {
     const doubtedAt = this.#host.clock.now();
     const view = { kind, remembered: null, doubtedAt, doubts: 0, warned: [], isFailing: false };
@@ -101,7 +113,10 @@ export class Retentions {
     }
   }
 
-  /** The time by which data expires, in milliseconds since 1970. */
+  /**
+   * The current time for deciding what has expired, in milliseconds since 1970. It follows the
+   * store's clock if this node's clock is ahead.
+   */
   now(): number {
     return this.#time.now();
   }
@@ -129,7 +144,10 @@ export class Retentions {
     return keepMs ? Math.floor(this.now()) - keepMs : 0;
   }
 
-  /** The kind's pending shortenings that operators should know of. */
+  /**
+   * The reductions of the kind's retention that are still being phased in, and that operators
+   * should be warned of.
+   */
   shortenings(kind: string): readonly PendingShortening[] {
     const remembered = this.#views.get(kind)?.remembered;
     if (!remembered) return [];
@@ -220,7 +238,8 @@ export class Retentions {
   async #clean(): Promise<void> {
     const { store, hasShards } = this.#host;
     try {
-      // Read first: a restore or an older node may have shortened the retention of a history.
+      // Read the retention before deleting anything: a restore of the database, or a node of an
+      // older release, may have shortened the retention of a history.
       let isFull = (await this.#read()) && hasShards();
       while (isFull && !this.#isStopped) {
         const changed = await store.clean(this.now(), (...sum) => this.#counts.add(...sum));

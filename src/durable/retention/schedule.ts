@@ -1,24 +1,29 @@
 /**
- * The guarantee of retention, as pure functions: a shorter value reaches older data only after it
- * has been in force for as long as that data was old at the change, and at most for `MAX_GRACE_MS`.
- * All times are milliseconds since 1970, by the store's clock.
+ * Pure functions that phase in a shortened retention, so that a mistaken value cannot delete old
+ * data immediately. The new value applies to existing data only after a grace period, which equals
+ * the age of that data at the time of the change, up to `MAX_GRACE_MS`. All times are milliseconds
+ * since 1970, by the store's clock.
  */
 
-/** A day is long enough to notice a warning and to roll back. */
+/** The longest grace period. A day is long enough to notice a warning and to roll back. */
 const MAX_GRACE_MS = 86_400_000;
 
 /** The retention of a kind's entities or of its history. A duration of null means forever. */
 export interface Schedule {
   readonly keepMs: number | null;
-  /** Set while `keepMs` has not reached all older data. */
+  /**
+   * Set while a shortened `keepMs` is being phased in, and does not yet apply to all older data.
+   */
   readonly shortening?: Shortening | undefined;
 }
 
 export interface Shortening {
-  /** The longer retention, which still applies to the data that `keepMs` has not reached. */
+  /**
+   * The former, longer retention, which still applies to the data whose grace period has not ended.
+   */
   readonly formerMs: number | null;
   readonly since: number;
-  /** When `keepMs` reaches the oldest data. */
+  /** When the grace period of the oldest data ends, so that `keepMs` applies to everything. */
   readonly until: number;
   /**
    * Set if the former retention is unknown, and the stored deadlines show that it was this value.
@@ -31,7 +36,10 @@ export function longer(one: number | null, other: number | null): number | null 
   return one === null || other === null ? null : Math.max(one, other);
 }
 
-/** The retention that has reached all data. */
+/**
+ * The retention that currently applies to all data: the former value while a shortening is being
+ * phased in, and otherwise `keepMs`.
+ */
 export function fullyInForce({ keepMs, shortening }: Schedule): number | null {
   return shortening ? shortening.formerMs : keepMs;
 }
@@ -49,7 +57,10 @@ export interface Change {
   oldestAt(): Promise<number | null>;
 }
 
-/** The schedule that follows `stored`. Any change of a pending value starts its time again. */
+/**
+ * Computes the next schedule from the stored one and the nodes' current value. If that value
+ * changes while a shortening is being phased in, the grace period starts again.
+ */
 export async function nextSchedule(stored: Schedule, change: Change): Promise<Schedule> {
   const { wantedMs: keepMs, now } = change;
   if (keepMs === stored.keepMs) {
@@ -84,7 +95,10 @@ export function expiryOf(
   return Math.max(plain, Math.min(reachedAt, finishedAt + (formerMs ?? Infinity)));
 }
 
-/** The finishing time of the oldest entities that `keepMs` has reached at `now`. */
+/**
+ * The earliest finishing time of the entities to which `keepMs` applies at `now`. Entities that
+ * finished earlier are still in their grace period.
+ */
 export function reachedBack({ shortening }: Schedule, now: number): number {
   if (shortening === undefined || now >= shortening.until) return -Infinity;
   return shortening.since - (now - shortening.since);

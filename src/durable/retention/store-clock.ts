@@ -2,9 +2,15 @@
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock } from '../../ports.ts';
 
-/** A smaller lead of the node's clock cannot be told from the latency of the reading. */
+/**
+ * This node's clock counts as ahead of the store's only by more than this. A smaller difference
+ * cannot be distinguished from the latency of the query.
+ */
 const TOLERATED_LEAD_MS = 1_000;
-/** A lead that no synchronized clock has. */
+/**
+ * The node warns if its clock is ahead of the store's by more than this, which no synchronized
+ * clock is.
+ */
 const ALARMING_LEAD_MS = 60_000;
 
 export class StoreClock {
@@ -21,7 +27,10 @@ export class StoreClock {
     this.#warn = warn;
   }
 
-  /** Call it when a reply with the store's time arrives. `sentAt` is the node's at the request. */
+  /**
+   * Call it when a reply with the store's time arrives. `sentAt` is this node's wall-clock time
+   * when it sent the request.
+   */
   read(storeNow: number, sentAt: number): void {
     this.#offsetMs = storeNow - this.#clock.now();
     this.#ownOffsetMs = this.#clock.wallNow() - this.#clock.now();
@@ -44,8 +53,9 @@ export class StoreClock {
   }
 
   /**
-   * The time by which data expires: the store's, or the node's if that is earlier. A node whose
-   * clock is behind dates its writes too early, and must not find them expired at once.
+   * The current time for deciding what has expired: the store's time, or this node's if that is
+   * earlier. A node whose clock is behind gives its writes timestamps that are too early, and must
+   * not then treat them as expired immediately.
    */
   now(): number {
     return this.#clock.wallNow() - this.leadMs;

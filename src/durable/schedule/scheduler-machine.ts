@@ -1,7 +1,8 @@
 /**
- * The scheduler of a kind with the option `schedule`. It is the only entity of a second kind. One
- * write stores its next deadline and the creation of a run, so no time runs twice. The names of its
- * states, delay, actions and fields are a stored format.
+ * The machine that starts the runs of a kind with the option `schedule`. It runs as the only entity
+ * of a second kind. Its next deadline and the creation of a run are stored in one write, so no
+ * scheduled time starts two runs. The names of its states, delay, actions and fields are a stored
+ * format.
  */
 import { type AnyActorRef, type AnyStateMachine, enqueueActions, setup } from 'xstate';
 import { InvalidArgumentError } from '../../errors/actors.ts';
@@ -28,7 +29,9 @@ const keyOf = (time: number) => new Date(time).toISOString();
 export function schedulerMachine(kind: string, schedule: Schedule): AnyStateMachine {
   const next = ({ context, self }: { context: Context; self: AnyActorRef }) => {
     const [date, last] = [now(self), Date.parse(context.last ?? '')];
-    // As for `cron`, a time that is over a week ahead has come from a wrong clock.
+    // Search from the last run if that is later than this node's clock, so that it does not run
+    // again. But as in `cron`, ignore a time that is over a week ahead, since it has come from a
+    // wrong clock.
     const from = last > date && last - date <= STEPS.maxSetBackMs ? last : date;
     return schedule.matchAfter(from) - (clockOf(self).wallNow?.() ?? date);
   };
@@ -78,12 +81,18 @@ export function schedulerMachine(kind: string, schedule: Schedule): AnyStateMach
   });
 }
 
-/** A deadline differs slightly from its match, because the clock is read twice. */
+/**
+ * Rounds a stored deadline to the cron match that it stands for. The two differ slightly, because
+ * the clock is read twice when the delay is scheduled.
+ */
 export function wholeMinute(deadline: number): number {
   return Math.round(deadline / MINUTE_MS) * MINUTE_MS;
 }
 
-/** The latest match in (due, date], or else `due`. It bisects, since years may have passed. */
+/**
+ * The latest time in (due, date] that matches the schedule, or `due` if there is none. It uses a
+ * binary search, since years may have passed.
+ */
 function latestMatch({ matchAfter }: Schedule, due: number, date: number): number {
   let [latest, end] = [due, date];
   while (latest < end && matchAfter(latest) <= date) {

@@ -4,7 +4,10 @@ import { AT_ONCE } from '../record/due-times.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { wholeMinute } from './scheduler-machine.ts';
 
-/** The index that tells a scheduler's row from that of an application's kind with its name. */
+/**
+ * The name of the index that marks a scheduler's row. It distinguishes that row from an entity of
+ * an application's kind that happens to have the scheduler's name.
+ */
 export const SCHEDULER_INDEX = 'scheduleOf';
 
 /** Reads the row of a kind's scheduler. Null if it has none. */

@@ -3,7 +3,10 @@ import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { Entity } from '../entity/entity.ts';
 
-/** Resolves to false if the entity has moved, or has not got through its inbox in time. */
+/**
+ * Resolves to true once the entity has processed the messages that are now in its inbox. Resolves
+ * to false if the entity has moved to another node, or has not processed them in time.
+ */
 export function afterInbox(entity: Entity, clock: Clock): Promise<boolean> {
   return new Promise((resolve) => {
     const givenUpAt = clock.now() + DURABLE.askMs;
@@ -20,7 +23,8 @@ export function afterInbox(entity: Entity, clock: Clock): Promise<boolean> {
         notify: () => {},
         settle: (outcome) => {
           clock.clearTimeout(timer);
-          // After any other failure, such as a halt, the stored row has the answer.
+          // Any failure but a timeout, such as a halt, counts as done, because the reader then
+          // finds the outcome in the stored row.
           resolve(
             outcome.type === 'failed' ? outcome.reason !== 'timeout' : outcome.type === 'answer',
           );

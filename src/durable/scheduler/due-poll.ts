@@ -77,7 +77,8 @@ export class DuePoll {
       else if (own && !isFull) read.resolve(own.filter(({ due }) => due < read.before));
       // Other kinds have filled the page, so this kind shares the next statement without them.
       else if (own?.length === 0) this.#reads.push(read);
-      // The kind has helped to fill the page, or the statement has failed, possibly for its size.
+      // Query this kind alone. Either the page is full and may lack some of its rows, or the shared
+      // statement has failed, possibly because it was too large.
       else read.resolve(this.#store.due(read.shards, read.before, read.limit));
     }
   }

@@ -1,6 +1,7 @@
 /**
- * Decides how many woken entities may load and compute at once. Each of them holds the event loop
- * and the store for a moment, so a large window makes callers wait, and a small one wastes batches.
+ * Adapts how many woken entities may load and compute at once. That number is called the window.
+ * Each entity occupies the event loop and the store for a moment, so a large window makes callers
+ * wait, and a small one makes the store's batches inefficient.
  */
 import type { Clock } from '../../ports.ts';
 
@@ -9,9 +10,15 @@ const MIN = 4;
 const MAX = 1_000;
 /** The window grows while entities finish within this time, and otherwise it is halved. */
 const TARGET_MS = 500;
-/** The largest window while the node has callers, plus one for each of their pending requests. */
+/**
+ * The largest window while the node is serving requests from callers. One is added for each pending
+ * request.
+ */
 const BESIDE_CALLERS = 32;
-/** If more kinds load at once, they divide the largest windows of this many kinds. */
+/**
+ * Each kind has its own window. All windows together may be this many times the largest single
+ * window, so if more kinds load at once, they share that total.
+ */
 const FULL_WINDOWS = 4;
 /** How long after its last request a node counts as having callers. */
 const CALLERS_MS = 1_000;
@@ -42,7 +49,8 @@ export class LoadWindow<T> {
 
   get hasRoom(): boolean {
     const { lastAt, pending } = this.#callers;
-    // Background work keeps as large a share as the callers, so that they cannot starve it.
+    // Allow one more background entity for each pending request, so that a flood of requests cannot
+    // starve background work.
     const most = this.#clock.now() - lastAt < CALLERS_MS ? BESIDE_CALLERS + pending : MAX;
     return this.entered.size < Math.min(this.#size, most) && this.#fitsInto(FULL_WINDOWS * most);
   }
@@ -67,7 +75,8 @@ export class LoadWindow<T> {
     const at = this.entered.get(entity);
     if (at === undefined) return false;
     const now = this.#clock.now();
-    // Grow only a window that is in use, since only that shows what the node can do.
+    // Grow the window only if at least half of it is in use. A fast entity in a nearly empty window
+    // does not show that the node could handle more.
     const isUsed = 2 * this.entered.size >= this.#size;
     this.entered.delete(entity);
     if (now - at <= TARGET_MS) this.#size = Math.min(MAX, this.#size + (isUsed ? 1 : 0));

@@ -62,7 +62,10 @@ export class Waking {
     return this.#waiting.size + this.#woken.size > MAX_ACTIVE;
   }
 
-  /** Whether `MAX_ACTIVE` holds the queue. Otherwise only the `LoadWindow` can. */
+  /**
+   * Whether `MAX_ACTIVE` entities are working, so that no more can be woken. Otherwise only the
+   * `LoadWindow` can delay the queue.
+   */
   get isAtCapacity(): boolean {
     return this.#woken.size >= MAX_ACTIVE;
   }
@@ -79,7 +82,7 @@ export class Waking {
     return true;
   }
 
-  /** Whether the key still waits for its turn. */
+  /** Whether the entity is still waiting in the queue to be woken. */
   readonly isQueued = (key: string): boolean => this.#waiting.has(key);
 
   /**
@@ -134,9 +137,10 @@ export class Waking {
    * that more can be woken. An entity still counts if it waits for the store to recover, or for
    * room under `maxAwake`. Any further entities would only wait for the same thing.
    *
-   * Every such entity leaves the `LoadWindow`, or a few that keep failing could fill it. That
-   * shrinks the window, so that a slow node admits fewer entities, and not ever more. An entity
-   * that waits in crash-loop isolation is no load, so it leaves at once and does not shrink it.
+   * Every entity that has been busy for that long also leaves the `LoadWindow`, or a few that keep
+   * failing could fill it. Leaving late shrinks the window, so that a slow node admits fewer
+   * entities instead of ever more. An entity that waits because it is suspected of having crashed a
+   * process causes no load, so it leaves immediately and does not shrink the window.
    */
   #expireSlots(): void {
     const { entered } = this.#loading;

@@ -39,7 +39,9 @@ export function withItemsOf(
   const unfinished = parts
     .slice(parts.findLastIndex(({ name }) => Object.hasOwn(results, name)) + 1)
     .filter(({ type }) => type === 'each');
-  // A cancelled sequence does not store its part, and a failed part may have been renamed since.
+  // Find the `each` that was interrupted. `end.step` may not name it: a cancelled sequence stores
+  // no name, and a failed part may have been renamed since. Then take the first `each` without a
+  // result.
   const failed = unfinished.find(({ name }) => end?.outcome === 'failed' && name === end.step);
   return (failed ?? unfinished[0])?.name === target ? context : { ...context, each: null };
 }

@@ -1,6 +1,6 @@
 /**
- * The calls that a process runs on a store itself, so that they need no node that serves the kind.
- * `entities(cluster, { name }, { store })` states that store.
+ * The calls that a process runs directly against a store, so that they work without a node that
+ * serves the kind. The application names that store with `entities(cluster, { name }, { store })`.
  */
 import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
@@ -33,7 +33,7 @@ interface Running {
 export interface DirectHost {
   readonly clock: Clock;
   readonly random: Random;
-  /** The kinds whose store was stated, and which this node does not serve. */
+  /** The kinds that this node does not serve, but whose store the application has named. */
   kinds(): readonly string[];
   /** Resolves once the node runs, and knows whether these kinds are served. Null after a stop. */
   running(kinds: readonly string[]): Promise<Running | null>;
@@ -47,7 +47,10 @@ export class DirectCalls {
     this.#host = host;
   }
 
-  /** Whether `count` may be able to answer. Only a node can tell that an index is complete. */
+  /**
+   * Whether `count` may be able to answer from the store. It cannot for a `where` filter, because
+   * only a node that serves the kind can check that the index covers all entities.
+   */
   mayCount(kind: string, { fields, countUpTo }: CheckedFilter): boolean {
     return fields.length === 0 && countUpTo === undefined && this.#host.kinds().includes(kind);
   }
@@ -55,7 +58,9 @@ export class DirectCalls {
   /** Resolves to null if a node of the kind has to answer. @throws EntityError */
   count(kind: string, filter: CheckedFilter, options?: AskOptions): Promise<number | null> {
     return this.#run([kind], 'no', options, async ({ poster, routes, isGuest }) => {
-      // A node applies the migrations, and a guest's database role may only be allowed to post.
+      // Prefer a node that serves the kind in two cases: for a filter on states, since only such a
+      // node applies the migrations, and on a guest, whose database role may only be allowed to
+      // post.
       if ((filter.paths || isGuest) && routes.isServed(kind)) return null;
       const store = await poster.sessionFor(kind);
       return store && countDirectly({ store, clock: this.#host.clock }, kind, filter);
@@ -63,8 +68,9 @@ export class DirectCalls {
   }
 
   /**
-   * Pauses or resumes a limit in the stores of the unserved kinds. Resolves to false if none of
-   * them has a row for it. A guest changes none, and is refused unless a node serves the limit.
+   * Pauses or resumes a limit in the stores of the kinds that no node serves. Resolves to false if
+   * none of those stores has a row for the limit. A guest may not change a store directly, so its
+   * call is refused, unless `isServed` says that a node has handled the limit.
    *
    * @throws EntityError
    */

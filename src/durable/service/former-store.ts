@@ -1,7 +1,7 @@
 /**
- * Looks after the cluster's store on behalf of the kinds that this node serves from other stores.
- * That store records where `chartmesh move` has taken a kind. It may also still receive the kind's
- * posts, by SQL or from a process that knows only the kind's name.
+ * Monitors the cluster's store for the kinds that this node serves from other stores. The cluster's
+ * store records where `chartmesh move` has moved a kind. It may also still receive posts for the
+ * kind, by SQL or from a process that knows only the kind's name, and this class forwards them.
  */
 import { MessagesWaitError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -44,7 +44,10 @@ export interface OwnStore {
 export class FormerStore {
   readonly #host: FormerStoreHost;
   readonly #alarm: Alarm;
-  /** The kinds whose failure to forward was reported, and has lasted since. */
+  /**
+   * The kinds whose messages still cannot be forwarded, and for which that has already been
+   * reported.
+   */
   readonly #reported = new Set<string>();
   #session: Promise<StoreSession> | null = null;
   #intervalMs = MIN_INTERVAL_MS;
@@ -161,8 +164,9 @@ export class FormerStore {
 }
 
 /**
- * Whether the kind was moved away, or has never been in this store. A kind that merely got another
- * `store` keeps its messages here, since that option may be a mistake.
+ * Whether the kind was moved away from this store with `chartmesh move`, or has never been in it.
+ * If the application has only changed the kind's option `store`, its messages stay here, since that
+ * change may be a mistake.
  */
 async function hasLeft(store: StoreSession, kind: string): Promise<boolean> {
   const mark = hasMoveMarks(store) ? (await store.moveMarks()).get(kind) : undefined;
@@ -171,10 +175,11 @@ async function hasLeft(store: StoreSession, kind: string): Promise<boolean> {
 }
 
 /**
- * Whether the kind has reached this store by a further move, of which the cluster's store knows
- * nothing. A move of release 0.3.0 leaves no trace but the entities and the shards. Shards are weak
- * evidence, since any store that has served the kind has them. They count only if 0.3.0 has made
- * the first move, whose `mark` then has no `lastId`.
+ * Whether the kind has arrived in this store through a second `chartmesh move`, which the cluster's
+ * store does not record. A move by release 0.3.0 leaves no mark in its target, only the entities
+ * and the rows of shards. Rows of shards are weak evidence, since any store that has served the
+ * kind has them. So they count only if 0.3.0 made the first move, whose `mark` then has no
+ * `lastId`.
  */
 async function hasKind(store: StoreSession, kind: string, mark: MoveMark): Promise<boolean> {
   if (hasMoveMarks(store) && wasMovedHere(await store.moveMarks(), kind)) return true;

@@ -6,7 +6,10 @@ import type { Warning } from '../../node/charts/node-config.ts';
 import type { StoredEntity } from '../entity/storage/stored-entity.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 
-/** The share of a message's limits that leaves time to change the machine. */
+/**
+ * The warning comes when a state reaches this fraction of a message's limits, which leaves time to
+ * change the machine.
+ */
 const WARNING_SHARE = 0.5;
 
 export class LargeStates {
@@ -25,7 +28,8 @@ export class LargeStates {
   check(kind: string, stored: StoredEntity): void {
     const bytes = stored.row?.body?.length ?? 0;
     const inBytes = bytes > this.#maxMessageBytes * WARNING_SHARE;
-    // Each value takes a byte. This skips a small row that has replaced a failed, larger write.
+    // Cap the count at the row's size, since each value takes at least one byte. `stateValues` may
+    // come from a larger write that has failed, which must not cause a warning.
     const values = Math.min(stored.stateValues, bytes);
     if (!inBytes && values <= FIXED.maxPayloadValues * WARNING_SHARE) return;
     if (this.#warnedKinds.has(kind)) return;

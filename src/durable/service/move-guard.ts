@@ -1,6 +1,7 @@
 /**
- * Keeps a node from serving a kind that `chartmesh move` has marked in its store. The store itself
- * grants no shard of such a kind. Without this check the node would only wait, and not say why.
+ * Keeps a node from serving a kind that `chartmesh move` has marked as moving or moved in its
+ * store. The store itself grants no shard of such a kind, so without this check the node would wait
+ * without saying why.
  */
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
@@ -34,7 +35,10 @@ export class MoveGuard {
     this.check(kind);
   }
 
-  /** Uses the marks that were read last. @throws StoreSetupError */
+  /**
+   * Throws if the kind is marked by a move, according to the marks that were read last. @throws
+   * StoreSetupError
+   */
   check(kind: string): void {
     const mark = this.#marks.get(kind);
     if (mark) throw movedError(this.#store, kind, mark);
@@ -45,7 +49,7 @@ export class MoveGuard {
    * may have begun since `admit`, or while the node was without a lease.
    */
   async recheck(kinds: () => readonly string[], taken: (kind: string, error: unknown) => void) {
-    // The renewals of the lease report a store that fails.
+    // Ignore a failed read, since the renewal of the lease reports a failing store.
     await this.#read().catch(() => {});
     for (const kind of this.#isStopped ? [] : kinds()) {
       const mark = this.#marks.get(kind);

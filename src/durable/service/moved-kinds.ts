@@ -49,20 +49,24 @@ export class MovedKinds {
     });
   }
 
-  /** Call it when a kind is to be served. */
+  /**
+   * Forgets that the kind was refused because of a move. Call it before each attempt to serve the
+   * kind.
+   */
   expect(kind: string): void {
     this.#refused.delete(kind);
   }
 
   /**
-   * What a post must wait for before it is written to the store; null if nothing. Rejects if the
-   * kind was moved elsewhere, and otherwise forwards the posts that wait in the cluster's store.
-   * The result is not cached, because only the lease of a serving node prevents a move.
+   * Returns a promise that a post must await before it is written to the store, or null if no check
+   * is needed. The promise rejects if the kind was moved to another store. Otherwise it first
+   * forwards the posts that wait in the cluster's store. The result is not cached, because only the
+   * lease of a serving node prevents a move.
    *
    * @throws StoreSetupError, StoreError
    */
   checkPost(kind: string, store: EntityStore, open: () => Promise<StoreSession>) {
-    // Posts to the cluster's store are forwarded after a move.
+    // A post to the cluster's store needs no check, because it is forwarded if the kind has moved.
     if (store === this.#host.clusterStore() || store.name === 'memory') return null;
     const home = this.#host.homeOf(kind);
     if (home && home.id === store.addressOf?.(this.#cluster)?.id) return null;
@@ -82,7 +86,11 @@ export class MovedKinds {
     await this.admit(kind, store, session);
   }
 
-  /** See `FormerStore.admit`. @throws StoreSetupError, StoreError */
+  /**
+   * Call it before the node serves a kind from a store other than the cluster's. It rejects if the
+   * kind was moved to a third store, and otherwise forwards the kind's waiting posts. @throws
+   * StoreSetupError, StoreError
+   */
   async admit(kind: string, store: EntityStore, session: StoreSession): Promise<void> {
     if (store === this.#host.clusterStore() || !this.#isApart(session)) return;
     const address = store.addressOf?.(this.#cluster);
@@ -104,8 +112,9 @@ export class MovedKinds {
   }
 
   /**
-   * Answers a process that has posted to a store which the kind has left; null for other requests.
-   * The request is the query `address`, whose arguments a release before 0.4.0 ignores.
+   * Handles the request of a process that has posted to a store from which the kind has moved, by
+   * forwarding those posts. Returns null for any other request. The request is the query `address`
+   * with the argument `forwardFrom`, which releases before 0.4.0 ignore.
    */
   answer(kind: string, request: EntityRequest): Promise<EntityAnswer> | null {
     if (request.type !== 'query' || request.name !== 'address') return null;
@@ -120,9 +129,9 @@ export class MovedKinds {
   }
 
   /**
-   * Removes the shards of other stores from an ownership message, which names no store. The rows
-   * that a kind has left in the store `storeId` have lower epochs, which would look like lost
-   * commits.
+   * Removes from an ownership message the shards of kinds that do not live in the store `storeId`.
+   * The message itself names no store. After a move, the kind's old rows in this store have lower
+   * epochs than the message, which would be mistaken for lost commits.
    */
   concerning(storeId: string, message: unknown): unknown {
     const news = fieldsOf(message).type === 'owner' ? readMessage(message) : null;

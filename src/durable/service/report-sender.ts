@@ -1,7 +1,8 @@
 /**
- * Sends the live reports of an entity to a node whose long poll waits for the entity's next state.
- * The reports travel as notices of that poll, and the last notice precedes its reply. So the node
- * changes to a new state and to its reports at once, and text does not go back in between.
+ * Sends the progress reports of an entity's running steps to a node whose long poll waits for the
+ * entity's next state. The reports travel as interim messages (notices) of that poll, and the last
+ * notice precedes its reply. So the node switches to a new state and to its reports together, and
+ * streamed text never reverts to an older, stored report in between.
  */
 import { patchOf } from '../../codec/patch.ts';
 import type { Clock, Timer } from '../../ports.ts';
@@ -18,11 +19,15 @@ import {
 import type { Response } from '../routing/entity-mesh.ts';
 import type { ReportNotice } from '../routing/received-reports.ts';
 
-/** A notice collects the reports of this time. Text that is updated this often looks fluent. */
+/**
+ * The reports of this interval are sent in one notice. Streamed text that is updated this often
+ * looks smooth.
+ */
 const INTERVAL_MS = 50;
 /**
- * Reports above 50 kB get a longer interval. Each notice decodes them, runs the rules of each page
- * on them, and holds them whole at worst. This bounds that work to 1 MB a second.
+ * Reports above 50 kB are sent less often, so that at most 1 MB a second is processed. For each
+ * notice, the reports are decoded, passed through the rules of each web page, and at worst sent in
+ * full.
  */
 const BYTES_PER_MS = 1_000;
 
@@ -31,7 +36,7 @@ type Next = ShownState | Outcome;
 export class ReportSenders {
   readonly #clock: Clock;
   readonly #reports: LiveReports;
-  /** By calling process and entity. */
+  /** The active senders, keyed by calling process and entity. */
   readonly #senders = new Map<string, ReportSender>();
 
   constructor(clock: Clock, reports: LiveReports) {
@@ -51,7 +56,8 @@ export class ReportSenders {
   ): Promise<Next> {
     if (!names?.length) return poll();
     const id = `${response.association.uid} ${entity}`;
-    // A caller abandons a poll without telling the owner, as at each reload of a page.
+    // Stop the previous sender. A caller may abandon a poll without notifying this node, as at each
+    // reload of a page.
     this.#senders.get(id)?.stop();
     const sender = new ReportSender(this.#clock, response, (listener) =>
       this.#reports.listen(entity, (report) => names.includes(report.name) && listener(report)),
@@ -67,7 +73,10 @@ export class ReportSenders {
     }
   }
 
-  /** The state for the reply to a page's event, whose stream may have shown live reports. */
+  /**
+   * Adds the newest unstored reports to the state in the reply to a page's event. The page's stream
+   * may already have shown them, and the reply must not revert to older ones.
+   */
   withReports(entity: string, shown: ShownState): ShownState {
     const state = shown.state as OpenWork | undefined;
     if (!state?.steps) return shown;
@@ -81,15 +90,18 @@ class ReportSender {
   readonly #response: Response;
   readonly #unlisten: () => void;
   /**
-   * By step. The report of an attempt that ends stays for the rest of the poll, since the caller's
-   * state still has that step.
+   * The newest report of each step. The report of an attempt that ends stays for the rest of the
+   * poll, since the caller's state still shows that step.
    */
   readonly #newest = new Map<string, EncodedReport>();
   readonly #decoded = new WeakMap<EncodedReport, LiveReport>();
-  /** The list that the caller has. */
+  /** The reports that were sent last, against which the next patch is computed. */
   #sent: readonly LiveReport[] | undefined;
   #count = 0;
-  /** The tag of the caller's state. Undefined until the store has confirmed it. */
+  /**
+   * The id of the write whose state the caller has. Undefined until a read of the store has
+   * confirmed that this state is current.
+   */
   #tag: number | null | undefined;
   #timer: Timer = null;
   #isStopped = false;
@@ -107,13 +119,19 @@ class ReportSender {
     });
   }
 
-  /** Sends even an empty list, which removes the reports of abandoned attempts. */
+  /**
+   * Starts sending. The first list is sent even if it is empty, so that the caller drops the
+   * reports of abandoned attempts.
+   */
   start(tag: number | null): void {
     this.#tag = tag;
     this.#send(tag);
   }
 
-  /** Assigns the reports to the state that the reply will bring. */
+  /**
+   * Sends the reports once more, labelled with the tag of the new state that the poll's reply will
+   * contain.
+   */
   finish(tag: number | null): void {
     if (this.#newest.size > 0) this.#send(tag);
   }

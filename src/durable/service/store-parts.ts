@@ -95,7 +95,9 @@ export class StoreParts {
   readonly callers = { lastAt: Number.NEGATIVE_INFINITY, pending: 0 };
   readonly #nodeRun: NodeRun;
   readonly #host: ServerHost;
-  /** Reroutes waiting requests, once for all shards that change their owner in a turn. */
+  /**
+   * Reroutes waiting requests, once for all shards that change their owner in one event-loop tick.
+   */
   readonly #routed: () => void;
 
   constructor(home: EntityStore, opened: StoreSession, nodeRun: NodeRun, host: ServerHost) {
@@ -244,7 +246,8 @@ export class StoreParts {
     });
     // The lag covers the feeds of all kinds, so their concurrent calls share a statement.
     const feedLag = new CachedResult(clock, () => store.feedLag(), { mostMs: 0 });
-    // Readers count a few kinds at a time, so the counts also share a recent result.
+    // Operators' tools fetch the statistics of only a few kinds at a time, so concurrent sharing is
+    // not enough for them: also cache the result briefly.
     const recentLag = new CachedResult(clock, () => feedLag.get());
     this.forQueries = {
       store: { ...store, feedLag: () => feedLag.get() },

@@ -49,7 +49,8 @@ export class Alarm {
     const atMs = this.#clock.now() + delayMs;
     if (!(atMs < this.#atMs)) return;
     this.set(delayMs);
-    // `set` reads the clock later. With its time, each call for this deadline would set a timer.
+    // Restore the deadline computed above. `set` has read the clock slightly later, and with its
+    // later deadline, each further call for the same time would replace the timer.
     this.#atMs = atMs;
   }
 

@@ -1,7 +1,7 @@
 /**
- * Tells a corrected index or sort from one that reads the date or a random number. Both differ from
- * their stored values, but rewriting the latter would destroy values such as the day of the last
- * write.
+ * Distinguishes an index or sort function that a deploy has corrected from one that reads the date
+ * or a random number. Both return values that differ from the stored ones. But rewriting the record
+ * for the latter would destroy values such as the day of the last write.
  */
 import { readsDate } from '../../system/reads-date.ts';
 import { fieldNames, fieldsFrom } from '../entity/kind/indexed-fields.ts';

@@ -33,7 +33,8 @@ export async function shortRetentionOf(
     state: null,
   };
   return (key, envelope) => {
-    // Without a row, only the stored deadline shows the former retention.
+    // If the store has not recorded the kind's former retention, only the entity's stored deadline
+    // shows whether the value has changed.
     const isUnchanged = !remembered && hasDeadlineWithin(envelope, forgetAfterMs);
     return envelope.isOver && !keepAwake.has(key) && !isUnchanged ? [warning] : [];
   };

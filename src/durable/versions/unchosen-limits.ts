@@ -1,4 +1,7 @@
-/** Finds the open steps of a record for which the current function `limit` chooses no limit. */
+/**
+ * Finds the unfinished steps in a record whose option `limit`, in the current machine, is a
+ * function that throws or returns no limit for the stored input.
+ */
 import type { AnyActorLogic } from 'xstate';
 import { logicName } from '../../inventory/labels.ts';
 import { isMachine, logicAt } from '../../xstate/machines.ts';

@@ -1,4 +1,7 @@
-/** Fits the running delays and invocations of a moved room to the machine of its new node. */
+/**
+ * Adapts the running delays and invocations of a room that has moved from another node. During a
+ * deploy, this node may run a different version of the room's machine.
+ */
 import type { AnyActorRef, AnyStateMachine } from 'xstate';
 import { type Arrival, invocationName, workOf } from '../actors/moving/movable-machine.ts';
 import { childrenOf } from '../actors/moving/own-actors.ts';
@@ -19,7 +22,8 @@ type Invocation = StateNode['invoke'][number];
 
 export function fitArrival(arrival: Arrival): void {
   const { actors, work } = arrival;
-  // Several actors may run the same machine, and each must be compared with the old one.
+  // Copy the list of the old machine's delays and invocations, because `work` is modified below.
+  // Several actors may run the same machine, and each must be compared with the original list.
   const before = new Set(work);
   followDelays(arrival, [...before]);
   for (const actor of actors) {
@@ -29,7 +33,10 @@ export function fitArrival(arrival: Arrival): void {
   }
 }
 
-/** If a state has lost one numeric delay and gained one, the new one counts from the old start. */
+/**
+ * Handles a changed `after` duration. If a state has lost exactly one numeric delay and gained one,
+ * the running delay becomes the new one, counted from its original start.
+ */
 function followDelays({ actors, delays, work }: Arrival, before: readonly string[]): void {
   const declared = workOf(actors);
   let hasChanged = false;
@@ -48,7 +55,8 @@ function followDelays({ actors, delays, work }: Arrival, before: readonly string
       if (lost.length !== 1 || !type || another) continue;
       const longerMs = durationMs(type, state) - durationMs(old, state);
       const date = delay.date === undefined ? undefined : delay.date + longerMs;
-      // Leaving the state cancels the delay by its id.
+      // Replace the id too, because XState cancels the delay by that id when the machine leaves the
+      // state.
       delays[at] = { ...delay, event: { type }, id: type, dueAt: delay.dueAt + longerMs, date };
       work.add(type);
       hasChanged = true;
@@ -58,7 +66,10 @@ function followDelays({ actors, delays, work }: Arrival, before: readonly string
   if (hasChanged) delays.sort((a, b) => a.dueAt - b.dueAt);
 }
 
-/** NaN unless `type` is the event of a numeric delay of this state. */
+/**
+ * Extracts the duration from the event type of a numeric `after` delay of this state. Returns NaN
+ * for any other type.
+ */
 function durationMs(type: string, { id }: StateNode): number {
   if (!type.startsWith(AFTER_PREFIX) || !type.endsWith(`.${id}`)) return Number.NaN;
   return Number(type.slice(AFTER_PREFIX.length, -`.${id}`.length) || Number.NaN);

@@ -1,4 +1,8 @@
-/** The event of a web request. It runs once, and only in the state that its rules have allowed. */
+/**
+ * Runs an event that a web page has sent to a room. The event runs at most once for each
+ * idempotency key, and only if the room is still in the state for which the web handler's rules
+ * have allowed it.
+ */
 import { hash } from 'node:crypto';
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
@@ -9,7 +13,10 @@ import type { RoomHost } from './room.ts';
 
 const NO_REPLY = 'the event has run, but its reply was too late or too large to be kept';
 
-/** `run` sends the event, in the same tick as the comparison. The reply includes the new state. */
+/**
+ * Calls `run`, which sends the event, if the room's state matches `request.expect`. The check and
+ * the call happen in the same tick. The reply includes the new state.
+ */
 export function askIf(host: RoomHost, key: string, request: AskIf, run: () => Answer): Answer {
   const { rooms, codec } = host;
   const runIfExpected = () => {
@@ -35,7 +42,8 @@ function runOnce(host: RoomHost, key: string, request: AskIf, run: () => Answer)
   earlier?.expire(now);
   const known = earlier?.find(caller, once);
   if (known) return known.event === event ? repeat(host, known) : failure('once_conflict');
-  // A denied caller must not learn that the room exists.
+  // `expect: false` means that the rules have denied the caller, who must not learn from an
+  // `overloaded` error that the room exists.
   if (request.expect !== false && earlier?.hasSpaceFor(caller) === false) {
     const problem = `a room of '${host.name}' has had ${ROOMS.maxReceipts} events of pages within ${ROOMS.receiptMs} ms. Spread its callers over several rooms`;
     return failure('overloaded', problem);
@@ -48,7 +56,8 @@ function runOnce(host: RoomHost, key: string, request: AskIf, run: () => Answer)
   const receipt = receipts.add({ caller, once, event, until: now + ROOMS.receiptMs });
   const record = (outcome: Outcome) => {
     receipt.pending = undefined;
-    // No reply follows a timeout, and a client would keep retrying a recorded one.
+    // Do not record a timeout as the outcome. It would be replayed to each retry, and the client
+    // would keep retrying.
     if (fieldsOf(outcome).reason !== 'timeout')
       receipts.record(receipt, codec.writeOutcome(outcome));
   };

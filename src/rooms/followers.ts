@@ -1,6 +1,7 @@
 /**
- * Implements `snapshots$`. A keyed request, which waits during a move, finds the room. It is then
- * observed like an actor until it leaves that node.
+ * Implements a room's `snapshots$`. A follower finds the room with a keyed request, which waits
+ * while the room is moving. It then observes the room like a remote actor, and looks it up again
+ * when the room leaves that node.
  */
 import * as v from 'valibot';
 import { withMatches } from '../actors/refs/matches.ts';
@@ -18,7 +19,10 @@ const LOST = "it was lost in a crash, a partition or a move, or was deleted. See
 const TOO_MANY = 'this process follows too many rooms and actors. Raise `limits.maxObservers`';
 
 interface RoomSink extends Sink<unknown> {
-  /** Gets each update as it arrives, also that of a key without a room. */
+  /**
+   * Called with each raw update as it arrives, including updates which say that the key has no
+   * room.
+   */
   updated?(update: Update): void;
 }
 
@@ -32,7 +36,8 @@ export class Followers {
     const room = `${client.name}/${key}`;
     const present = this.#byRoom.get(room);
     if (present) return present.add(sink);
-    // An owner applies the same limit, and moves can bring all of these rooms to one owner.
+    // Apply `maxObservers` on the subscriber's side too. The node that owns a room applies the same
+    // limit, and moves can bring all followed rooms to one node.
     if (this.#byRoom.size >= (client.actors.openLife?.limits ?? LIMITS).maxObservers) {
       sink.error(roomError(room, 'snapshots$', failure('overloaded', TOO_MANY)));
       return () => {};
@@ -58,7 +63,7 @@ export class Followers {
     this.#queued.delete(follower);
   }
 
-  /** The run of the node has ended. */
+  /** Completes all subscriptions, because this node has stopped. */
   completeAll(): void {
     for (const follower of [...this.#byRoom.values()]) follower.finish();
   }
@@ -73,10 +78,16 @@ export class Followers {
   }
 }
 
-/** Its methods of `Sink` get the updates from the room's present owner. */
+/**
+ * Follows one room for all its subscribers in this process. Its methods `next`, `error` and
+ * `complete` receive the updates from the node that currently owns the room.
+ */
 class Follower implements Sink<unknown> {
   readonly room: string;
-  /** False while the room is being looked up, as during a move. */
+  /**
+   * Whether the room runs on this node. It is also false while the room is being looked up, as
+   * during a move.
+   */
   isLocal = false;
   readonly #all: Followers;
   readonly #client: RoomClient;
@@ -84,7 +95,10 @@ class Follower implements Sink<unknown> {
   readonly #sinks = new Set<RoomSink>();
   #update: Update | undefined;
   #last: { readonly id: number; readonly revision: number; readonly state: State } | null = null;
-  /** Whether the last update had no state, so that the room's end follows. */
+  /**
+   * Whether the last update had no state, which means that the room was deleted. The `complete`
+   * that follows is then final, and not a move.
+   */
   #isEnding = false;
   #isOver = false;
   #subscription: { unsubscribe(): void } | null = null;
@@ -179,7 +193,10 @@ class Follower implements Sink<unknown> {
     for (const sink of this.#close()) sink.error(error);
   }
 
-  /** Returns the remaining subscribers. One that subscribes again gets a new follower. */
+  /**
+   * Stops following the room, and returns the remaining subscribers. If one of them subscribes
+   * again, it gets a new follower.
+   */
   #close(): readonly Sink<unknown>[] {
     if (this.#isOver) return [];
     this.#isOver = true;

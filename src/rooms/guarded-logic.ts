@@ -1,4 +1,7 @@
-/** Wraps the logic of a room's actors, so that an error can refuse an event and keep the actor. */
+/**
+ * Wraps the logic of a room's actors, so that an error in a transition refuses only that event,
+ * instead of stopping the actor.
+ */
 import type {
   AnyActorLogic,
   AnyActorRef,
@@ -118,7 +121,8 @@ function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLo
     guard.active(event.type);
     guard.handles(event.type);
     try {
-      // Without the copy, each failing retry would repeat the changes that it makes in place.
+      // Retry on a copy of the context. Otherwise each failing retry would repeat the mutations
+      // that the transition makes to it before it throws.
       const from = guard.isRetry(scope.self, event)
         ? { ...before, context: copyOf(before.context) }
         : before;
@@ -137,7 +141,11 @@ function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLo
   return wrapper;
 }
 
-/** XState reports a child whose `context` throws only when it is too late to refuse the event. */
+/**
+ * Throws the error of a new child that has failed on creation, as when its `context` function
+ * throws, unless the machine handles that error. XState itself would report it only when it is too
+ * late to refuse the event.
+ */
 function checkNewChildren(before: AnyMachineSnapshot, after: AnyMachineSnapshot): void {
   if (after.status !== 'active') return;
   for (const [id, child] of Object.entries<AnyActorRef | undefined>(after.children)) {
@@ -153,9 +161,15 @@ class HeldEffects {
   readonly scope: AnyActorScope;
   readonly #real: AnyActorScope;
   readonly #guard: Guard;
-  /** Null outside a transition. XState itself holds the effects of the initial state. */
+  /**
+   * The effects of the current transition, or null outside a transition. XState itself delays the
+   * effects of the initial state.
+   */
   #effects: (() => void)[] | null = null;
-  /** The unnamed children of this transition, and the children that it has stopped since. */
+  /**
+   * The children that this transition has spawned without an id, and the children that it has
+   * stopped after that.
+   */
   #unnamed: { spawned: AnyActorRef[]; stopped: unknown[] } | null = null;
 
   constructor(real: AnyActorScope, guard: Guard) {
@@ -183,7 +197,10 @@ class HeldEffects {
     this.#unnamed = null;
   }
 
-  /** Returns the result of the transition, with its unnamed children under their ids. */
+  /**
+   * Returns the transition's snapshot, with the children that it has spawned without an id added to
+   * `children` under their generated ids.
+   */
   listed(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
     if (this.#unnamed === null) return snapshot;
     const { spawned, stopped } = this.#unnamed;

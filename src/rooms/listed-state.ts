@@ -1,4 +1,8 @@
-/** Encodes a room for a list. One room must neither fail the page, nor look deleted. */
+/**
+ * Encodes a room's state for `list`. A state that is too large or cannot be serialized is listed
+ * without the offending fields, so that it neither fails the whole page nor makes the room look
+ * deleted.
+ */
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
@@ -7,7 +11,10 @@ import { FIXED } from '../limits.ts';
 import type { Room } from './room.ts';
 import type { RoomCodec } from './room-codec.ts';
 
-/** A lobby may list its rooms every second, so each room is reported once. */
+/**
+ * The rooms whose omitted fields have been warned of. Each room causes only one warning, since an
+ * application may list its rooms every second.
+ */
 const reported = new WeakSet<Room>();
 
 export function listedState(room: Room): Uint8Array {

@@ -1,4 +1,7 @@
-/** Gives `chartmesh/web` a kind of rooms through the interface that it has for entities. */
+/**
+ * Adapts a kind of rooms to `Live`, the interface through which `chartmesh/web` also accesses
+ * entities.
+ */
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { Actors } from '../actors/actors.ts';
 import { EntityError } from '../errors/durable.ts';
@@ -82,7 +85,10 @@ export class LiveRooms implements Live {
   }
 }
 
-/** A page would take `forgotten` for a missing room, though the room may only have moved. */
+/**
+ * Rethrows an error, with the reason `forgotten` replaced by `cancelled`. A web page would take
+ * `forgotten` to mean that the room is missing, although it may only have moved to another node.
+ */
 function rethrowLostReply(error: unknown): never {
   if (!(error instanceof EntityError) || error.reason !== 'forgotten') throw error;
   const wording = {

@@ -7,7 +7,10 @@ import { listedState } from './listed-state.ts';
 import { failure, type Outcome, QUERY, type Query, type Result } from './protocol.ts';
 import type { Room, RoomHost } from './room.ts';
 
-/** Answers for those of the requested shards that are not moving, and names them. */
+/**
+ * Lists this node's rooms in the requested shards. Shards that are moving are skipped, and the
+ * reply says which shards it covers.
+ */
 export function localPage(host: RoomHost, carrier: Room['carrier'], query: unknown): Outcome {
   if (!v.is(QUERY, query)) return failure('unreadable');
   const shards = query.shards.filter((shard) => carrier.isSettled(shard));
@@ -25,7 +28,10 @@ export function localPage(host: RoomHost, carrier: Room['carrier'], query: unkno
   return [page];
 }
 
-/** The matching rooms with the lowest keys. It sorts at most two pages at a time. */
+/**
+ * Returns up to `limit` matching rooms with the lowest keys. To bound its cost, it never sorts more
+ * than twice that many at a time.
+ */
 function firstRooms(rooms: Iterable<Room>, { shards, states, after, limit }: Query): Room[] {
   const wanted = new Set(shards);
   let found: Room[] = [];

@@ -24,7 +24,10 @@ export const STATE = v.object({
 });
 export type State = v.InferOutput<typeof STATE>;
 
-/** The data of each request. The array distinguishes a value of null from malformed bytes. */
+/**
+ * The data of each request, wrapped in an array so that a value of null can be distinguished from
+ * bytes that could not be decoded.
+ */
 export const REQUEST = v.custom<readonly [unknown]>(Array.isArray);
 
 export const QUERY = v.object({
@@ -53,7 +56,11 @@ export function versionOf(machine: AnyStateMachine): string {
   return String(machine.version ?? '');
 }
 
-/** An unknown version becomes 0, which no rules match, since theirs is a string. */
+/**
+ * Converts an update to the state that `chartmesh/web` uses. If the update has no machine version,
+ * the number 0 is used, which never equals the version of the handler's rules, since that is a
+ * string.
+ */
 export function stateIn(update: Update | undefined): LiveState | null {
   if (!update) return null;
   const [id, revision, state, version = 0, delays = []] = update;
@@ -64,7 +71,8 @@ export const ASK_IF = v.object({
   event: v.unknown(),
   once: v.optional(v.string()),
   by: v.optional(v.string()),
-  // A field of the wrong type matches no state.
+  // The fields are not validated, because a field of the wrong type simply fails to match the
+  // room's state.
   expect: v.custom<Expectation>((value) => value === false || isPlain(value)),
 });
 export type AskIf = v.InferOutput<typeof ASK_IF>;
@@ -72,14 +80,20 @@ export type AskIf = v.InferOutput<typeof ASK_IF>;
 /** The result of each type of request. */
 export const RESULTS = {
   ask: v.unknown(),
-  /** The `ask` of the web handler. Nodes of 0.6.0 refuse it, but would ignore a condition. */
+  /**
+   * The web handler's conditional `ask`. It is a separate request type so that nodes of 0.6.0
+   * refuse it; they would ignore a condition on `ask`.
+   */
   askIf: v.tuple([v.unknown(), v.optional(UPDATE)]),
-  /** The handler's `snapshot`, which does not count as a use of the room. */
+  /** The web handler's read of a room's state, which does not reset the room's idle time. */
   read: v.optional(UPDATE),
   /** The handler's `create`. */
   open: UPDATE,
   create: v.undefined(),
-  /** A `create` with `replaceFinished`. Nodes of 0.6.0 refuse it, but would ignore an option. */
+  /**
+   * A `create` with `replaceFinished`. It is a separate request type so that nodes of 0.6.0 refuse
+   * it; they would ignore an option on `create`.
+   */
   replace: v.undefined(),
   forget: v.undefined(),
   snapshot: v.optional(STATE),
@@ -133,11 +147,18 @@ export const MOVED = v.object({
   // Nodes of 0.6.0 drop the remaining fields.
   version: v.optional(v.string()),
   presenceRevisions: v.optional(COUNT),
-  /** Encoded `RECEIPTS`, so that they count as one value. */
+  /**
+   * The room's `RECEIPTS`. They are encoded separately, so that they count as one value against the
+   * limit on values in a message.
+   */
   receipts: v.optional(BYTES),
 });
 
-/** The hashes of the caller, the idempotency key and the event, the time left, and the outcome. */
+/**
+ * The stored outcome of one event from a web page, as it moves with its room. The items are the
+ * hashes of the caller, the idempotency key and the event, the time until it expires, and the
+ * outcome.
+ */
 const RECEIPT = v.tuple([
   v.string(),
   v.string(),

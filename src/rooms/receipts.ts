@@ -2,14 +2,20 @@
 import { ROOMS } from '../limits/rooms.ts';
 import type { MovedReceipt } from './protocol.ts';
 
-/** Its strings are short hashes, so that all receipts have the same size. */
+/**
+ * The record of one event from a web page. `caller`, `once` (the idempotency key) and `event` are
+ * short hashes, so that all receipts have the same size.
+ */
 export interface Receipt {
   readonly caller: string;
   readonly once: string;
   readonly event: string;
   /** When it expires, on this node's monotonic clock. */
   readonly until: number;
-  /** Encoded, since the machine may modify its reply. Null if it is pending, lost or dropped. */
+  /**
+   * The event's outcome. It is kept encoded, since the machine may later mutate the value that it
+   * replied with. Null if the outcome is pending, was lost, or was dropped to save memory.
+   */
   outcome: Uint8Array | null;
   /** Resolves when the machine's later reply has been recorded. */
   pending?: Promise<void> | undefined;
@@ -30,7 +36,11 @@ export class Receipts {
     return this.#all.get(idOf({ caller, once }));
   }
 
-  /** A receipt displaces only one of its own caller, or another's event could run twice. */
+  /**
+   * Whether a receipt for this caller can be added. A new receipt may evict only an older one of
+   * the same caller, because otherwise one caller could make another caller's retried event run
+   * twice.
+   */
   hasSpaceFor(caller: string): boolean {
     const isReplacing = this.#byCaller.get(caller)?.length === ROOMS.receiptsPerCaller;
     return isReplacing || this.size < ROOMS.maxReceipts;
@@ -45,7 +55,10 @@ export class Receipts {
     return receipt;
   }
 
-  /** Drops the oldest large outcomes if necessary. Their receipts still prevent a second run. */
+  /**
+   * Stores the outcome in its receipt. If large outcomes then exceed their memory limit, the oldest
+   * are dropped. Their receipts stay, and still prevent a second run.
+   */
   record(receipt: Receipt, outcome: Uint8Array): void {
     if (this.#all.get(idOf(receipt)) !== receipt) return;
     // A copy, since a view would retain its whole buffer.

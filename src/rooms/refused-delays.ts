@@ -1,4 +1,7 @@
-/** Decides what becomes of a room whose machine throws while no caller waits for the result. */
+/**
+ * Decides whether a room survives when its machine throws on an event that no caller waits for,
+ * such as a delay (the option `ifThrows`).
+ */
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { MovableMachine } from '../actors/moving/movable-machine.ts';
 import { ROOMS } from '../limits/rooms.ts';
@@ -6,7 +9,10 @@ import { PRESENCE_DELAY } from '../sharding/live/departures.ts';
 import type { Delay } from '../xstate/delays.ts';
 import { isAfter } from '../xstate/ids.ts';
 
-/** `problem` and `note` are the parts of a warning before and after the error. */
+/**
+ * Whether the room is kept, with text for the warning: `problem` precedes the error's message, and
+ * `note` follows it.
+ */
 export type Verdict =
   | { readonly isKept: true; readonly problem: string | null }
   | { readonly isKept: false; readonly note: string };
@@ -42,12 +48,17 @@ export class RefusedDelays {
     return type === 'viewer.left' && this.#movable.firingDelay?.id === PRESENCE_DELAY;
   }
 
-  /** The actor has thrown on this event. Schedules the retry, if there is one. */
+  /**
+   * Called when the actor has thrown on this event. Decides whether the room is kept, and schedules
+   * a retry of the delay if there is to be one.
+   */
   judge(actor: AnyActorRef, event: EventObject): Verdict {
     if (this.isDeparture(event.type)) return this.#keeps ? DROPS : NEEDS_OPTION;
     const delay = this.#delayOf(actor, event);
-    // Leaving its state cancels an `after`, and the delay of presence only compares deadlines. The
-    // retry of any other delayed event could land in a later round.
+    // Only two kinds of delay are safe to retry: an `after`, which is cancelled when its state is
+    // left, and the delay of `trackPresence`, which only compares deadlines. The retry of any other
+    // delayed event could arrive after the machine has moved on, for example to the next round of a
+    // game.
     if (!delay || !(isAfter(delay.id) || delay.id === PRESENCE_DELAY)) return ENDS;
     if (!this.#keeps) return NEEDS_OPTION;
     const { failures = 0 } = delay;

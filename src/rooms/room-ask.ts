@@ -11,8 +11,9 @@ import type { Clock } from '../ports.ts';
 import { type Failure, failure, type Outcome } from './protocol.ts';
 
 /**
- * A caller cancels its request in the same way after a timeout and after an abort, and that can
- * arrive just before the owner's deadline. A cancel in this last share counts as a timeout.
+ * A cancellation within this last fraction of an ask's timeout counts as a timeout. A caller sends
+ * the same cancellation after a timeout and after an abort, and it can arrive just before the
+ * deadline on the room's node.
  */
 const DEADLINE_TOLERANCE = 0.1;
 

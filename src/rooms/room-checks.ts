@@ -1,4 +1,7 @@
-/** Finds what would lose a room in a deploy or fail its callers, while one node still runs it. */
+/**
+ * Warns early of problems with a room that would only show later: a state that cannot move to
+ * another node in a deploy, a state that is too large, or an ask that is never answered.
+ */
 import type { AnyActor, AnyActorRef } from 'xstate';
 import type { ActorNode } from '../actors/actor-node.ts';
 import { ActorRefBase } from '../actors/association/actor-ref-base.ts';
@@ -20,11 +23,17 @@ import { firstRuns } from '../xstate/first-runs.ts';
 export interface CheckedRoom {
   readonly key: string;
   readonly carrier: Pick<StateCarrier<never>, 'warn'>;
-  /** What a move leaves for the state, beside the input. */
+  /**
+   * The most bytes that the room's state may have in a move: the limit of a move, minus the size of
+   * the room's input.
+   */
   readonly maxStateBytes: number;
 }
 
-/** The node's own codec would register a `replyTo` as forwarded, which keeps its ask open. */
+/**
+ * Encodes actor references as placeholders in trial encodings. The node's own codec would register
+ * a `replyTo` as forwarded, which would keep its ask open.
+ */
 const PLACEHOLDERS: Foreign = {
   toParts: (value) =>
     value instanceof ActorRefBase || hasMethods(value, 'send', 'getSnapshot') ? ['', '', 0] : null,
@@ -33,7 +42,10 @@ const PLACEHOLDERS: Foreign = {
 
 /** The checks of one kind on one node. They only warn. */
 export class RoomChecks {
-  /** Counts an event, and says whether to try the move after it. */
+  /**
+   * Counts an event of the given type. Returns true for the first few events of each type, after
+   * which the room is encoded as a trial of a move.
+   */
   readonly isEarly = firstRuns();
   readonly #isFirstTimeout = firstRuns(1);
   readonly #ofRunning: StateCodec;
@@ -51,7 +63,10 @@ export class RoomChecks {
     this.#large = { maxValues: FIXED.maxPayloadValues / 2, maxBytes: Math.floor(maxBytes / 2) };
   }
 
-  /** Checks the size, which is cheap. Tries the move if `isEarly`, or if that check fails. */
+  /**
+   * Checks the size of the room's data, which is cheap. If that check fails, or with `isEarly`, it
+   * also encodes the room as a move would, and warns if that fails.
+   */
   check(room: CheckedRoom, actor: AnyActor, movable: MovableMachine, isEarly: boolean): void {
     if (this.#immovable.has(room) || (this.#checkSize(room, actor) && !isEarly)) return;
     try {
@@ -87,7 +102,8 @@ export class RoomChecks {
       if (status === 'active') movable.encode(actor, maxBytes, 0, this.#ofRunning);
       else this.#ofFinished.write({ context, output }, maxBytes);
     } catch (error) {
-      // XState overflows the stack on a cycle, such as that in a timer. The codec names its path.
+      // XState overflows the stack on a circular value, such as a Node.js timer. Encode the data
+      // with the codec instead, whose error names the path of the cycle.
       if (error instanceof RangeError) this.#ofFinished.write(dataOf(actor));
       throw error;
     }
@@ -102,7 +118,7 @@ export class RoomChecks {
       if (exceeded && !this.#hasWarnedOfSize) this.#warnOfSize(room, data, exceeded);
       return exceeded === null;
     } catch {
-      // The trial of the move reports the cause.
+      // The caller then tries to encode the room as for a move, which reports the cause.
       return false;
     }
   }

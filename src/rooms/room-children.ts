@@ -1,4 +1,7 @@
-/** Keeps the children of a room's machines in a form that can move. */
+/**
+ * Keeps the child actors of a room's machines in a form that can be persisted, so that they can
+ * move to another node with the room.
+ */
 import type { AnyActorLogic, AnyActorRef, AnyMachineSnapshot, EventObject, Snapshot } from 'xstate';
 import { nameSource, sourceName } from '../actors/moving/child-sources.ts';
 import { pathsBelow } from '../actors/moving/own-actors.ts';
@@ -7,10 +10,16 @@ import { isActorId, logicOf, parentOf, phaseOf, rename, replaceLogic } from '../
 import { childrenWith } from '../xstate/children.ts';
 import { isMachine, logicAt, nameInSetup } from '../xstate/machines.ts';
 
-/** The children of `spawnChild` without an id. Those of `spawn` stay listed after their end. */
+/**
+ * The children that `spawnChild` has created without an id. They are removed from `children` when
+ * they end, whereas those from `spawn` stay listed.
+ */
 const unnamed = new WeakSet<AnyActorRef>();
 
-/** Notes the name in `setup` of a new child that was spawned by its logic. */
+/**
+ * If a new child was spawned with its logic instead of a name, records the name that this logic has
+ * in the parent's `setup`.
+ */
 export function noteSource(child: AnyActorRef, logic: AnyActorLogic): void {
   const parent = typeof child.src === 'string' ? undefined : parentOf(child);
   const owner = parent && logicOf(parent);
@@ -27,7 +36,10 @@ export function withSourceNames(snapshot: AnyMachineSnapshot): AnyMachineSnapsho
   return Object.assign({}, snapshot, { children: Object.fromEntries(children) });
 }
 
-/** Lists the unnamed children of one transition, except those that it has also stopped. */
+/**
+ * Adds the children that one transition has spawned without an id to the snapshot's `children`,
+ * except those that the transition has also stopped.
+ */
 export function withUnnamed(
   snapshot: AnyMachineSnapshot,
   spawned: readonly AnyActorRef[],
@@ -45,11 +57,14 @@ export function withUnnamed(
 export function dropFinished({ children }: AnyMachineSnapshot, event: EventObject): void {
   const { actorId } = fieldsOf(event);
   const child = typeof actorId === 'string' && children?.[actorId];
-  // A copy of the snapshot would count as a new state of the room.
+  // Delete it in place, because a copy of the snapshot would count as a new state of the room.
   if (unnamed.has(child) && child.getSnapshot().status !== 'active') delete children[child.id];
 }
 
-/** One of `known` that still runs, but that a move would not find below the room. */
+/**
+ * Returns an actor from `known` that still runs, but that is no longer among the room's
+ * descendants, so that a move would lose it.
+ */
 export function unlistedOf(
   room: AnyActorRef,
   known: readonly AnyActorRef[],
@@ -59,7 +74,11 @@ export function unlistedOf(
   return known.find((child) => phaseOf(child) === 'running' && !listed.has(child));
 }
 
-/** Adds what XState does not persist of children. Nodes of 0.6.0 ignore these fields. */
+/**
+ * Adds to a persisted snapshot the facts about each child that XState does not persist: whether it
+ * was spawned without an id or by its logic, and an id that is not a string. Nodes of 0.6.0 ignore
+ * these fields.
+ */
 export function withMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot): Snapshot<unknown> {
   for (const [key, entry] of Object.entries(fieldsOf(fieldsOf(stored).children))) {
     const child = live.children[key];

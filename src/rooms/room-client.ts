@@ -1,4 +1,7 @@
-/** Sends the requests of one kind of rooms, through all stops and starts of the node. */
+/**
+ * Sends the requests for one kind of rooms. The same object stays in use when the node is stopped
+ * and started again.
+ */
 import * as v from 'valibot';
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { ActorInternals } from '../actors/actor-owners.ts';
@@ -26,7 +29,10 @@ import { failureOf, roomError } from './room-errors.ts';
 /** A key, or the number of a shard. */
 type Target = string | number;
 
-/** The public methods whose requests have another name. */
+/**
+ * Maps an internal request type to the public method that error messages name, where the two
+ * differ.
+ */
 const METHODS: Readonly<Record<string, string>> = {
   find: 'snapshots$',
   replace: 'create',
@@ -42,9 +48,9 @@ export class RoomClient {
   /** Null until the first start of the node. */
   codec: RoomCodec | null = null;
   readonly #client: Client;
-  /** The run of the node that is not ready yet. */
+  /** The node while it is starting and cannot send requests yet; otherwise null. */
   #starting: ActorNode | null = null;
-  /** The requests that wait for that run, in their order. */
+  /** The requests that wait for that start to finish, in the order of their calls. */
   readonly #waiting = new Set<() => void>();
 
   constructor({ actors, clock }: ActorInternals, name: string, transport: MeshTransport) {

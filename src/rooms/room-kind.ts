@@ -72,7 +72,10 @@ export function machinesIn(machine: AnyStateMachine): ReadonlySet<AnyStateMachin
   return machines;
 }
 
-/** The states, actions and actors that a machine declares, each with its place. */
+/**
+ * Yields the states, actions and actors that a machine declares, each with a description of its
+ * location for error messages.
+ */
 function* partsOf({ root, implementations }: AnyStateMachine): Generator<[string, unknown]> {
   for (const named of [implementations.actions, implementations.actors]) {
     for (const [name, part] of Object.entries(named)) yield [`${preview(name)} in the setup`, part];

@@ -1,4 +1,7 @@
-/** Collects a page of rooms from all owners. Each shard counts once, also while it moves. */
+/**
+ * Collects a page of rooms from all nodes that own shards. Each shard is listed exactly once, even
+ * if it moves meanwhile.
+ */
 import type { AskOptions } from '../actors/association/association.ts';
 import { withMatches } from '../actors/refs/matches.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
@@ -11,7 +14,10 @@ import { failure, STATE } from './protocol.ts';
 import type { RoomClient } from './room-client.ts';
 import { roomError } from './room-errors.ts';
 
-/** Each valid reply finishes a shard, or adds a room of one. */
+/**
+ * Bounds the number of requests for one page. Each valid reply either completes a shard or returns
+ * at least one of its rooms, so more requests mean that a node is misbehaving.
+ */
 const MAX_REQUESTS = ROOMS.shards * (LISTS.maxPageItems + 1);
 
 export async function listRooms(
@@ -48,7 +54,8 @@ export async function listRooms(
     if (!isProgress || parts.length > 2 * MAX_REQUESTS) throw error('unreadable');
     parts.push({ shards: shards.filter((shard) => !page.shards.includes(shard)), after });
     if (page.isCut) parts.push({ shards: page.shards, after: next });
-    // During a deploy, only some machines may have a state.
+    // A state is unknown only if no node's machine has it, since during a deploy the nodes may run
+    // different machines.
     unknownStates = unknownStates.filter((state) => page.unknownStates.includes(state));
     found = firstByKey([...found, ...items], query.limit);
     if (found.reduce((sum, { bytes }) => sum + bytes.length, 0) > ROOMS.maxListBytes) {

@@ -42,7 +42,9 @@ export interface MachineOwner extends CheckedRoom {
     readonly ifThrows: 'keep' | 'end';
   };
   readonly carrier: StateCarrier<ShardSubscription>;
-  /** One of the machine's actors takes an event. */
+  /**
+   * Called when one of the machine's actors processes an event, which resets the room's idle time.
+   */
   used(): void;
   /** `isPresence` is true if an event of `trackPresence` has caused the change. */
   changed(isPresence: boolean): void;
@@ -59,7 +61,10 @@ export class RoomMachine implements Guard, ActorHost {
   readonly #refusedDelays: RefusedDelays;
   /** The event of the latest transition of any actor. */
   #lastType = INIT_EVENT;
-  /** The latest throw that has failed an actor. Its error reaches the root under another event. */
+  /**
+   * The latest error that has made an actor fail, with the type of the event that caused it. It is
+   * kept because the error reaches the root machine as a different event.
+   */
   #fatal: { readonly error: unknown; readonly type: string; readonly note: string } | null = null;
   #isStopped = false;
   #lastAsk = 0;
@@ -72,7 +77,11 @@ export class RoomMachine implements Guard, ActorHost {
   #hasStrayReference = false;
   #events = 0;
   #isPresence = false;
-  /** The actors that the start or an early event may have replaced. Null at other times. */
+  /**
+   * The actors to check for having been displaced by another child with the same id. They are
+   * collected only during the start and the first few events of each type, and the field is
+   * otherwise null.
+   */
   #known: AnyActorRef[] | null = [];
   #nextSizeCheck: number = ROOMS.firstSizeCheck;
   #plannedCheck: 'size' | 'move' | null = null;
@@ -86,7 +95,8 @@ export class RoomMachine implements Guard, ActorHost {
       clock: carrier.clock,
       codec: carrier.codec,
       warn: (code, problem) => carrier.warn(key, code, problem),
-      // A room whose state is lost must not start afresh.
+      // Throw if the saved state cannot be restored, because the room must not restart from its
+      // initial state.
       lost: rethrow,
       keepsEnded: true,
       strayReference: (id, cause) => this.#warnOfReference(id, cause),
@@ -103,7 +113,10 @@ export class RoomMachine implements Guard, ActorHost {
     return this.#local.snapshot().state as State;
   }
 
-  /** The root machine's earliest delay of each name: that of an `after`, or an event's `id`. */
+  /**
+   * The root machine's pending delays, with only the earliest of each name. The name is that of the
+   * `after` delay, or the `id` of a delayed event.
+   */
   get namedDelays(): { name: string; due: number }[] {
     const own = this.movable.pendingDelays.filter(({ source }) => source === this.#actor);
     if (own.length === 0) return [];
@@ -134,7 +147,8 @@ export class RoomMachine implements Guard, ActorHost {
       return failure('no_transition', `a new room has no transition for ${preview(event.type)}`);
     }
     try {
-      // Otherwise only the first deploy would show that the machine cannot move.
+      // Encode the first state as a move would. Otherwise only the first deploy would show that the
+      // room cannot move.
       this.movable.encode(this.#actor, maxBytes);
       return null;
     } catch (error) {
@@ -192,12 +206,19 @@ export class RoomMachine implements Guard, ActorHost {
     );
   }
 
-  /** A method of its own, since the closures of the constructor would retain the saved bytes. */
+  /**
+   * Creates the actor. This is a separate method because a closure in the constructor would keep
+   * the saved state's bytes in memory.
+   */
   #create(...args: Parameters<MovableMachine['create']>): AnyActor {
     return withClock(this.clock, () => this.movable.create(...args));
   }
 
-  /** Replies undefined to the asks that the machine has dropped, and its output at its end. */
+  /**
+   * Settles the asks that the machine will never answer. An ask gets undefined if the machine no
+   * longer holds its `replyTo`, and the machine's output if the machine has finished while holding
+   * it.
+   */
   #review(asks: Iterable<ReplyTo>): void {
     const { status, output } = this.#actor.getSnapshot();
     const held = objectsIn(this.#actor, this.movable.delayedEvents);
@@ -245,7 +266,8 @@ export class RoomMachine implements Guard, ActorHost {
     const { type } = event;
     if (isErrorHandled(actor, error)) return false;
     if (this.#asking) {
-      // A machine that dropped the result of its own work would wait for it forever.
+      // An internal event, such as the result of an invocation, cannot be refused, because the
+      // machine would then wait for it forever. So the actor fails.
       if (isInternalEvent(type)) return this.#fails(error, type, '');
       const isFirst = this.#transitions === 1;
       this.#asking.refusal ??= threw(error, type, isFirst ? 'no' : 'yes');

@@ -1,4 +1,4 @@
-/** Serves one node's share of a kind of rooms, until that run of the node ends. */
+/** Serves the rooms of one kind that this node owns, until the node stops. */
 
 import * as v from 'valibot';
 import type { AnyStateMachine, EventObject } from 'xstate';
@@ -71,7 +71,8 @@ export class RoomServer implements RoomHost, Adopter {
       return answer.then((outcome) => codec.writeOutcome(outcome));
     };
     adopters.set(handler, this);
-    // The seed gives each kind other owners, which evens out the load of several kinds.
+    // The kind's name is the hash seed, so each kind assigns its shards to nodes differently. That
+    // evens out the load of several kinds.
     const scheme = { numShards: ROOMS.shards, seed: this.name };
     const server = new Node({ transport, ...scheme, handler, clock: node.ports.clock });
     void server
@@ -104,7 +105,8 @@ export class RoomServer implements RoomHost, Adopter {
     if (envelope.type === 'list') return localPage(this, subscription.carrier, value);
     const key = keyOf(envelope);
     const room = this.rooms.get(key);
-    // Any caller can cause these two requests, so they must not keep the room from `forgetAfterMs`.
+    // Any web user can cause these two requests, so they do not count as a use of the room.
+    // Otherwise anyone could keep a room from being deleted after `forgetAfterMs`.
     if (envelope.type === 'read') return [room?.update];
     if (envelope.type === 'askIf') return this.#askIf(key, value, subscription, context);
     room?.used();
@@ -149,7 +151,10 @@ export class RoomServer implements RoomHost, Adopter {
     return room.create(given) ?? [undefined];
   }
 
-  /** The new room is another actor, so that the old one's subscribers still get its final state. */
+  /**
+   * Replaces a finished room by a new one with the same key. The new room is a separate `Room`
+   * object, so that the old one's subscribers still get its final state.
+   */
   #replace(finished: Room, input: unknown, subscription: ShardSubscription): Answer {
     const { key } = finished;
     const next = this.#add(key, subscription);
@@ -169,7 +174,8 @@ export class RoomServer implements RoomHost, Adopter {
     return askIf(this, key, request, () => {
       this.rooms.get(key)?.used();
       const answer = this.#ask(key, request.event, subscription, context, request);
-      // The handler itself reports a throw on its report of presence, which has no sender.
+      // An event without a sender is a presence update from the web handler, which reports errors
+      // in those itself.
       return request.by === undefined ? answer : reported(key, subscription, answer);
     });
   }
@@ -200,7 +206,10 @@ export class RoomServer implements RoomHost, Adopter {
     });
   }
 
-  /** Calls `use` with the key's room, or with a vacant one. `use` may run the kind's own code. */
+  /**
+   * Calls `use` with the key's room, or with an empty placeholder if the key has none. `use` may
+   * run the application's code, so what it throws becomes a failure.
+   */
   #withRoom(key: string, subscription: ShardSubscription, use: (room: Room) => Answer): Answer {
     const { table, limits, self } = this.node;
     if (!this.rooms.has(key) && table.isFull(limits.maxActors)) {
@@ -224,7 +233,10 @@ export class RoomServer implements RoomHost, Adopter {
   }
 }
 
-/** A page does not get the error of a machine, so the node reports why it has refused a request. */
+/**
+ * Logs a warning if the machine has thrown on a web page's request, since the page itself does not
+ * get the machine's error. Returns `answer` unchanged.
+ */
 function reported(key: string, { carrier }: ShardSubscription, answer: Answer): Answer {
   // If the event was delivered, the room has already reported the throw.
   if ('reason' in answer && answer.reason === 'threw' && answer.delivered === 'no') {

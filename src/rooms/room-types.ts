@@ -14,30 +14,34 @@ import type { StandardSchema } from '../actors/running/standard-schema.ts';
 import type { StatePath } from '../xstate/state-path.ts';
 
 /**
- * `ifThrows`, and the options of `defineKind` that need no store. `rooms` also takes the
- * result of that call.
+ * The definition of a kind of rooms. It has `ifThrows`, and those options of `defineKind` that need
+ * no store. `rooms` also accepts the result of `defineKind`.
  */
 export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
   /** The name of the kind, the same on all nodes. It has at most 249 bytes, and no slash. */
   readonly name: string;
   /**
-   * What each room runs. Without it, and on a guest, the process only calls the rooms of others.
+   * The machine that each room runs. Without it, and on a guest, the process only calls rooms on
+   * other nodes.
    *
-   * Each room and each child gets its own copy of a constant `context`. Never modify a context in
-   * place: a refused event cannot undo that.
+   * Each room and each child gets its own copy of a constant `context`. Never mutate a context,
+   * because that is not undone when the event is refused.
    *
-   * A move takes 1,000,000 values, and 4 MB of state and input together. An array's item counts
-   * as a value, and each field of an object as two. `snapshot`, `list` and `snapshots$` take 65,000
-   * values, and `snapshots$` at most `limits.maxMessageBytes`. At half of that, the node warns once
-   * with `CHARTMESH_LARGE_STATE`. It checks a room whenever the number of its events has doubled.
+   * To move to another node, a room may have at most 1,000,000 values, and 4 MB of state and input
+   * together. An array item counts as one value, and an object field as two. `snapshot`, `list` and
+   * `snapshots$` allow 65,000 values, and `snapshots$` at most `limits.maxMessageBytes`. At half of
+   * that, the node warns once with `CHARTMESH_LARGE_STATE`. It checks a room whenever its number of
+   * events has doubled.
    *
-   * A first state that cannot move is refused as `not_storable`. A later one keeps running, and is
-   * lost in its next move. Each node tries the move after its first ten events of each type, and
-   * warns with `CHARTMESH_CANNOT_MOVE`. That trial reads getters, so they must have no effects.
+   * An initial state that cannot move is refused as `not_storable`. A later one keeps running, and
+   * is lost in its next move. Each node test-encodes a room after its first ten events of each
+   * type, and warns with `CHARTMESH_CANNOT_MOVE`. That reads getters, so they must have no side
+   * effects.
    *
-   * A reference to a stopped child keeps its last snapshot through a move. If that is no data or
-   * does not fit, the reference becomes undefined, with the same warning. A child that a new field
-   * of the context spawns is stopped in a moved room, which warns with `CHARTMESH_NOT_STARTED`.
+   * A reference to a stopped child keeps its last snapshot during a move. If that snapshot is not
+   * plain data or does not fit, the reference becomes undefined, with the same warning. In a moved
+   * room, a child spawned by a newly added context field is stopped, with the warning
+   * `CHARTMESH_NOT_STARTED`.
    *
    * A machine with `meta.defer`, `startEntity`, `runEntity`, `askEntity` or a step with a `limit`
    * is refused, since those need a store. A `sendTo(entity(...))`, or a `startEntity` within

@@ -1,7 +1,7 @@
 /**
- * The rooms of one kind that pages watch through this process. A running room that a page may read
- * is followed. Any other key is polled, because a subscription would count against `maxObservers`
- * and keep the room from `forgetAfterMs`.
+ * Tracks the rooms of one kind that web pages watch through this process. It subscribes to a
+ * running room that some page may read. Any other key is polled, because a subscription would count
+ * against `maxObservers`, and would keep the room from being deleted after `forgetAfterMs`.
  */
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
@@ -41,7 +41,7 @@ export class RoomWatches {
     this.#byKey.get(key)?.refresh();
   }
 
-  /** The run of the node has ended. No timer may keep the process alive. */
+  /** Called when the node has stopped. Clears all timers, so that none keeps the process alive. */
   suspend(): void {
     this.#due.clear();
     for (const watch of this.#byKey.values()) watch.release();
@@ -78,7 +78,10 @@ class RoomWatch {
   readonly #client: RoomClient;
   /** Each sink with the last state that it got. */
   readonly #sinks = new Map<LiveSink, LiveState | null | undefined>();
-  /** New sinks wait for a read of their own time, since a page may know a newer state than this. */
+  /**
+   * The sinks that have just been added. Each waits for a read that began after it was added, since
+   * its page may already have a newer state than `#newest`.
+   */
   readonly #joining = new Set<LiveSink>();
   /** Undefined while the state is unknown. */
   #newest: LiveState | null | undefined;
@@ -137,7 +140,8 @@ class RoomWatch {
       state = stateIn(await this.#client.request(this.key, 'read', undefined));
     } catch (error) {
       this.#pollAfter(ROOMS.pollMs);
-      // A stop is no fault: its pages keep their state, and reconnect to another process.
+      // Do not report an error if the node is stopping. Its pages keep their state, and reconnect
+      // to another process.
       if (!wasRunning || !isStopping(actors)) this.#fail(error);
       return;
     }
@@ -184,7 +188,8 @@ class RoomWatch {
 
   #updated(update: Update): void {
     const state = stateIn(update);
-    // Only a read can tell which of two rooms is the current one.
+    // The room was deleted or replaced by another with the same key. Poll, since only a fresh read
+    // can tell which room is the current one.
     if (!state || state.life !== this.#newest?.life) return this.#pollAfter(ROOMS.frameMs);
     this.#advance(state);
     this.#show();
@@ -192,7 +197,8 @@ class RoomWatch {
 
   #advance(state: LiveState): void {
     const { revision = -1, version } = this.#newest ?? {};
-    // A move to or from a node of 0.6.0 changes only the version.
+    // A state with the same revision also counts as newer if its machine version differs. A move to
+    // or from a node of 0.6.0 changes only that version.
     const isNewer =
       state.revision === revision ? state.version !== version : state.revision > revision;
     if (isNewer) this.#newest = state;

@@ -1,6 +1,7 @@
 /**
- * One key on its owner. It runs a machine, keeps a final state, or is vacant for subscribers who
- * wait for its creation. It is in the node's table of actors, where subscribers observe it.
+ * One room, on the node that owns its key. It either runs a machine, keeps a final state, or is
+ * vacant: a placeholder for subscribers who wait for the room's creation. It is registered in the
+ * node's table of actors, through which subscribers observe it.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -34,7 +35,10 @@ import { type MachineOwner, RoomMachine } from './room-machine.ts';
 
 export type RoomHost = MachineOwner['host'] & {
   readonly codec: RoomCodec;
-  /** Has the limits of a move, where `codec` has those of a message. */
+  /**
+   * The codec for moving a room to another node. It allows larger values than `codec`, which has
+   * the limits of a message.
+   */
   readonly moveCodec: RoomCodec;
   readonly rooms: Map<string, Room>;
 };
@@ -46,12 +50,17 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   readonly subscription: ShardSubscription;
   readonly carrier: MachineOwner['carrier'];
   readonly isActor = true;
-  /** The reference that subscribers get must not stop the room. */
+  /**
+   * Marked as a child, so that subscribers cannot stop the room through the reference that they
+   * get.
+   */
   readonly isChild = true;
   /** Null while the key is vacant. The input is kept encoded, since the machine may modify it. */
   #creation: { readonly id: number; readonly input: Uint8Array } | null = null;
   #revision = 0;
-  /** The revisions that presence has caused. */
+  /**
+   * How many of the revisions were caused only by `trackPresence`, as when viewers join and leave.
+   */
   #presenceRevisions = 0;
   #version: string | undefined;
   #receipts: Receipts | undefined;
@@ -86,12 +95,17 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     return this.#machine?.state ?? this.#last;
   }
 
-  /** Distinguishes this room from others that had its key. */
+  /**
+   * The generation id, which distinguishes this room from earlier and later ones with the same key.
+   */
   get life(): string | null {
     return this.#creation && String(this.#creation.id);
   }
 
-  /** The version of the machine that made the state. A final state moves to any version. */
+  /**
+   * The version of the machine that produced the state. It may differ from this node's, because a
+   * finished room moves to a node of any version unchanged.
+   */
   get version(): string | undefined {
     return this.#version;
   }
@@ -116,7 +130,10 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     return isDeepStrictEqual(own, codec.read(REQUEST, codec.writeRequest(input)));
   }
 
-  /** Starts the machine of a vacant key, if it can move and takes `event`. Null on success. */
+  /**
+   * Creates the room of a vacant key, and starts its machine. It refuses if the initial state could
+   * not move to another node, or has no transition for `event`. Returns null on success.
+   */
   create(input: unknown, event?: EventObject): Failure | null {
     const { codec, node } = this.host;
     const bytes = codec.writeRequest(input);
@@ -137,9 +154,11 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   }
 
   /**
-   * Continues a room of the former owner, or throws the reason why it cannot. Of two rooms, the one
-   * with more history stays. By age, a hung node would erase played rooms when it wakes. Presence
-   * is no history, or an empty room would win by being watched.
+   * Resumes a room that the shard's former owner has sent, or throws the reason why it cannot.
+   *
+   * If this node already has a room with the key, the one with more revisions is kept. Keeping the
+   * older one would let a node that has hung overwrite rooms that were used meanwhile. Revisions
+   * caused by presence do not count, or an unused room could win merely by being watched.
    */
   adopt({ bytes, savedAt }: SavedState): void {
     const moved = this.host.moveCodec.read(MOVED, bytes);
@@ -195,8 +214,9 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   }
 
   /**
-   * Removes a finished room. Its successor inherits its history, or a stale copy would win, and its
-   * receipts, or a retried event would run in the new room.
+   * Removes a finished room that `next` replaces. `next` inherits its count of revisions, so that a
+   * stale copy of this room cannot displace it in `adopt`. It also inherits the receipts, so that a
+   * retried event does not run again in the new room.
    */
   replacedBy(next: Room): void {
     next.#revision += this.#revision + 1;
@@ -267,7 +287,10 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     machine.start();
   }
 
-  /** Subscribers get `error` as a loss. After any other end, they look the key up again. */
+  /**
+   * Removes the room from this node. With the reason `error`, its subscribers are notified that it
+   * is lost. With any other reason, they look the key up again.
+   */
   #remove(reason: EndReason, cause?: unknown): void {
     if (this.#end) return;
     this.#end = { cause };
@@ -327,6 +350,9 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     replyTo.fail('no_actor', 'no');
   }
 
-  /** A room ends with its shard. */
+  /**
+   * Does nothing when the node stops its actors, because a room ends or moves when its shard is
+   * released.
+   */
   stop(): void {}
 }

@@ -24,7 +24,10 @@ import { listRooms } from './room-list.ts';
 import { RoomServer } from './room-server.ts';
 import type { RoomCreateOptions, RoomKind, Rooms } from './room-types.ts';
 
-/** What the kinds of one cluster object share. */
+/**
+ * The state that all kinds of rooms on one cluster object share: the names in use, and the
+ * subscriptions to rooms.
+ */
 const byCluster = new WeakMap<
   Actors,
   { readonly names: Set<string>; readonly followers: Followers }

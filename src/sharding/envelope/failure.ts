@@ -110,7 +110,10 @@ const FAILURES = new Map<unknown, { readonly fields: ReadonlySet<string>; readon
   }),
 );
 
-/** `depth` is the number of errors that have this error as their cause. */
+/**
+ * Converts an error to data for the wire. `depth` is its position in a chain of causes, which is 0
+ * for the outermost error.
+ */
 export function writeFailure(error: ShardingError, depth = 0): WireFailure {
   const fields: Record<string, string | number> = {};
   for (const name of FAILURES.get(error.code)?.fields ?? []) {

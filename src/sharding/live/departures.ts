@@ -1,4 +1,7 @@
-/** What `trackPresence` and a room with `ifThrows: 'keep'` agree on. Browsers load it too. */
+/**
+ * The constants that `trackPresence` shares with rooms that have `ifThrows: 'keep'`. This module is
+ * also loaded in browsers.
+ */
 
 /** The id of the delay that expires leases, and so lets callers leave. */
 export const PRESENCE_DELAY = 'chartmesh.presence';

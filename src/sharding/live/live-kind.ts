@@ -36,13 +36,19 @@ export interface LiveState<TStep = never> {
 }
 
 export interface LiveSink<TStep = never, TReport = never> {
-  /** `reports` are newer than the reports in `seen`, and may never be stored. */
+  /**
+   * Called with each new state. `reports` are progress reports of running steps. They are newer
+   * than the reports in `seen`, and may never be stored.
+   */
   next(seen: LiveState<TStep> | null, reports: readonly TReport[]): void;
   /** The names of the steps whose live reports the sink needs. It may get others, too. */
   readonly reportsOf?: readonly string[];
   /** Called when only the reports have changed. */
   reported?(seen: LiveState<TStep> | null, reports: readonly TReport[]): void;
-  /** Whether the sink's caller may read this state. Only such a sink keeps a room in use. */
+  /**
+   * Whether the sink's caller may read this state. Only a sink whose caller may read it keeps a
+   * room from being deleted as idle.
+   */
   mayRead?(seen: LiveState<TStep>): boolean;
   error(error: unknown): void;
 }
@@ -69,7 +75,10 @@ export interface LiveAnswer<TStep = never> {
   readonly seen: LiveState<TStep> | null;
 }
 
-/** Only entities show steps and their progress reports. Promises reject with `EntityError`. */
+/**
+ * A kind of rooms or of entities, as the web handler uses it. Only entities show steps and their
+ * progress reports. The promises reject with `EntityError`.
+ */
 export interface Live<TStep = never, TReport = never> {
   readonly name: string;
   /** The words for error messages, such as "a room" and "rooms()". */
@@ -90,8 +99,9 @@ export interface Live<TStep = never, TReport = never> {
   /** Resolves to null if the key does not exist. */
   read(key: string): Promise<LiveState<TStep> | null>;
   /**
-   * The last watched state of a room that runs on this node. It may be outdated. Rooms on other
-   * nodes are excluded: if their node hangs, a failed read proves that no event was delivered.
+   * The last watched state of a room that runs on this node, which saves a read before an event. It
+   * may be outdated. Rooms on other nodes are always read first: if their node hangs, the read
+   * fails, and it is then certain that no event was delivered.
    */
   localState?(key: string): LiveState<TStep> | undefined;
   /** Passes the current state to `sink`, and then newer ones, until the result is called. */
@@ -109,7 +119,7 @@ export function eventWithDefaults(type: string, schema?: StandardSchema | null):
   return { type, ...fieldsOf(checked?.ok && checked.value) };
 }
 
-/** Also true if the node is not running. */
+/** Whether the node is stopping, or is not running at all. */
 export function isStopping({ openLife }: Live['actors']): boolean {
   return !openLife || openLife.node.drain.hasBegun || openLife.isLeaving();
 }

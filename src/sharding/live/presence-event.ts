@@ -1,4 +1,7 @@
-/** What `trackPresence`, the web handler and the owners of keys agree on. Browsers load it too. */
+/**
+ * The definitions that `trackPresence`, the web handler, and the nodes that run rooms and entities
+ * share. This module is also loaded in browsers.
+ */
 import type { AnyStateMachine } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
 import { coreOf, type StateNode } from '../../xstate/machines.ts';
@@ -9,8 +12,8 @@ export const PRESENCE_EVENT = 'presence';
 export const TRACKS_PRESENCE = Symbol.for('chartmesh.trackPresence');
 
 /**
- * Whether an event of the web handler is its own report, which bypasses the kind's schema. The
- * event of a page always has a sender.
+ * Whether an event is the web handler's own report of who is present, which bypasses the kind's
+ * schema. A web page cannot forge one, because its events always have a sender (`by`).
  */
 export function isPresenceReport(event: unknown, by: string | undefined): boolean {
   return by === undefined && fieldsOf(event).type === PRESENCE_EVENT;

@@ -77,7 +77,8 @@ export function checkShard(shard: number): void {
 }
 
 /**
- * Refuses NUL, which separates the hashed parts: two pairs of seed and node id could be equal.
+ * Validates a seed or a node id. It must not contain NUL, which separates the hashed parts, because
+ * two different pairs of seed and node id could then give the same bytes.
  *
  * @throws UnhashableTextError
  */

@@ -29,7 +29,10 @@ export interface RequestFrame {
 export interface FrameExtras {
   /** The creation time of the envelope by the clock of its sender; 0 if unknown. */
   readonly createdAtMs: number;
-  /** Serial keys whose handlers wait for the answer. */
+  /**
+   * The keys with the option `serial` whose handlers wait, directly or indirectly, for the answer
+   * to this request. A request to one of them would deadlock.
+   */
   readonly waitingKeys: readonly string[];
 }
 

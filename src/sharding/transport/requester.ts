@@ -114,7 +114,10 @@ export class Requester {
     pending.reject(markSendError(isTimeout ? new RequestTimeoutError(shard, timeoutMs) : failure));
   }
 
-  /** Rejects all pending requests, or those of a shard. No cancellation could reach a handler. */
+  /**
+   * Rejects all pending requests, or those of a shard, because the carrier has lost its connection.
+   * It sends no cancellations, since they could not reach the handlers.
+   */
   carrierLost(failure: WireFailure, shard?: number): void {
     const lost = this.#pending.all((pending) => shard === undefined || pending.shard === shard);
     for (const exchange of lost) this.#take(exchange)?.reject(markSendError(readFailure(failure)));
@@ -150,7 +153,8 @@ export class Requester {
     const { shard } = envelope;
     const ttlMs = this.#remainingTtlMs(envelope);
     const timeoutMs = effectiveTimeoutMs(requestedMs, ttlMs);
-    // Only the other side knows whether the TTL ended before a handler began.
+    // If the TTL ends before the timeout, wait a little longer for the reply. Only the receiver
+    // knows whether a handler had begun before the TTL ended.
     const spareMs = (requestedMs ?? Number.POSITIVE_INFINITY) - ttlMs;
     const expiryGraceMs = timeoutMs === ttlMs ? Math.min(SHARDING.expiryNewsMs, spareMs) : 0;
     if (signal?.aborted) throw new RequestCancelledError(shard, 'no', { cause: signal.reason });

@@ -148,7 +148,8 @@ export class Responder implements CallHost {
   }
 
   /**
-   * Calls without a slot: parked until the turn of their key, and then the later ones in the queue.
+   * The calls that have no slot: first those that wait for their serial key, and then those in the
+   * queue, which arrived later.
    */
   #notStarted(): readonly Call[] {
     return [...this.slots.parked, ...this.slots.waiting];

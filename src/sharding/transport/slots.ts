@@ -61,7 +61,9 @@ export class Slots<T extends Worker> {
     const hasSlot = this.#shardSlots.hasRoom(shard);
     const isNext =
       hasSlot && this.#ready.size === 0 && this.#resuming.size === 0 && this.#freeSlots() > 0;
-    // A started worker may park and then counts as waiting, so the queue needs room for this too.
+    // Even a worker that starts immediately may then be parked behind its serial key, and count as
+    // waiting. So unless there is a spare slot for it beyond the parked workers, the queue must
+    // have room for it.
     const isSpare = isNext && this.#freeSlots() > this.parked.size;
     if (!isSpare && !this.#canWait(bytes)) return false;
     if (isNext) {
@@ -137,7 +139,8 @@ export class Slots<T extends Worker> {
 
   /** Starts waiting workers while slots are free. */
   startWaiting(): void {
-    // Synchronous work ends within this loop and calls this method again.
+    // Guard against reentry: synchronous work ends within the loop below, and calls this method
+    // again.
     if (this.#isStarting || this.#ready.size + this.#resuming.size === 0) return;
     this.#isStarting = true;
     // Synchronous work may have passed its slot in the shard to a parked worker.

@@ -13,8 +13,9 @@ const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const SHARD = v.pipe(COUNT, v.maxValue(SHARDING.maxShards - 1));
 
 export const MOVE_MESSAGE = v.variant('type', [
-  // The sender owns the shard. The receiver answers with its states, and then `released`.
-  // `ledger` identifies its record of received states. 0.5.0 has none, and gets no state twice.
+  // The sender now owns the shard. The receiver answers with the shard's saved machine states, and
+  // then `released`. `ledger` is the id of the sender's record of the states that it has received,
+  // which detects duplicates. Release 0.5.0 has no such record, so states are never resent to it.
   v.object({ type: v.literal('claim'), shard: SHARD, claim: COUNT, ledger: v.optional(COUNT) }),
   // The sender has released the shard. The receiver answers its open claim at once.
   v.object({ type: v.literal('unclaim'), shard: SHARD }),
@@ -27,10 +28,12 @@ export const MOVE_MESSAGE = v.variant('type', [
     serial: v.optional(COUNT),
     // All earlier states are confirmed, so the receiver can forget their serial numbers.
     isFirst: v.optional(v.boolean()),
-    // The state is sent again. Only this ledger shows whether it has arrived before.
+    // Set if the state is being resent. It is the id of the receiver's `ledger` at the time of the
+    // first attempt, and only that ledger can show whether the state has arrived before.
     retryOf: v.optional(COUNT),
   }),
-  // `keys` had a handler on the sender. Null stands for all keys of the shard.
+  // Ends the answer to a claim. `keys` lists the keys that had a handler on the sender. Null stands
+  // for all keys of the shard.
   v.object({
     type: v.literal('released'),
     shard: SHARD,
@@ -45,7 +48,8 @@ export const MOVE_MESSAGE = v.variant('type', [
     shard: SHARD,
     key: v.string(),
     serial: v.optional(COUNT),
-    // The ledger of a retry is gone, so the state was discarded.
+    // True if the receiver has discarded a resent state, because it no longer has the ledger that
+    // would show whether the state is a duplicate.
     isInDoubt: v.optional(v.boolean()),
   }),
 ]);
@@ -85,7 +89,10 @@ export class MovePeer implements Target {
   absentSince: number | null = null;
   /** The states that it has not confirmed yet, by shard and key. */
   readonly unconfirmed = new Map<number, Map<string, SentState>>();
-  /** The serial numbers of the states that it has sent, and may send again. */
+  /**
+   * The serial numbers of the states that this peer has sent and may resend, by which duplicates
+   * are detected. `id` changes when the set is replaced.
+   */
   #ledger: { readonly id: number; readonly serials: Set<number> };
   #remoteLedger: number | undefined;
   #returnedAt = Number.NEGATIVE_INFINITY;
@@ -135,7 +142,10 @@ export class MovePeer implements Target {
     this.send({ type: 'claim', shard, claim, ledger: this.#ledger.id });
   }
 
-  /** The answer to a claim must not overtake states that a broken link has lost. */
+  /**
+   * Called when the peer claims a shard. Resends the shard's unconfirmed states first, because the
+   * answer to the claim must not overtake states that a broken link has lost.
+   */
   claimed({ shard, ledger }: MessageOf<'claim'>): void {
     this.#remoteLedger = ledger;
     this.retryStates(shard);
@@ -166,7 +176,10 @@ export class MovePeer implements Target {
     }
   }
 
-  /** Confirms a state. Returns whether it certainly arrives for the first time. */
+  /**
+   * Sends the confirmation of a received state. Returns true only if the state is certainly not a
+   * duplicate.
+   */
   acceptState({ shard, key, serial, isFirst, retryOf }: MessageOf<'state'>): boolean {
     this.lastStateAt = this.#host.clock.now();
     if (this.#ledger.serials.size >= MOVES.maxRememberedStates)
@@ -189,7 +202,7 @@ export class MovePeer implements Target {
     if (isInDoubt) this.#host.lost(key, LOSSES.unconfirmed);
   }
 
-  /** Reports the unconfirmed states with this cause. */
+  /** Stops sending, and reports each unconfirmed state as lost with this cause. */
   close(cause: string): void {
     this.#retry.stop();
     this.#giveUp(cause);
@@ -201,7 +214,10 @@ export class MovePeer implements Target {
     this.unconfirmed.clear();
   }
 
-  /** Leaves room in the link's send queue, which the requests and replies need too. */
+  /**
+   * Sends the queued messages. It pauses while the link's send queue is busy, to leave room for
+   * requests and replies.
+   */
   #flush(): void {
     const { codec, from, maxBytes } = this.#host;
     for (const message of this.#queue) {
@@ -219,7 +235,10 @@ export class MovePeer implements Target {
     }
   }
 
-  /** Without any message but a state, a claim times out, which its node reports. */
+  /**
+   * Drops a message that cannot be sent. A dropped state is reported as lost. Any other message
+   * needs no report here: its loss makes a claim time out, which the claiming node reports.
+   */
   #drop(message: MoveMessage): void {
     if (message.type !== 'state') return;
     this.confirmed(message);

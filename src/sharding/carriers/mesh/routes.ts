@@ -24,7 +24,10 @@ export class Routes {
   readonly #shards = new Map<Association, Map<number, ReadonlySet<number>>>();
   readonly #replaced: (former: Route) => void;
 
-  /** `replaced` is called when `to` no longer returns that route. */
+  /**
+   * `replaced` is called with a shard's former route whenever the route that `to` returns for the
+   * shard changes.
+   */
   constructor(replaced: (former: Route) => void) {
     this.#replaced = replaced;
   }
@@ -33,7 +36,10 @@ export class Routes {
     return this.#shards.get(association)?.get(number)?.has(shard) === true;
   }
 
-  /** A guest keeps the routes to a node when it loses its link. */
+  /**
+   * Marks the routes to a node as unused after the link to it was lost. They may still exist then,
+   * because a guest keeps its routes when it loses a link.
+   */
   unlinked(association: Association): void {
     if (!this.#shards.has(association)) return;
     for (const route of [...this.#byShard.values()].flat()) {
@@ -42,8 +48,9 @@ export class Routes {
   }
 
   /**
-   * The route for a shard. While views differ, several endpoints may claim a shard. Nodes that know
-   * the same claims choose the same endpoint, so the requests for a key still reach one handler.
+   * The route for a shard. While nodes disagree about the cluster's members, several endpoints may
+   * announce the same shard. Nodes that know the same announcements choose the same endpoint, so
+   * the requests for a key still reach one handler.
    */
   to(shard: number): Route | undefined {
     return this.#byShard.get(shard)?.[0];

@@ -35,13 +35,19 @@ import {
 
 /** Total size of large requests not yet accepted by a subscriber. */
 const MAX_OFFERED_BYTES = 67_108_864;
-/** Timeout for an offer. A subscriber accepts one at once or never. */
+/**
+ * Timeout for an offer, which announces a request that is too large for one NATS message. A
+ * subscriber accepts an offer immediately or never.
+ */
 const OFFER_TIMEOUT_MS = 10_000;
 const NO_RESPONDERS = 503;
 /** The size of `#failed`. It equals the maximum number of pending offers. */
 const MAX_FAILED = 10_000;
 
-/** Sends requests over NATS to a `NatsResponder`. All answers arrive in one inbox, by name. */
+/**
+ * Sends requests over NATS to a `NatsResponder`. All answers arrive in one inbox subscription, and
+ * the last token of each subject names the request.
+ */
 export class NatsCarrier implements Carrier {
   readonly link: NatsLink;
   readonly subjects: ShardSubjects;
@@ -138,7 +144,8 @@ export class NatsCarrier implements Carrier {
   }
 
   async close(): Promise<void> {
-    // Until an offer is accepted or expired, a large notify has not left.
+    // Wait for the pending offers. A large notify has not been sent until its offer is accepted or
+    // has expired.
     await this.link.withTimeout(this.#offers.emptied());
     this.#failNotifies(this.#offers.stop().keys(), new TransportClosedError());
     this.parts.stop();

@@ -95,8 +95,9 @@ export async function connectToNats(options: NatsServerOptions): Promise<NatsCon
         void redials.watch(connection.status());
         return connection;
       }
-      // The client has dropped the servers that failed, and would never try them again. It keeps
-      // them when the first server answers.
+      // The NATS client has dropped the servers that failed, and would never try them again. It
+      // keeps the whole list only if the first server answers, so reconnect with the working server
+      // first.
       await connection.close();
       order = [...order.slice(failed), ...order.slice(0, failed)];
     }

@@ -1,6 +1,7 @@
 /**
- * The format of messages over NATS: a byte for the kind, then the content. NATS headers cannot
- * carry ours, since their values are single lines without leading or trailing spaces.
+ * The format of messages over NATS: a byte for the kind, then the content. The envelope's headers
+ * are part of the content, because NATS headers allow only single-line values without leading or
+ * trailing spaces.
  */
 
 import { jsonIn, utf8Text } from '../../envelope/bytes.ts';

@@ -11,7 +11,10 @@ const MAX_UNREAD_BYTES = 67_108_864;
 /** The NATS client's memory overhead per queued message. */
 const MESSAGE_OVERHEAD_BYTES = 100;
 const DEFAULT_MAX_PAYLOAD = 1_048_576;
-/** The server has a limit for each connection, and one for each account. */
+/**
+ * Matches the server's errors for too many subscriptions. It has one such limit for each
+ * connection, and one for each account.
+ */
 const TOO_MANY = /^maximum (account )?(active )?subscriptions exceeded/i;
 /** Timeout for a confirmation from the server. */
 const CONFIRM_TIMEOUT_MS = 5_000;
@@ -249,7 +252,10 @@ export function natsInbox(
   return {
     prefix,
     listen,
-    /** Null while the inbox works. Otherwise subscribes again, for later messages. */
+    /**
+     * Returns null while the inbox's subscription works. Otherwise it returns the error, and tries
+     * to subscribe again so that later requests can succeed.
+     */
     failure: (): TransportDownError | null => {
       if (refusal === null) return null;
       const error = new TransportDownError(link.server, 'no', { cause: refusal });

@@ -26,8 +26,8 @@ export interface Client<TKinds> {
   /**
    * Drops all states and reads them again. Call it after a login or a logout.
    *
-   * The client cannot always notice such a change itself. A pending click never runs for the next
-   * login, but stays in `pending` until it is refused.
+   * The client cannot always notice such a change itself. An event that was sent before the change
+   * never runs as the next user, but stays in `pending` until it is refused.
    */
   reconnect(): void;
 }

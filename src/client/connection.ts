@@ -21,8 +21,9 @@ import type { Server } from './server.ts';
  * ms, and doubles up to 1 s for events and 5 s for streams. A request to a process that hangs takes
  * 15 s to fail, so let your proxy skip dead processes, as nginx does by default.
  *
- * Each added or removed entity restarts the stream, and so does a click that the stream has not
- * confirmed after 2 s. Under constant restarts, every third request delivers its first states.
+ * Each added or removed entity restarts the stream. So does an event whose resulting state the
+ * stream has not delivered 2 s after the reply. Under constant restarts, every third request is
+ * allowed to deliver its initial states before it is replaced.
  */
 export interface ConnectionState {
   readonly status: 'idle' | 'connecting' | 'live' | 'polling' | 'offline';
@@ -45,12 +46,21 @@ export interface ConnectionState {
 export interface Watcher {
   readonly kind: string;
   readonly key: string;
-  /** Called when a request begins. Its states are at least as new as any that the entity has. */
+  /**
+   * Called when a request begins. The states that this request delivers are at least as new as any
+   * state that the client already has of the entity.
+   */
   begin(): void;
   take(state: State): void;
-  /** Applies a change of these fields to the last state that the request has delivered. */
+  /**
+   * Replaces `revision` and `progress` in the last state that the request has delivered. `change`
+   * computes the new values from that state.
+   */
   advance(change: (last: Visible) => Pick<Visible, 'revision' | 'progress'>): void;
-  /** Patches the view in that state, and replaces these fields. */
+  /**
+   * Applies `patch` to the last state that the request has delivered, and replaces its `revision`
+   * and `progress` with `fields`.
+   */
   change(patch: unknown, fields: Pick<Visible, 'revision' | 'progress'>): void;
   /** Marks the state as stale, because no request keeps it up to date any more. */
   markStale(): void;
@@ -79,7 +89,10 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
   const queue = new Set<Watcher>();
   /** How many entities the handler serves in one request, according to its last response. */
   let limit = Infinity;
-  /** False after a slow poll, so that a page on a slow network does not send each poll twice. */
+  /**
+   * False after a slow poll. A hidden page then stops aborting and repeating its polls early, which
+   * on a slow network would send each poll twice.
+   */
   let arePollsQuick = true;
   let running: AbortController | undefined;
   let listening: AbortController | undefined;
@@ -137,7 +150,8 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
     void keepWatching(running.signal, firstPauseMs);
     if (state.getSnapshot().status !== 'idle') return;
     listening = new AbortController();
-    // A page that waits for a state must not pause, or its queued events could time out.
+    // A page that has just been hidden delays its first poll only if its states are up to date.
+    // Otherwise its queued events, which may be waiting for a state, could time out.
     page?.onChange(
       () => restart(isUpToDate && page.isHidden() ? CLIENT.firstHiddenPollMs : undefined),
       listening.signal,
@@ -179,7 +193,10 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
     let poll = true;
     let quietMs = 0;
     const beganAt = clock.wallNow();
-    /** Whether this poll is given up early, so that its caller stays present if it is lost. */
+    /**
+     * Whether this poll has a short timeout. If the poll is lost, the page then repeats it before
+     * the server's presence tracking counts the user as having left.
+     */
     const isImpatient = pollsRarely() && arePollsQuick;
     const allowSilence = (ms: number) => renew(isImpatient ? CLIENT.hiddenSilenceMs : ms);
     /** The entities whose initial state this request has not delivered yet. */
@@ -194,7 +211,8 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
       unfinished += 1;
       isRefreshDue = false;
       for (const watcher of asked) watcher.begin();
-      // One entity beyond the limit makes the handler log it. More could exceed its `bodyBytes`.
+      // Send at most one entity more than the handler's limit. That is enough to make the handler
+      // log the excess, and sending all of them could exceed its `bodyBytes`.
       const entities = asked.slice(0, limit + 1).map(({ kind, key }) => ({ kind, key }));
       client ??= server.random.bytes(8).join('-');
       const body = { entities, poll, client, patches: true, changes: true, partial: true };
@@ -212,7 +230,9 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
           if (!poll) return CLIENT.gatherMs;
           const tookMs = Math.max(clock.wallNow() - beganAt, 0);
           arePollsQuick = tookMs < CLIENT.hiddenSilenceMs;
-          // Presence counts from the start of a poll, however long another entity delays its end.
+          // Subtract the duration of this poll from the interval. The server counts the user as
+          // present for a fixed time from the start of a poll, even if a slow entity delays its
+          // end.
           return Math.max(pollsRarely() ? CLIENT.hiddenPollMs - tookMs : 0, CLIENT.pollMs);
         }
         if (frame.type === 'hello') {
@@ -259,7 +279,8 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
     } catch (error) {
       const isTimeout = signal.aborted && !outer.aborted;
       if (isImpatient && isTimeout) {
-        // The network may only be slow, so nothing is reported before a full attempt has failed.
+        // The network may only be slow, so retry with the normal timeout before reporting a
+        // failure.
         arePollsQuick = false;
         return 0;
       }

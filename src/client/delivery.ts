@@ -48,7 +48,8 @@ export async function deliver(
       if (delivered !== 'yes' && failure?.delivered !== 'no') {
         delivered = failure?.delivered ?? 'maybe';
       }
-      // The tags of earlier answers must not push an event beyond the handler's `bodyBytes`.
+      // The field `has` (the tags of earlier responses) may be what made the request exceed the
+      // handler's `bodyBytes`, so retry without it.
       if (failure?.reason === 'too_large' && !omitted) {
         omitted = { has: undefined };
         continue;

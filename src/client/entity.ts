@@ -124,9 +124,12 @@ export function entityOf(
   /** Resolves a call that is waiting for a state from a request started after the call's reply. */
   let onReceived: (() => void) | undefined;
   let hasBegun = false;
-  /** Resolves one task after the last request that the client refused without sending it. */
+  /** Resolves one event-loop task after the client last rejected a request without sending it. */
   let refusalTask: unknown;
-  /** Merges an event into the last request, and returns whether it could. Set while that waits. */
+  /**
+   * Merges an event into the last queued request, and returns whether it could. It is defined only
+   * while that request allows merging and has not been sent yet.
+   */
   let mergeIntoLast: ((next: object, merge: Merge, timeoutMs: number) => boolean) | undefined;
 
   const [readable, publish] = cell(snapshotOf(parts), server.clock, (subscribers) =>
@@ -206,8 +209,8 @@ export function entityOf(
     options?: AskOptions,
     merge?: Merge,
   ): Promise<unknown> {
-    // Accept `null` too. An error here would be swallowed by `send`, since only `try` reports
-    // failures.
+    // Accept `null` as options too. Destructuring it would throw outside the `try` block that
+    // reports failures, and `send` would swallow that error.
     const { once, timeoutMs = server.timeoutMs } = options ?? {};
     const { login } = server;
     const { signal, renew, end } = deadline(server.clock, timeoutMs);
@@ -218,7 +221,8 @@ export function entityOf(
     try {
       const body = { kind, key, once: once ?? server.random.bytes(16).join('-'), ...copyOf(given) };
       checkMerge(merge);
-      // An event with the page's own idempotency key must keep its content.
+      // Never merge an event for which the page has passed its own idempotency key (`once`),
+      // because that key stands for the event's exact content.
       const mayMerge = merge && body.once !== once;
       if (mayMerge && body.event && mergeIntoLast?.(body.event, merge, timeoutMs)) return;
       if (parts.pending.length >= CLIENT.maxPending) {
@@ -269,9 +273,10 @@ export function entityOf(
       update({ pending: others() });
       return answer;
     } catch (error) {
-      // A local refusal is reported asynchronously, or later events of the same click would clear
-      // it unseen. The next one waits a whole task, or an effect that resends would freeze the
-      // page.
+      // The client has rejected this request without sending it. Report that asynchronously, or
+      // further events from the same click handler would clear `failure` before the page sees it.
+      // Each further rejection waits for a new event-loop task, because a UI effect that resends on
+      // failure would otherwise freeze the page in a loop of microtasks.
       if (lastRequest === before) {
         await refusalTask;
         refusalTask = aborted(deadline(server.clock, 0).signal);
@@ -328,15 +333,18 @@ export function entityOf(
   return entity;
 }
 
-/** A patch covers neither `revision` nor `progress`. The fields keep the order of a whole state. */
+/**
+ * Applies a patch to a state. A patch covers neither `revision` nor `progress`, which come from
+ * `fields`. The result has its fields in the same order as a state that was sent in full.
+ */
 function changed(last: State | undefined, patch: unknown, fields: object): State {
   const { revision, progress: _, ...looks } = fieldsOf(last);
   return { revision, ...fieldsOf(patched(looks, patch)), ...fields } as State;
 }
 
 /**
- * Strips a failure for the next login. Its issues may quote the event, so they are dropped; the
- * reason is kept, so that a failed click does not go unnoticed.
+ * Removes the validation issues from a failure before the next logged-in user can see it, because
+ * they may quote the event. The reason is kept, so that the failure does not go unnoticed.
  */
 function withoutIssues(failure: AskError | undefined): AskError | undefined {
   if (!failure?.issues) return failure;

@@ -33,17 +33,23 @@ export const CLIENT = {
   /** Polling interval of a hidden page, from the start of one poll to the start of the next. */
   hiddenPollMs: 15_000,
   /**
-   * A hidden page repeats a poll that is silent for this long. Its first poll must arrive within
-   * the 5 s for which a caller stays present after its stream has ended.
+   * A hidden page repeats a poll that has received no data for this long. The timeout is short
+   * because the server counts a user as present for only 5 s after their stream has ended, and the
+   * first poll must arrive within that time.
    */
   hiddenSilenceMs: 3_000,
-  /** A closing tab is hidden first. If it polled at once, its caller would stay present. */
+  /**
+   * Delay before the first poll of a page that has just been hidden. A tab is also hidden just
+   * before it closes, and an immediate poll would make the server keep counting its user as
+   * present.
+   */
   firstHiddenPollMs: 900,
   /** Batching window: the components of one render subscribe within it and share a request. */
   gatherMs: 10,
   /**
    * After this many consecutive requests were restarted before their initial states arrived, the
-   * next one waits for them. Otherwise a busy page would never get a state.
+   * next restart waits for those states. Otherwise a page that keeps adding entities would never
+   * get a state.
    */
   maxUnfinished: 3,
   /** A component that subscribes again within this time needs no new request. */
@@ -57,6 +63,9 @@ export const CLIENT = {
    * Smaller changes of the server's clock offset are network jitter, and countdowns ignore them.
    */
   clockSlackMs: 1_000,
-  /** The answers of one entity that a page keeps: one from each process behind its proxy. */
+  /**
+   * How many states from recent responses a page keeps for one entity, as bases for patches. It
+   * needs one for each server process behind the proxy.
+   */
   maxAnswers: 8,
 } as const;

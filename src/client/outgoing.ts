@@ -20,7 +20,10 @@ export function copyOf(body: object): { readonly event?: object } {
   }
 }
 
-/** Refuses a wrong option at once, and not only when an event has to wait. @throws AskError */
+/**
+ * Validates the option `merge` on every call, and not only when there are events to merge. @throws
+ * AskError
+ */
 export function checkMerge(merge: unknown): void {
   if (merge === undefined || typeof merge === 'function') return;
   throw badRequest(new TypeError('`merge` must be a function'));

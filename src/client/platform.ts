@@ -30,7 +30,10 @@ interface Locks {
   request(name: string, options: object, hold: (lock: unknown) => unknown): Promise<unknown>;
 }
 
-/** The used part of a browser's globals, since the package compiles without their types. */
+/**
+ * The browser globals that the client uses. They are declared here because the package compiles
+ * without the DOM types.
+ */
 interface Window extends Pick<EventTarget, 'addEventListener'> {
   readonly document: EventTarget & { readonly hidden: boolean };
   readonly navigator: { readonly onLine: boolean; readonly locks?: Locks };
@@ -41,7 +44,10 @@ function isWindow(scope: object): scope is Window {
   return 'document' in scope && 'navigator' in scope && 'location' in scope;
 }
 
-/** Undefined on a server and in a worker. */
+/**
+ * Returns access to the browser page in which the client runs, or undefined on a server and in a
+ * worker.
+ */
 export function pageOf(url: string): Page | undefined {
   const scope: object = globalThis;
   if (!isWindow(scope)) return undefined;
@@ -66,7 +72,7 @@ export function pageOf(url: string): Page | undefined {
             resolve(lock);
             return lock && aborted(signal);
           };
-          // A sandboxed frame is denied locks, so the same rule applies to it.
+          // A sandboxed frame may not use Web Locks, so it too streams only while it is visible.
           locks.request(name, { ifAvailable: true }, hold).catch(() => resolve(!hidden));
         });
         if (isTaken) return true;

@@ -99,7 +99,10 @@ export interface FirstState {
 export interface Outcome {
   readonly caller: string;
   readonly answer?: unknown;
-  /** Names this state in `has` of a later request. Only a request with `has` gets it. */
+  /**
+   * An id of this state. The client lists it in the field `has` of a later request, to get a patch
+   * instead of a full state. It is returned only if the request had the field `has`.
+   */
   readonly tag?: string | undefined;
   /** The tag of the state that `patch` changes. `state` then has only `revision` and `progress`. */
   readonly since?: string;
@@ -124,7 +127,10 @@ export type Frame =
       readonly limit?: number;
     }
   | { readonly type: 'state'; readonly kind: string; readonly key: string; readonly state: State }
-  /** Replaces these fields in the last state of the response. Earlier clients skip the frame. */
+  /**
+   * Replaces `revision` and `progress` in the last state that this response has delivered for the
+   * entity. Clients of earlier releases skip this frame.
+   */
   | {
       readonly type: 'progress';
       readonly kind: string;
@@ -141,7 +147,10 @@ export type Frame =
       readonly revision?: number;
       readonly patch: Patch;
     }
-  /** Patches the view in that state. Only a request with `changes: true` gets this frame. */
+  /**
+   * Patches the last state of the entity with the index `at` in the request. Only a request with
+   * `changes: true` gets this frame.
+   */
   | {
       readonly type: 'change';
       readonly at: number;

@@ -66,7 +66,10 @@ type Send = (action: string, body: string, more?: RequestInit) => Promise<Respon
 
 export function serverAt(url: string, options: ConnectOptions, dropStates: () => void): Server {
   const { clock = realClock, random = realRandom, timeoutMs = CLIENT.timeoutMs } = options;
-  /** Whether a redirect has led to the handler before, so that a redirect need not mean a login. */
+  /**
+   * True once a redirect has led to the handler itself. The handler's URL has then moved, so a
+   * redirect is not taken as a sign that the user must log in.
+   */
   let isHandlerMoved = false;
 
   async function sender(signal: AbortSignal): Promise<Send> {
@@ -97,7 +100,8 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
     async post(action, body, signal) {
       const send = await sender(signal);
       const response = await send(action, JSON.stringify(body())).catch(async (error) => {
-        // A browser reports a redirect to another origin, as to a login service, like an outage.
+        // In a browser, a redirect to another origin, such as a login service, fails with the same
+        // error as a network outage. A probe that follows no redirects distinguishes the two.
         const mayBeLogin = server.page && !isHandlerMoved && !signal.aborted;
         const probed = mayBeLogin ? await probe(send).catch(() => {}) : undefined;
         throw probed?.type === 'opaqueredirect' ? loggedOut('another origin', 'maybe') : error;

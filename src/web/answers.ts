@@ -1,4 +1,8 @@
-/** Keeps the views of recent answers, so that the next answer to a page has only the change. */
+/**
+ * Remembers the views that were recently sent in responses to events and creations, so that the
+ * next response to the same page can contain only a patch. Each remembered view has a random tag,
+ * which the page sends back in the field `has`.
+ */
 import { CLIENT } from '../client/limits.ts';
 import type { Outcome } from '../client/protocol.ts';
 import { WEB } from '../limits/web.ts';
@@ -12,7 +16,10 @@ import { type Encode, jsonWith, type Shown } from './views.ts';
 
 interface Kept {
   readonly view: KeptView;
-  /** False if the page has since got whole views. `view` then only counts against the budget. */
+  /**
+   * Whether a patch can be computed from `view`. It is false if the page has since been sent full
+   * views, and `view` then only counts against the memory budget.
+   */
   readonly isBase: boolean;
   readonly backoff: ChangeBackoff;
 }
@@ -27,7 +34,11 @@ export class Answers {
     this.#views = new KeptViews(settings, 'answers');
   }
 
-  /** The JSON of the `Outcome` of a request with this body. Each tag in `has` serves once. */
+  /**
+   * Builds the JSON response (an `Outcome`) to a request with this body. If `has` contains the tag
+   * of a remembered view, the response has a patch instead of the full view. Each tag can be used
+   * only once.
+   */
   outcomeOf(
     { kind, key, has }: Readonly<Record<string, unknown>>,
     fields: Pick<Outcome, 'caller' | 'answer'>,

@@ -23,7 +23,10 @@ export class Audience {
     this.#reports = exposure.isPresent && new PresenceReports(exposure.live, failed);
   }
 
-  /** Reads the state. A present caller counts until its next poll is overdue. */
+  /**
+   * Reads the state for a poll. If the caller passes the rule `present`, it counts as present until
+   * its next poll is overdue.
+   */
   async poll(caller: Caller, key: string): Promise<Seen | null> {
     const seen = await this.#exposure.live.read(key);
     const visit = { caller, key };
@@ -31,7 +34,11 @@ export class Audience {
     return seen;
   }
 
-  /** Presence follows the states as they arrive, so a page cannot outlast a ban by not reading. */
+  /**
+   * Watches a key for a stream. Presence is checked on each state as it arrives, and not when the
+   * page reads it. Otherwise a user who has lost access could stay present by not reading the
+   * stream.
+   */
   watch(caller: Caller, key: string, sink: Sink): () => void {
     const { live } = this.#exposure;
     const visit = { caller, key };
@@ -63,7 +70,8 @@ export class Audience {
     });
     return () => {
       unwatch();
-      // The handler itself ends a stream with an unavailable state, and its page will return.
+      // If the state was unavailable, it is the handler that has ended the stream. The page will
+      // reconnect, so its caller stays present meanwhile.
       const stayMs = isPresent && !isAvailable ? PRESENCE.returnMs : undefined;
       reports.leave(key, caller.id, visit, stayMs);
     };
@@ -73,7 +81,10 @@ export class Audience {
     this.#reports?.close();
   }
 
-  /** Returns whether the caller is present. Throws the error of a rule or of a limit. */
+  /**
+   * Runs the rules `read` and `present` on a state, records the result, and returns whether the
+   * caller is present. Throws if a rule throws, or a limit is reached.
+   */
   #note(visit: Visit, seen: Seen | null): boolean {
     const { live, mayRead, isPresent } = this.#exposure;
     const { caller, key } = visit;

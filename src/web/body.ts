@@ -13,12 +13,14 @@ export async function bodyOf(
   if (Number(request.headers.get('content-length')) > limits.bodyBytes) {
     throw new Refusal('too_large');
   }
-  // A body that middleware has read is the fault of the server, so this throws for the log.
+  // This throws if middleware has already read the body. That is a bug in the server, so it happens
+  // outside the `try`, and is logged instead of becoming a `bad_request`.
   const reader = request.body?.getReader();
   let isLate = false;
   const timer = clock.setTimeout(() => {
     isLate = true;
-    // The open read fails. To cancel the body might close the socket, and hide the refusal.
+    // Releasing the lock makes the pending read fail. Cancelling the body instead might close the
+    // socket before the client gets the error response.
     reader?.releaseLock();
   }, limits.bodyMs);
   try {
@@ -51,7 +53,10 @@ export function parsedBody(bytes: Uint8Array, limits: Limits): Readonly<Record<s
   }
 }
 
-/** Refuses what schemas let pass and programs do not expect: `1e999`, and a field `__proto__`. */
+/**
+ * Refuses a body that is nested too deeply, or that contains values which schemas accept but
+ * programs do not expect: an infinite number such as `1e999`, or a field `__proto__`.
+ */
 function checkValue(value: unknown, depth: number): void {
   if (typeof value === 'number' && !Number.isFinite(value)) throw new Refusal('bad_request');
   if (typeof value !== 'object' || value === null) return;

@@ -1,6 +1,7 @@
 /**
- * Runs the rules for an event, and notes what they read. The entity takes the event only while that
- * is unchanged. So no event runs after its right has ended, and other changes disturb nobody.
+ * Runs the access rules for an event, and records which parts of the state they read. The entity
+ * accepts the event only if those parts are still unchanged. So an event cannot run after the
+ * caller has lost the permission, and changes to other parts of the state cause no conflict.
  */
 
 import type { StateValue } from 'xstate';
@@ -24,14 +25,16 @@ export function decide(
   asked: Asked,
   seen: Seen | null,
 ): Decision {
-  // A rule that sorts the data of the event must not change what the machine gets.
+  // Give each rule a copy of the event, so that a rule which mutates it, as by sorting an array,
+  // cannot change what the machine gets.
   const ownAsked = () => ({ ...asked, event: copyOf(asked.event) });
   if (seen === null) return mayBegin(ownAsked()) ? { life: null } : 'missing';
   const context = fieldsOf(seen.state.context);
   const fields = new Map<string, unknown>();
   const others: { value?: StateValue; wholeContext?: unknown } = {};
   const note = (own: object, name?: string | symbol) => {
-    // No message carries a field with a name such as `__proto__`.
+    // If the rule lists the fields, or reads a name such as `__proto__` that a message between
+    // nodes cannot carry, the whole context must stay unchanged.
     if (name === undefined || name in Object.prototype) others.wholeContext = context;
     else if (typeof name === 'string') fields.set(name, context[name]);
     return own;

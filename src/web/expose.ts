@@ -164,7 +164,10 @@ export function exposureOf(exposed: unknown): Exposure | undefined {
   return exposures.get(fieldsOf(exposed));
 }
 
-/** A misspelt name would leave a rule or a limit without effect. @throws InvalidWebOptionError */
+/**
+ * Refuses unknown names, because a misspelt rule or limit would silently have no effect. @throws
+ * InvalidWebOptionError
+ */
 export function checkNames(given: unknown, known: readonly string[], what: string): void {
   const unknown = Object.keys(fieldsOf(given)).find((name) => !known.includes(name));
   if (unknown === undefined) return;

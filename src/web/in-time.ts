@@ -2,7 +2,10 @@ import { isThenable } from '../codec/realm.ts';
 import { ClusterError } from '../errors.ts';
 import type { Clock, Timer } from '../ports.ts';
 
-/** `caller` or a schema hangs. The client repeats its request, maybe at another process. */
+/**
+ * The application's function `caller`, or a schema, has not returned in time. The client then
+ * repeats its request, possibly to another process.
+ */
 export class LateError extends ClusterError {
   readonly code = 'WEB_LATE';
   readonly hint = 'Check what it waits for, such as a session store, or raise limits.askMs.';

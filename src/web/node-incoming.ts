@@ -98,7 +98,8 @@ export class NodeIncoming implements Incoming {
     };
     const body = new ReadableStream<Uint8Array>({ pull }, { highWaterMark: 0 });
     const { url, method, headers } = this.request;
-    // Not passed as a literal: pages check this file against the DOM types, which lack `duplex`.
+    // Not passed as an object literal, because web applications type-check this file against the
+    // DOM types, which lack `duplex`.
     const init = { method, headers, body, signal: this.signal, duplex: 'half' } as const;
     this.#withBody = new Request(url, init);
     return this.#withBody;
@@ -131,7 +132,10 @@ export class NodeIncoming implements Incoming {
     this.#settle(bytes.length > this.#core.limits.bodyBytes ? new Refusal('too_large') : bytes);
   }
 
-  /** Starts before `caller` runs, because middleware that listens for data makes the body flow. */
+  /**
+   * Starts collecting the body. This must happen before `caller` runs, because middleware that
+   * listens for `data` makes the body flow, and earlier chunks would be lost.
+   */
   #listen(): void {
     const req = this.#req;
     const chunks: Uint8Array[] = [];

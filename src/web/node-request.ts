@@ -9,7 +9,8 @@ export function requestOf(req: IncomingMessage, res: ServerResponse): Request | 
     const headers = new Headers();
     addHeaders(req, headers);
     const body = method === 'GET' || method === 'HEAD' ? null : bodyOf(req);
-    // Not passed as a literal: pages check this file against the DOM types, which lack `duplex`.
+    // Not passed as an object literal, because web applications type-check this file against the
+    // DOM types, which lack `duplex`.
     const init = { method, headers, body, signal: signalOf(res), duplex: 'half' } as const;
     return new Request(urlOf(req), init);
   } catch {
@@ -40,7 +41,10 @@ export function isClosed(res: ServerResponse): boolean {
   return res.destroyed || fieldsOf(fieldsOf(res).stream).destroyed === true;
 }
 
-/** A name or an address, and a port. It has no character that could begin a path or a user. */
+/**
+ * Matches a host name or an IP address, with an optional port. It allows no character that could
+ * begin a path or user information in a URL.
+ */
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;
 
 /** Any client can send `X-Forwarded-*`, so only `Host` and the socket decide the origin. */

@@ -31,7 +31,8 @@ export class NodeWriter {
         resolve();
       };
     });
-    // One listener for all waits, since the compression of Express cannot remove one for `drain`.
+    // Use one permanent `drain` listener, because the compression middleware of Express does not
+    // support removing listeners for that event.
     res.on('drain', () => this.#drained());
     res.on('close', () => {
       clock.clearTimeout(this.#stalled);
@@ -57,7 +58,8 @@ export class NodeWriter {
 
   write(data: string | Uint8Array): boolean {
     if (typeof data === 'string' && data.length <= SHORT_LENGTH) return this.#writePart(data);
-    // `drain` comes only when a whole write has left, so a large one would hide a slow reader.
+    // Split large data into small writes. `drain` is emitted only after a whole write has been
+    // sent, so with one large write, a slow reader would look like a stalled one.
     const bytes = typeof data === 'string' ? Buffer.from(data) : data;
     for (let at = 0; at < bytes.length; at += WEB.writeBytes) {
       const end = at + WEB.writeBytes;

@@ -1,7 +1,8 @@
 /**
- * All watchers of a process share one state. A rule or a guard that sorts an array of it, or writes
- * a field for one caller, would change what other callers and other rules see. So each run of a
- * rule gets a copy, and the guards behind `can` get one for each state and type of event.
+ * Copies a context before the application's code gets it. All watchers in a process share one state
+ * object. A rule or a guard that mutates it, as by sorting an array, would change what other
+ * callers and rules see. So each run of a rule gets a copy, and the guards that compute `can` get
+ * one copy for each state and event type.
  */
 
 import { isBytes, isDate } from '../codec/realm.ts';
@@ -31,8 +32,9 @@ export function ownContext(shared: unknown): unknown {
 }
 
 /**
- * The same for rights, which run for each watcher and each listed event. A proxy is quicker to
- * make than getters, but `structuredClone`, which a view may well use, refuses it.
+ * Like `ownContext`, for the permission rules such as `read` and `send`, which run for each watcher
+ * and each listed event. It uses a proxy, which is quicker to create than getters. The rule `view`
+ * cannot get a proxy, because it may call `structuredClone`, which refuses one.
  */
 export function quickContext(shared: unknown): unknown {
   if (!isPlain(shared)) return copyOf(shared);
@@ -71,7 +73,8 @@ export function copyOf(value: unknown): unknown {
     if (typeof part !== 'object' || part === null) return part;
     if (isPlain(part) || isCollection(part)) return walk.into(part, copy);
     if (isDate(part)) return new Date(part);
-    // The own `slice` of a Buffer shares its memory.
+    // Use the `slice` of `Uint8Array`, because a Buffer's own `slice` shares its memory instead of
+    // copying.
     if (isBytes(part)) return Uint8Array.prototype.slice.call(part);
     if (!isError(part)) return part;
     const names = Object.getOwnPropertyNames(part);

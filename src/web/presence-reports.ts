@@ -1,4 +1,7 @@
-/** Tells each key which callers are present through this handler. `trackPresence` receives that. */
+/**
+ * Reports to each room or entity which callers are present through this handler. The report is an
+ * event, which the machine's `trackPresence` action handles.
+ */
 import { doneWithin } from '../actors/association/planned.ts';
 import { siteOf } from '../errors/throw-site.ts';
 import { ClusterError, preview } from '../errors.ts';
@@ -32,7 +35,7 @@ class PresenceFailedError extends ClusterError {
 
 interface Visitor {
   readonly watches: Set<object>;
-  /** Until when the caller counts without a watch. */
+  /** The time until which the caller counts as present although it has no open watch. */
   until: number;
 }
 
@@ -58,7 +61,10 @@ export class PresenceReports {
   readonly #from: string;
   readonly #rosters = new Map<string, Roster>();
   #isClosed = false;
-  /** Set while there are rosters, so that the node does not retain an idle handler. */
+  /**
+   * Removes this object's listeners from the node. They are registered only while there are
+   * rosters, so that the node does not keep an idle handler in memory.
+   */
   #detach: (() => void) | null = null;
 
   constructor(live: Exposure['live'], failed: (error: unknown) => void) {
@@ -73,7 +79,8 @@ export class PresenceReports {
     const roster = this.#rosters.get(key) ?? this.#add(key, life);
     const known = roster.visitors.get(caller);
     if (known?.watches.has(watch) && roster.life === life) return;
-    // The right to an earlier room or entity says nothing about this one.
+    // The key has been deleted and created again. Forget its visitors, since they passed the rules
+    // only for the earlier room or entity.
     if (roster.life !== life) roster.visitors.clear();
     if (!known && roster.visitors.size >= PRESENCE.maxCallers) {
       throw new PresenceLimitError(this.#live.name, `${PRESENCE.maxCallers} callers of one key`);
@@ -81,7 +88,8 @@ export class PresenceReports {
     roster.life = life;
     const visitor = roster.visitors.get(caller) ?? { watches: new Set(), until: 0 };
     visitor.watches.add(watch);
-    // The first arrival after a quiet time is reported at once, and those behind it are gathered.
+    // Report the first arrival after a quiet period immediately, and batch the arrivals that follow
+    // it.
     const isQuiet = this.#live.clock.now() - roster.changedAt >= PRESENCE.gatherMs;
     this.#plan(roster, isQuiet && !roster.visitors.has(caller) ? 0 : PRESENCE.gatherMs);
     roster.visitors.set(caller, visitor);
@@ -97,7 +105,10 @@ export class PresenceReports {
     this.#plan(roster, PRESENCE.gatherMs);
   }
 
-  /** Sends the last reports. Call it before the streams end, whose callers have not left. */
+  /**
+   * Sends the final reports. Call it before the streams are ended, because their callers would
+   * otherwise be reported as having left, although they will reconnect to another process.
+   */
   close(): void {
     this.#isClosed = true;
     void this.#flush().then(() => this.#clear());
@@ -188,7 +199,8 @@ export class PresenceReports {
     const { key, life } = roster;
     const event = { type: PRESENCE_EVENT, from: this.#from, callers, ...(isLast && { isLast }) };
     const timeoutMs = isLast ? PRESENCE.lastReportMs : PRESENCE.renewMs;
-    // The expectation keeps a report from creating a deleted key again.
+    // Expect the same generation (`life`), so that a report cannot create a deleted room or entity
+    // again.
     const ask = (report: typeof event) =>
       this.#live.ask(key, report, { expect: { life }, timeoutMs });
     try {
@@ -196,7 +208,8 @@ export class PresenceReports {
         const { reason, cause = error } = fieldsOf(error);
         if (reason !== 'threw') throw error;
         this.#failed(new PresenceFailedError(`${this.#live.name}/${key}`, cause, siteOf(error)));
-        // The whole report was refused. Without another, those who have joined would expire.
+        // The machine has thrown, so the whole report was refused. Report the callers who had
+        // already joined again, or their presence would expire.
         const { online } = fieldsOf((await this.#live.read(key))?.state.context);
         const joined = new Set(Array.isArray(online) ? online : []);
         const taken = callers.filter((id) => joined.has(id));

@@ -26,7 +26,11 @@ export function checkTracking(machine: AnyStateMachine): void {
   }
 }
 
-/** Also without `present`, which another handler may have. @throws InvalidWebOptionError */
+/**
+ * Refuses to expose the events of `trackPresence` to clients, who could otherwise forge presence.
+ * This applies even without the rule `present`, because another handler of the kind may have it.
+ * @throws InvalidWebOptionError
+ */
 export function checkNotForgeable(machine: AnyStateMachine, events: readonly string[]): void {
   const type = events.find((each) => each === PRESENCE_EVENT || covers('viewer.*', each));
   if (type === undefined || !tracksPresence(machine)) return;

@@ -6,7 +6,11 @@ interface Bucket {
   readonly at: number;
 }
 
-/** A token bucket for each caller. One that has filled up is forgotten, without a timer. */
+/**
+ * Limits the rate of requests with a token bucket for each caller. A bucket that has refilled
+ * completely is dropped. No timer is needed for that: the buckets are kept in two generations, and
+ * the older one is discarded.
+ */
 export class Rate {
   readonly #perMs: number;
   readonly #burst: number;

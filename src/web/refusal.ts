@@ -22,7 +22,10 @@ const STATUS: Readonly<Record<Reason, number>> = {
   unavailable: 503,
 };
 
-/** All other errors are `failed`, and go to the log. */
+/**
+ * Maps the reasons of `EntityError` to those that clients get. Any other error becomes `failed`,
+ * and is logged.
+ */
 const REASONS: Readonly<Partial<Record<EntityErrorReason, Reason>>> = {
   no_transition: 'refused',
   finished: 'refused',
@@ -38,8 +41,9 @@ const REASONS: Readonly<Partial<Record<EntityErrorReason, Reason>>> = {
 };
 
 /**
- * The reason alone would leave the operator guessing, and nothing else reports the cause. A store
- * that is away is not among them, since the node warns of it.
+ * The reasons that are logged although the client gets a specific reason for them, because nothing
+ * else would tell the operator the cause. An unavailable store is not among them, since the node
+ * warns of it.
  */
 const UNEXPLAINED: readonly EntityErrorReason[] = ['invalid', 'not_served', 'stopped'];
 
@@ -58,7 +62,7 @@ export class Refusal extends Error {
 /** Logs an error, and returns its id in the log. */
 export type Report = (error: unknown) => string;
 
-/** Undefined for an error that is `failed`. */
+/** The reason that a client gets for this error. Undefined means the generic reason `failed`. */
 export function reasonOf(error: unknown): Reason | undefined {
   if (error instanceof LateError) return 'unavailable';
   return error instanceof EntityError ? REASONS[error.reason] : undefined;
@@ -75,7 +79,10 @@ export function isOverload(error: unknown): boolean {
   return error instanceof EntityError && error.reason === 'overloaded';
 }
 
-/** `delivered` holds for an error that does not say it. */
+/**
+ * Converts an error to a `Refusal`, and logs it if necessary. The argument `delivered` is used for
+ * errors that have no such field of their own.
+ */
 export function refusalOf(
   error: unknown,
   report: Report,

@@ -108,14 +108,18 @@ interface ProgressFacts {
 
 type ProgressRule = (facts: ProgressFacts) => unknown;
 
-/** A method, so that a rule may declare only the facts that it uses, with narrower types. */
+/**
+ * A progress rule with annotated parameters. It is declared as a method, whose parameters are
+ * bivariant, so that a rule may declare only the facts that it uses, with narrower types.
+ */
 interface AnnotatedRule {
   show(facts: Partial<ProgressFacts>): unknown;
 }
 
 /**
- * The first part gives the facts to rules without annotations, and the second checks the others.
- * A union of both signatures would leave the facts without a type.
+ * The first part of the intersection types the parameter of rules that have no annotation, and the
+ * second checks the rules that have one. With a union of both signatures, TypeScript could not
+ * infer the parameter's type.
  */
 type ProgressRules<TRules> = Readonly<Record<string, ProgressRule | CallableFunction>> &
   NoInfer<{

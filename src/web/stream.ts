@@ -1,7 +1,7 @@
 /**
- * The response to one `/watch`. A state becomes a frame only when the reader asks for more, and
- * only the newest of each entity waits. So a slow reader costs no memory, and gets nothing
- * outdated.
+ * The response to one `/watch` request. A state is encoded as a frame only when the reader is ready
+ * for more, and only the newest state of each entity is kept until then. So a slow reader does not
+ * cause frames to pile up, and never gets an outdated state.
  */
 import { hash } from 'node:crypto';
 import type { Frame } from '../client/protocol.ts';
@@ -29,7 +29,7 @@ import {
 } from './views.ts';
 
 export interface Wanted {
-  /** Equal in all streams that watch this entity. */
+  /** Identifies the entity. It is the same in all streams that watch it. */
   readonly id: string;
   /** The entity's index in the request. */
   readonly at: number;
@@ -41,7 +41,10 @@ export interface Wanted {
 
 /** The budget for the states that a stream keeps in this process. */
 export interface Memory extends PatchMemory {
-  /** A budget of its own, so that views never displace a state or a report. */
+  /**
+   * The views that pages have received. They have a separate budget, so that they never displace a
+   * state or a progress report.
+   */
   readonly views: KeptViews;
   /** Notes the size of a held state. If it does not fit, the stream must release it. */
   fits(id: unknown, bytes: number): boolean;
@@ -49,9 +52,9 @@ export interface Memory extends PatchMemory {
 
 /** What a stream remembers of a state that it has sent. */
 interface Sent {
-  /** The base of the next change. */
+  /** The view that was sent, from which the next patch is computed. Undefined if it is not kept. */
   readonly view: KeptView | undefined;
-  /** The digest of a view that is not kept. */
+  /** A hash of the view that was sent, if that view itself is not kept. */
   readonly looks: string;
   readonly progress: string;
   readonly backoff: ChangeBackoff;
@@ -61,7 +64,10 @@ interface StreamMode {
   readonly isPoll: boolean;
   readonly takesPatches: boolean;
   readonly takesChanges: boolean;
-  /** Whether the client accepts that only its first entities are served. */
+  /**
+   * Whether the client accepts a response that covers only the first `entitiesPerStream` entities
+   * of its request.
+   */
   readonly takesPart: boolean;
 }
 
@@ -75,8 +81,9 @@ export class Stream {
   readonly #memory: Memory;
   readonly #ended: () => void;
   /**
-   * Makes the newest state of each entity that has one to send. Null keeps the place of a first
-   * state, so that a slow reader gets those in the order of its request.
+   * For each entity with an unsent state, a function that computes what the caller may see of the
+   * newest one. Null is a placeholder for an initial state that has not arrived yet, so that a slow
+   * reader gets the initial states in the order of its request.
    */
   readonly #waiting = new Map<Wanted, (() => Shown | Reported) | null>();
   /** The last state that was sent of each entity. */
@@ -86,7 +93,10 @@ export class Stream {
   #wanted: readonly Wanted[] = [];
   /** Null for a poll, and for a client that takes no patches. */
   #patches: ProgressPatches | null = null;
-  /** The entities that travel as changes. One whose view has not fitted stays out. */
+  /**
+   * The entities whose views are sent as patches. An entity is removed for the rest of the stream
+   * once its view has not fitted into the memory budget.
+   */
   #withChanges = new Set<Wanted>();
   #isPoll = false;
   #takesPart = false;
@@ -119,7 +129,10 @@ export class Stream {
     };
   }
 
-  /** A poll ends after the first state of each entity. */
+  /**
+   * Starts watching the entities. If the request is a poll, the response ends after the first state
+   * of each.
+   */
   begin(wanted: readonly Wanted[], mode: StreamMode): void {
     const { isPoll, takesPatches, takesChanges, takesPart } = mode;
     const { limits, live } = this.#settings;
@@ -132,8 +145,8 @@ export class Stream {
     const maxDurationMs = Math.min(longestMs, remainingMs(this.#caller, live.clock));
     this.#endWithin(maxDurationMs);
     this.#planPing();
-    // A watch waits in silence for a node that serves its entity. The stream must stay open long
-    // enough to report that.
+    // A watch reports nothing while no node serves its entity. So mark such entities as unavailable
+    // after a timeout, which must be short enough that the stream is still open.
     const firstMs = Math.min(limits.askMs, maxDurationMs / 2);
     this.#firstTimer = live.clock.setTimeout(() => {
       for (const each of wanted) {
@@ -202,7 +215,8 @@ export class Stream {
       isViewDue = true;
       queue(seen, reports);
     };
-    // Without patches, each live report would travel whole, so the page follows the writes.
+    // Send unstored progress reports only as patches. Without patches, each would be sent in full,
+    // so the page then gets only the stored reports.
     const reported = (seen: Seen | null, reports: readonly LiveReport[]) => {
       if (isViewDue || this.#patches?.has(wanted)) queue(seen, reports);
     };
@@ -220,7 +234,10 @@ export class Stream {
       });
   }
 
-  /** A method of its own, since a closure beside the state would keep that state in memory. */
+  /**
+   * Queues `missing` or `unavailable` for an entity that is no longer watched. This is a separate
+   * method because a closure in the scope of the state would keep that state in memory.
+   */
   #queueUnwatched(wanted: Wanted, isMissing: boolean): void {
     this.#queueState(wanted, () => (isMissing ? MISSING : UNAVAILABLE));
   }
@@ -232,7 +249,8 @@ export class Stream {
   }
 
   #flush(): void {
-    // With several open reads, `write` comes back here before the stream is closed.
+    // Check `#hasSaidBye`, because `write` calls this method again if the reader has several
+    // pending reads, and may do so before the stream is closed.
     for (let reader = this.#reader; reader && !this.#hasSaidBye; reader = this.#reader) {
       this.#reader = null;
       const frame = this.#nextFrame();
@@ -253,7 +271,8 @@ export class Stream {
       const limit = this.#takesPart && { limit: limits.entitiesPerStream };
       return JSON.stringify({ ...hello, ...limit } satisfies Frame);
     }
-    // The timer may be late, and the date may jump.
+    // Check for an expired login before each frame, because the timer for it may be late, and the
+    // wall clock may jump.
     if (remainingMs(this.#caller, live.clock) <= 0) this.end();
     if (this.#isPoll && this.#sent.size === this.#wanted.length) this.end();
     for (const [wanted, make] of this.#waiting) {
@@ -278,7 +297,7 @@ export class Stream {
       last?.view && typeof state.looks === 'object' ? changeOf(last.view.tree, state.looks) : null;
     if (patch && sent.view) sent.backoff.note(patch, sent.view.tree);
     if (state.looks === undefined || (patch === null ? looksAlike(last, sent) : patch === '')) {
-      // A step of which this caller sees nothing makes no frame.
+      // Send no frame if nothing that this caller can see has changed.
       if (last?.progress === progress) return undefined;
       const change = this.#patches?.changeTo(wanted, state);
       this.#patches?.remember(wanted, state);
@@ -287,7 +306,9 @@ export class Stream {
     }
     this.#patches?.remember(wanted, state);
     this.#hasUnavailable ||= state === UNAVAILABLE;
-    // An earlier end would cut off the same slow entities in each stream of the page.
+    // If an entity is unavailable, end the stream soon so that the page retries, but only after
+    // every entity has had a state. An earlier end would cut off the same slow entities in each of
+    // the page's streams.
     const hasSentAll = this.#sent.size === this.#wanted.length;
     if (this.#hasUnavailable && hasSentAll) this.#endWithin(WEB.unavailableMs);
     if (patch === null) return jsonWith({ type: 'state', kind, key }, state);
@@ -327,7 +348,10 @@ export class Stream {
   }
 }
 
-/** Also compares a kept view with one that was sent whole, since a stream may use both. */
+/**
+ * Whether two sent views are equal. It compares hashes, so that a kept view can be compared with
+ * one that was sent in full and not kept.
+ */
 function looksAlike(last: Sent | undefined, next: Sent): boolean {
   const digest = ({ view, looks }: Sent) => (view ? digestOf(textOf(view.tree)) : looks);
   return last !== undefined && digest(last) === digest(next);

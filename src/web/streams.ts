@@ -86,7 +86,8 @@ export class Streams {
     if (!hasRoom) throw new Refusal('too_many_streams');
     const end = () => stream.end();
     const stream = new Stream(caller, this.#settings, this.#memoryOf(id, own.states), () => {
-      // This also keeps the request alive: once Node.js has collected it, its signal never aborts.
+      // This closure also keeps `request` from being garbage-collected. If Node.js collected it,
+      // its signal would never abort.
       request.signal.removeEventListener('abort', end);
       if (this.#open.delete(stream)) countPageStream(-1);
       own.byClient.delete(clientId);
@@ -122,8 +123,8 @@ export class Streams {
   }
 
   /**
-   * An entity that is named twice is watched once. A bad key is only a missing entity, so that it
-   * spares the others of its page.
+   * Parses the list of entities. An entity that is named twice is watched once. An invalid key
+   * counts as a missing entity, so that it does not fail the other entities of the page.
    */
   #wanted(entities: readonly unknown[]): readonly Wanted[] {
     const wanted = new Map<string, Wanted>();
@@ -161,7 +162,10 @@ export class Streams {
     };
   }
 
-  /** Reports a limit that is exceeded, since only the operator can raise it. */
+  /**
+   * Whether the value is within the limit. An exceeded limit is logged, since only the operator can
+   * raise it.
+   */
   #isWithin(limit: Limit, value: number, caller: string, share = 1): boolean {
     const { limits, live } = this.#settings;
     if (value <= limits[limit] * share) return true;

@@ -17,17 +17,24 @@ import { isForLog, isOverload, type Report } from './refusal.ts';
 import { jsonOf, serialized, type Tree } from './views/json-tree.ts';
 
 /**
- * A `State` for one caller. It is written only once, since each watcher costs that at each step.
+ * An entity's state as one caller may see it, already serialized. It is serialized only once,
+ * because that cost recurs for each watcher at each transition.
  */
 export interface Shown {
-  /** All but the revision and the progress: JSON, or a tree for a page that takes changes. */
+  /**
+   * The state without its revision and progress. It is JSON, or a tree for a page that accepts
+   * patches.
+   */
   readonly looks: string | Tree;
-  /** As JSON. It is kept apart, so that a report travels without the unchanged view. */
+  /**
+   * The progress reports, as JSON. They are kept separately, so that a new report can be sent
+   * without the unchanged view.
+   */
   readonly progress?: string | undefined;
   readonly revision?: number;
 }
 
-/** A `Shown` that looks like the previous one. */
+/** An update in which only the revision and the progress may differ from the previous `Shown`. */
 export interface Reported extends Omit<Shown, 'looks'> {
   readonly looks?: undefined;
 }
@@ -39,7 +46,10 @@ type Reports = readonly LiveReport[];
 export const MISSING: Shown = { looks: '{"status":"missing"}' };
 export const UNAVAILABLE: Shown = { looks: '{"status":"unavailable"}' };
 
-/** The JSON of `fields`, which are at least one, and of a further field `state`. */
+/**
+ * Returns the JSON of an object with these `fields`, which must not be empty, and an additional
+ * field `state`.
+ */
 export function jsonWith(fields: object, { looks, revision, progress }: Shown | Reported): string {
   const parts = [
     revision !== undefined && `"revision":${revision}`,
@@ -53,7 +63,10 @@ export function textOf(looks: Shown['looks']): string {
   return typeof looks === 'string' ? looks : serialized(looks);
 }
 
-/** No misuse: each deploy that changes `version` has such entities for a while. */
+/**
+ * An entity has another machine version than this process. That need not be a mistake: it happens
+ * for a while in each deploy that changes `version`.
+ */
 class OtherVersionError extends ClusterError {
   readonly code = 'OTHER_VERSION';
   readonly hint =
@@ -90,9 +103,15 @@ export class Views {
   readonly exposure: Exposure;
   readonly audience: Audience;
   readonly #report: Report;
-  /** One for each state and type of event, however many callers watch it. */
+  /**
+   * The snapshots on which guards are evaluated for `can`. There is one for each state and event
+   * type, however many callers watch the state.
+   */
   readonly #snapshots = new WeakMap<Seen, Map<string | undefined, AnyMachineSnapshot>>();
-  /** Overloads have their own rate, so that they hide no other error. */
+  /**
+   * When an error was last logged. Overloads are rate-limited separately, so that they cannot
+   * suppress other errors.
+   */
   readonly #reportedAt = { overload: Number.NEGATIVE_INFINITY, other: Number.NEGATIVE_INFINITY };
   #isExplaining = false;
   #delivery: Delivery | undefined;
@@ -103,7 +122,10 @@ export class Views {
     this.audience = new Audience(exposure, (error) => this.failed(error));
   }
 
-  /** No entity and no right to read it look the same. Never throws. */
+  /**
+   * Returns what the caller may see of a state. An entity that the caller may not read is
+   * `missing`, like one that does not exist. Never throws.
+   */
   stateFor(
     caller: Caller,
     key: string,
@@ -115,7 +137,8 @@ export class Views {
     if (!this.fits(seen)) return UNAVAILABLE;
     try {
       const visible = this.#visible(caller, key, seen);
-      // A view that JSON cannot hold fails here, and spares the other entities of its stream.
+      // The view is encoded within this `try`, so that one that JSON cannot represent makes only
+      // this entity unavailable, and not its whole stream.
       if (!visible) return MISSING;
       const progress = this.#progress(caller, seen, reports);
       return { looks: encode(visible), revision: seen.revision, progress };
@@ -137,7 +160,10 @@ export class Views {
     }
   }
 
-  /** Rules written for one version of a machine could allow too much on the context of another. */
+  /**
+   * Whether the state has the machine version for which this process has its rules. Rules that were
+   * written for one version could allow too much on the context of another.
+   */
   fits({ version }: Seen): boolean {
     const { live } = this.exposure;
     if (version === live.version) return true;
@@ -145,7 +171,10 @@ export class Views {
     return false;
   }
 
-  /** The state of an entity that could not be read or shown. */
+  /**
+   * Logs the error of an entity that could not be read or shown, at a limited rate, and returns the
+   * state `unavailable`.
+   */
   failed(error: unknown): Shown {
     const now = this.exposure.live.clock.now();
     const type = isOverload(error) ? 'overload' : 'other';
@@ -156,7 +185,10 @@ export class Views {
     return UNAVAILABLE;
   }
 
-  /** A watch without a state reports no cause. One read at a time finds it for the log. */
+  /**
+   * Finds out for the log why a watch has delivered no state. The watch itself reports no cause, so
+   * this reads the key, with at most one such read at a time.
+   */
   async explain(key: string): Promise<void> {
     if (this.#isExplaining) return;
     this.#isExplaining = true;
@@ -183,7 +215,8 @@ export class Views {
       try {
         return mayHold(known, hasData, isAllowed) && this.#takes(delivery, known, hasData);
       } catch (error) {
-        // Nobody clicks a disabled button, so no request would report this error.
+        // Log the error here. The event is left out of `can`, so the page will not send it, and no
+        // request would reveal the error.
         this.failed(error);
         return false;
       }
@@ -277,8 +310,10 @@ export class Views {
 }
 
 /**
- * The data and the `replyTo` of a future event are unknown, so a test that reads them may hold.
- * `onRead` gets the name of each field that the test reads, or undefined if it lists the fields.
+ * Whether a rule or guard (`test`) may pass for a future event, of which only the fields in `known`
+ * are known. If the test reads the event's data or its `replyTo`, the result cannot be known, and
+ * counts as true. `onRead` gets the name of each field that the test reads, or undefined if it
+ * lists the fields.
  */
 function mayHold(
   known: EventObject,

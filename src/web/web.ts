@@ -156,7 +156,8 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     if (!isClosed && !isListed) return reply;
     const headers = {
       ...reply.headers,
-      // A client that retries would otherwise keep its connection, and so the server, open.
+      // After `close`, ask the client to close its connection. A client that keeps retrying would
+      // otherwise keep it open, and the HTTP server could not stop.
       ...(isClosed && { connection: 'close' }),
       ...(isListed && {
         'access-control-allow-origin': origin,
@@ -225,7 +226,10 @@ function warn(error: unknown, id: string): void {
   process.emitWarning(`A web request failed (${id}): ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
 }
 
-/** The stack of a `ClusterError` shows no application code, and would displace the cause. */
+/**
+ * Formats an error for the log. The stack of a `ClusterError` is left out, because it shows no
+ * application code, and would push the cause out of the shortened message.
+ */
 function describe(error: unknown): string {
   const inspected = (thrown: unknown) => inspect(withoutRequests(thrown, isSecretName));
   if (!ClusterError.is(error)) return inspected(error);

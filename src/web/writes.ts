@@ -43,7 +43,8 @@ export async function ask(write: Write): Promise<string> {
   const asked = { caller, key, event: { ...event, by } };
   const early = allowedWithoutRead(exposure, asked);
 
-  // An early decision is an extra attempt, so that an outdated state does not use up a check.
+  // A decision that was made on a cached state (`early`) is an extra attempt, so that an outdated
+  // cache does not use up one of the `maxChecks` attempts.
   for (let checks = early ? 0 : 1; checks <= WEB.maxChecks; checks += 1) {
     let decision: Decision | undefined = checks === 0 ? early : undefined;
     if (!decision) {
@@ -51,7 +52,8 @@ export async function ask(write: Write): Promise<string> {
       if (before && !views.fits(before)) break;
       decision = decide(exposure, asked, before);
     }
-    // A caller without the right still gets the stored answer: its event may have ended the right.
+    // Send even a denied request, with `expect: false`. It cannot run, but if it is a retry, it
+    // gets the stored answer. The original event may itself have removed the caller's permission.
     const expect = typeof decision === 'string' ? false : decision;
     try {
       const { answer, seen } = await exposure.live.ask(key, event, { once, by, expect, timeoutMs });
@@ -77,7 +79,10 @@ function isUnanswered(error: unknown): error is EntityError {
   return error instanceof EntityError && error.reason === 'timeout' && error.delivered === 'yes';
 }
 
-/** The client learns only of a timeout, and the later events of its page wait meanwhile. */
+/**
+ * The error to log when a machine keeps an event's `replyTo` without replying. The client sees only
+ * a timeout, and the page's later events wait behind this one meanwhile.
+ */
 function unanswered(type: string, { entity, cause }: EntityError): Error {
   const fault = `a page waits for ${entity} to answer ${preview(type)}, which \`answers\` lacks`;
   return new InvalidWebOptionError(cause ? `${fault}: ${textOf(cause)}` : fault);
@@ -113,22 +118,26 @@ export function isKey(key: unknown): key is string {
 
 function onceOf({ caller: { id }, body: { once } }: Write): string {
   if (!isKey(once) || once.length > WEB.maxOnceLength) throw new Refusal('bad_request');
-  // Without the caller, one could get the answer of another, or block the other's event.
-  // Its id may name a person, and a `once` outlasts `forget`, so only a hash is stored.
+  // Include the caller in the idempotency key, or one user could get another's answer, or block the
+  // other's event. Only a hash of the id is used, because the id may identify a person, and the key
+  // stays stored after `forget`.
   return `web:${hash('sha256', id, 'base64url')}:${once}`;
 }
 
 function targetOf({ caller, body, kinds }: Write): { views: Views; key: string } {
   const { kind, key, as = caller.id } = body;
   if (!isKey(key) || typeof kind !== 'string') throw new Refusal('bad_request');
-  // Somebody else has logged in since the click.
+  // Another user has logged in since the page queued this request.
   if (as !== caller.id) throw new Refusal('other_caller');
   const views = kinds.get(kind);
   if (!views) throw new Refusal('missing');
   return { views, key };
 }
 
-/** For an error before the event was sent. */
+/**
+ * Returns an error handler for failures that occur before the event is sent. It throws a `Refusal`
+ * with `delivered: 'no'`.
+ */
 function undelivered(report: Report): (error: unknown) => never {
   return (error) => {
     const { reason, ...more } = refusalOf(error, report).failure;
@@ -150,7 +159,10 @@ function outcomeOf(
   }
 }
 
-/** Only a listed type passes, with the result of its schema. No client sets `by` or `replyTo`. */
+/**
+ * Builds the event from a client's data. Only a type that `events` lists is accepted, and the event
+ * gets the output of its schema. A client cannot set `by` or `replyTo`.
+ */
 async function eventOf(
   schema: StandardSchema | null | undefined,
   type: string,
@@ -165,9 +177,11 @@ async function eventOf(
     replyTo,
     ...fields
   } = fieldsOf(schema && (await resultOf(schema, data, settings)));
-  // Such as the step of `{ type: 'inc', by: 5 }`, for which the machine would get the caller's id.
+  // Refuse an application's own use of `by`, as in `{ type: 'inc', by: 5 }`. The machine would
+  // silently get the caller's id in its place.
   if (typeof by !== 'string') throw reserved('by', 'the caller');
-  // Such as the comment that a comment answers, which would be lost.
+  // Likewise refuse an application's own `replyTo`, such as the id of the comment that a comment
+  // answers. It would be silently lost.
   if (replyTo !== undefined) throw reserved('replyTo', 'the reply');
   return { ...fields, type };
 }
@@ -187,7 +201,10 @@ async function resultOf(
   throw new Refusal('invalid', { issues: result.issues.slice(0, WEB.maxIssues).map(issueOf) });
 }
 
-/** Only these two fields leave, since the issues of some libraries hold the whole schema. */
+/**
+ * Converts a schema's issue for the client. Only its message and path are sent, since the issues of
+ * some libraries contain the whole schema.
+ */
 function issueOf({ message, path = [] }: SchemaIssue): Issue {
   const short = (text: unknown) => shortened(String(text), WEB.maxIssueLength);
   const steps = path.map((step) => (typeof step === 'object' ? step.key : step));

@@ -21,8 +21,9 @@ export class ChangeBackoff {
   }
 
   /**
-   * Records a computed change. A pause is no longer than the streak before it, so that a short
-   * burst of large changes is followed by only a few whole views.
+   * Records the size of a computed patch. After several patches that saved little, the next views
+   * are sent in full. Their number is at most the length of the streak so far, so that a short
+   * burst of large changes is followed by only a few full views.
    */
   note(patch: string, view: Tree): void {
     if (patch === '') return;

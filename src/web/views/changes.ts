@@ -7,10 +7,16 @@ type Splice = readonly [removed: number, added: number];
 /** Returns the splice that aligns two containers at these positions, if they need one. */
 type Align = (old: number, next: number) => Splice | undefined;
 
-/** Viewers who share both sides share the work. An entry ends with either of its trees. */
+/**
+ * Caches patches by their new and old tree, so that viewers with the same two trees share the work.
+ * An entry is garbage-collected with either tree.
+ */
 const known = new WeakMap<Tree, WeakMap<Tree, string>>();
 
-/** Empty for equal values. The result depends on the content of these two values alone. */
+/**
+ * Returns the JSON of the patch from `before` to `after`, or an empty string if they are equal. The
+ * result depends only on the content of these two values.
+ */
 export function changeOf(before: Part, after: Part): string {
   if (before === after) return '';
   const old = stringIn(before);
@@ -38,7 +44,10 @@ function isContainer(part: Part): part is Tree {
   return isTree(part) && (part.type === 'object' || part.type === 'array');
 }
 
-/** Splices from left to right, and then patches the parts that have stayed. */
+/**
+ * Builds the patch between two arrays or two objects. It consists of splices, from left to right,
+ * followed by patches of the remaining parts.
+ */
 function patchBetween(before: Tree, after: Tree): string {
   const align = after.type === 'array' ? byContent(before, after) : byName(before, after);
   const splices: string[] = [];
@@ -72,7 +81,8 @@ function addedTo({ type, names, parts }: Tree, at: number, count: number): strin
 /** Looks for removed or inserted items. A poor match only makes the patch longer. */
 function byContent({ parts: before }: Tree, { parts: after }: Tree): Align {
   let searches = 0;
-  // One equal item is often chance, as in a list of small numbers.
+  // Require two equal items in a row, because a single match is often a coincidence, as in a list
+  // of small numbers.
   const meet = (old: number, next: number) =>
     old < before.length &&
     areEqual(before[old], after[next]) &&
@@ -91,7 +101,10 @@ function byContent({ parts: before }: Tree, { parts: after }: Tree): Align {
   };
 }
 
-/** Each splice ends at a common field, so that a page's object keeps integer keys in this order. */
+/**
+ * Aligns the fields of two objects by name. Each splice ends at a field that both have, so that the
+ * patched object in the page has the same order of keys, even though JavaScript sorts integer keys.
+ */
 function byName({ names: before }: Tree, { names: after }: Tree): Align {
   let searches = 0;
   return (old, next) => {

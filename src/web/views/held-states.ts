@@ -42,11 +42,14 @@ export function bytesOf(shared: object | undefined): number {
   return bytes;
 }
 
-/** A pointer and a header. */
+/** The estimated overhead of one value: a pointer and a heap header. */
 const VALUE_BYTES = 24;
 const OBJECT_BYTES = 64;
 
-/** A decoded value has no cycles, and a bounded depth. */
+/**
+ * Estimates the memory of a decoded value. The recursion is safe, because such a value has no
+ * cycles and a bounded depth.
+ */
 export function sizeOf(value: unknown): number {
   // One character beyond Latin-1 makes all characters of a string take two bytes.
   if (typeof value === 'string') return VALUE_BYTES + 2 * value.length;

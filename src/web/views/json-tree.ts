@@ -11,8 +11,9 @@ export type Part = Tree | string | number | boolean | null;
 
 export interface Tree {
   /**
-   * The only part of a `string` is a long string, which needs an identity to be counted once. That
-   * of a `json` is the JSON of a value below `WEB.treeDepth`.
+   * `string` and `json` are leaves with a single part. A `string` wraps a long string in an object,
+   * so that its memory is counted only once when it is shared. A `json` holds the JSON of a value
+   * that is nested deeper than `WEB.treeDepth`.
    */
   readonly type: 'object' | 'array' | 'string' | 'json';
   /** The name of each part of an object. */
@@ -36,9 +37,10 @@ export function isTree(part: Like): part is Tree {
 }
 
 /**
- * The tree of `jsonOf(view)`. Its content never depends on `peer`, the view of another viewer, or
- * on `own`, the last of this one: their parts are reused only after a comparison. No object of
- * `view` is kept, since the application may modify it.
+ * Converts a view to a tree with the same content as `jsonOf(view)`. To save memory, it reuses the
+ * equal parts of `peer`, which is another viewer's view, and of `own`, which is this viewer's
+ * previous one. Parts are reused only after a comparison, so neither can affect the content. No
+ * object of `view` is kept, since the application may modify it.
  */
 export function treeOf(view: object, peer?: Tree, own?: Tree): Tree {
   return objectOf(view, peer, own, 0);
@@ -107,7 +109,8 @@ function objectOf(value: object, peer: Like, own: Like, depth: number): Tree {
   const names = parts === all ? keys : keys.filter((_, at) => isPresent(all[at]));
   const equal = reused('object', names, parts, peer, own);
   if (equal) return equal;
-  // Splices count fields, and a proxy may list them in an order that no object in a page can have.
+  // Copy a proxy to a plain object first. Patches address fields by position, and a proxy may list
+  // its keys in an order that the page's plain object cannot have.
   if (types.isProxy(value)) return objectOf({ ...value }, peer, own, depth);
   return created('object', names, parts);
 }

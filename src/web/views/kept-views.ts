@@ -6,7 +6,7 @@ import { isTree, type Tree, treeOf } from './json-tree.ts';
 
 export interface KeptView {
   readonly caller: string;
-  /** Equal for all views of one entity. */
+  /** Identifies the entity. It is the same in all views of that entity. */
   readonly entity: string;
   readonly tree: Tree;
 }
@@ -26,7 +26,9 @@ export class KeptViews {
   readonly #purpose: Purpose;
   /** Reference counts, so that a shared subtree counts once in `#bytes`. */
   readonly #holders = new Map<Tree, number>();
-  /** A caller's views count in full, whoever shares them. */
+  /**
+   * The memory of each caller's views. Subtrees that are shared with other callers count in full.
+   */
   readonly #callerBytes = new Map<string, number>();
   /** The newest view of each entity, with which the next shares its equal parts. */
   readonly #newest = new Map<string, KeptView>();
@@ -44,7 +46,8 @@ export class KeptViews {
 
   /** Releases `last`. Returns `next` if it fits, in which case it must be released later. */
   replace(last: KeptView | undefined, next: KeptView | undefined): KeptView | undefined {
-    // In this order, the counts below an unchanged subtree need no update.
+    // Add the new view before releasing the old one. A subtree that both share then never drops to
+    // zero references, so the counts inside it need no update.
     if (next) this.#charge(next, 1);
     this.release(last);
     if (!next) return undefined;

@@ -17,28 +17,30 @@ export const HELP_TOPICS: readonly HelpTopic[] = [
   {
     title: 'Connecting',
     text: `
-An option overrides the variables, and CHARTMESH_SEEDS overrides CHARTMESH_STORE. The store
-does not hold the cluster's secret, so you need that with --store too.
+--seed and --store override the environment variables, and CHARTMESH_SEEDS overrides
+CHARTMESH_STORE. The store does not hold the cluster's secret, so you need that with --store
+too.
 
---store also takes ~/shop.db, file:shop.db, sqlite:shop.db and postgresql:// URLs. A URL
-needs the package pg, and takes its parameters. Add ?schema=NAME if the store has a schema.
-Keep a URL with a password in the variable, because other users of the machine can see
-arguments. A misspelt file or database is an error, and the command creates no tables there.
+--store also takes ~/shop.db, file:shop.db, sqlite:shop.db and postgresql:// URLs. A URL needs
+the package pg, and may contain pg's connection parameters. Add ?schema=NAME if the store has a
+schema. Put a URL with a password into CHARTMESH_STORE, because other users of the machine can
+see arguments. A misspelt file or database is an error, and the command creates no tables there.
 
 A secret file may be in UTF-16, and may have a final line break or a byte order mark. If the
 nodes refuse the decoded secret, the command tries the raw bytes, since a node may have read
 it that way.
 
-Commands reach the kinds of all databases through the nodes. Those that read a store
-themselves, such as \`check\` and \`migrate\`, need the --store of the kind.
+Most commands go through the nodes, and so reach a kind in any database. Commands that read a
+store directly, such as \`check\` and \`migrate\`, need the --store that contains the kind.
 `,
   },
   {
     title: 'Output and exit codes',
     text: `
-A command that has no effect, such as a \`send\` that the machine ignores, prints a warning
-and exits with 0, or with 1 under --strict. A command whose output pipe is closed, as by
-\`head\`, keeps its own exit code. A narrow terminal cuts other columns, but never a key.
+A command that has no effect, such as a \`send\` that the machine ignores, prints a warning and
+exits with 0, or with 1 under --strict. A command whose output pipe is closed, as by \`head\`,
+keeps its own exit code. In a narrow terminal, the columns of a table are shortened, but keys
+never are.
 `,
   },
   {
@@ -58,8 +60,9 @@ and exits with 0, or with 1 under --strict. A command whose output pipe is close
       'drain',
     ],
     text: `
-Commands that manage entities or nodes work only on nodes with \`guestsMayManage: true\`.
-With --store, \`pause\` and \`resume\` change a limit that no node lists in the store itself.
+Commands that manage entities or nodes work only on nodes with \`guestsMayManage: true\`. If no
+node lists a limit and you pass --store, \`pause\` and \`resume\` change the limit directly in
+the store.
 `,
   },
   {
@@ -72,8 +75,9 @@ With --store, \`pause\` and \`resume\` change a limit that no node lists in the 
   '@event.json'          a file in UTF-8 or UTF-16, in any shell
   -                      standard input
 
-Write an integer that JavaScript would round as a string, or the event is refused. The
-history records the sender as chartmesh:USER, with the user name from the shell's variables.
+If an integer is so large that JavaScript would round it, write it as a string. Otherwise the
+event is refused. The history records the sender as chartmesh:USER, with the user name from the
+shell's variables.
 `,
   },
   {
@@ -83,10 +87,10 @@ history records the sender as chartmesh:USER, with the user name from the shell'
 \`ls\` counts the instances of each machine by state, and names their problems. An instance
 is stuck if it stays in a state for longer than the \`meta.stuckAfterMs\` of that state.
 
-\`ls entities\` and \`ls actors\` start with the instance that is longest in its state.
-Instances of \`fromTransition\` are listed as active. \`ls names\` includes functions and
-servers, which have no states. Nodes that do not answer, and kinds that no node serves, are
-named on standard error.
+\`ls entities\` and \`ls actors\` start with the instance that has been in its state for the
+longest time. Instances of \`fromTransition\` are listed as active. \`ls names\` includes
+functions and servers, which have no states. Nodes that do not answer, and kinds that no node
+serves, are named on standard error.
 `,
   },
   {
@@ -96,7 +100,7 @@ named on standard error.
 An instance is selected if it matches all given filters. \`--older 0s\` selects all.
 
 --state selects the state and those inside it. It matches the end of a state's path, so
-\`failed\` also selects \`refund.failed\`, which a command reports before it acts. To select one
+\`failed\` also selects \`refund.failed\`, and a command says so before it acts. To select one
 state, start with the machine's id, as in \`order.failed\`.
 
 --halted and --cause also select unreadable entities, but not those that only wait for a
@@ -109,12 +113,13 @@ and the error of each, and --cause then matches that text.
 Case matters.
 
 --status queued, running and delayed select the active entities that wait for a permit, have
-started work, or wait for a delay or a retry. A command checks each of them again just before
-it acts. The list is in key order, and lacks the creations that wait in the inbox.
+started work, or wait for a delay or a retry. A command checks each of them again just before it
+acts. The list is in key order. It omits jobs whose creation still waits in the inbox.
 
---where needs a kind. The value 17 matches both the number and the string. Such a list is
-sorted by key. With these filters, the nodes do not report \`due\` and \`node\`: these columns
-show "unknown" in a terminal, are empty in a pipe, and are null in JSON. \`show\` has both.
+--where needs a kind. The value 17 matches both the number and the string. Such a list is sorted
+by key. In a list that is in key order, the nodes do not report \`due\` and \`node\`: these
+columns show "unknown" in a terminal, are empty in a pipe, and are null in JSON. \`show\` prints
+both.
 
 If a filter other than --where is repeated, \`ls\` takes the last value and warns, and a
 command that changes entities is refused.
@@ -134,11 +139,11 @@ stored name. Only --state loads their records, and is slower while the node migr
 memory. If a migration gives an old name to another state, \`ls\` scans all entities with that
 name until they are migrated. A node on SQLite is blocked during each part of that scan.
 
-During a deploy, commands use the state names of the highest version that a node serves. A
-name that this version lacks selects only the entities that are still stored under it, and
-the command says so. With --where, the names are those of whichever node answers, and the
-command warns. After a rollback, the old name misses the entities that the newer version has
-stored, without a warning.
+During a deploy, commands use the state names of the highest version that a node serves. A state
+name that this version lacks selects only the entities that are still stored under it, and the
+command says so. With --where, the names are those of whichever node answers, and the command
+warns. After a rollback, the old name misses the entities that the newer version has stored,
+without a warning.
 `,
   },
   {
@@ -155,8 +160,8 @@ stored, without a warning.
 You can repeat an interrupted command. If \`send\` has the same --once both times, within the
 \`onceForMs\` of the kind, no entity gets the event twice.
 
-A job whose step has begun takes \`cancel\`, but that step continues with all its retries. \`send\`
-reports how many jobs continue. To end them, send '{"type":"cancel","abort":true}'.
+A job whose step has begun accepts \`cancel\`, but that step continues with all its retries.
+\`send\` reports how many jobs continue. To end them, send '{"type":"cancel","abort":true}'.
 `,
   },
   {
@@ -172,20 +177,21 @@ For a job, \`show\` also prints its trace: when it was created, who cancelled it
 idempotency key and last error of the last five steps that have had a failed attempt.
 
 \`show\` follows each askEntity and runEntity to the entity that it waits for, and on to what
-that one waits for, up to 5 levels and 100 entities. It prints the state and the pending work
-of each, and names a halted or unreadable one in its second line. It says so if an entity is
-missing, is not served, cannot be read, or is part of a cycle. With --json, \`work\` has this
-tree and \`blockers\` the halted entities. It does not follow the work of a halted entity.
+that one waits for, up to 5 levels and 100 entities. It prints the state and the pending work of
+each, and names a halted or unreadable one in its second line. It says so if an entity is
+missing, is not served, cannot be read, or is part of a cycle. With --json, \`work\` contains
+this tree, and \`blockers\` lists the halted entities. \`show\` does not follow the work of a
+halted entity.
 
-A child entity names its parent. The last lines have the halts, retries and resolutions since
-the last transition, if the kind keeps a history.
+For a child entity, \`show\` names the parent. The last lines list the halts, retries and
+resolutions since the last transition, if the kind keeps a history.
 
 A node remembers the last 8 transitions of an entity until the entity sleeps, moves or
 fails. After an entity has slept or moved, the age of its child machines counts from its
 last write.
 
-When states pass quickly, \`watch\` prints up to 7 in a row without their context. The states
-just before an actor ends may be missing.
+When the state changes quickly, \`watch\` prints up to 7 states in a row without their context.
+The states just before an actor ends may be missing.
 `,
   },
   {
@@ -193,8 +199,8 @@ just before an actor ends may be missing.
     commands: ['history'],
     text: `
 Lines without a \`seq\` are notes: (halted) with the cause, and (retried) and (resolved STEP)
-with the author. The last 20 between two transitions are kept. Secrets in their errors are
-removed before they are stored, so --reveal cannot show them. In the entry for the result of
+with the author. Between two transitions, the last 20 notes are kept. Secrets in their errors
+are removed before they are stored, so --reveal cannot show them. In the entry for the result of
 a child entity, \`by\` names that child.
 
 With --json, each line is a transition, and its \`notes\` are those before it. The notes after
@@ -223,8 +229,8 @@ and say so. The store holds no machines, so they cannot show awaited events or o
 do not apply \`secretNames\`, and refuse --where. \`show\` cannot follow an awaited entity
 into another store.
 
---state then does not know custom ids. In \`--state a.b\` it takes \`a\` for the id of the
-machine, unless some entity is in a state \`a\`.
+Without a node, --state does not recognize the custom ids of states. In \`--state a.b\` it
+treats \`a\` as the id of the machine, unless some entity is in a state named \`a\`.
 `,
   },
   {
@@ -232,8 +238,9 @@ machine, unless some entity is in a state \`a\`.
     commands: ['post'],
     text: `
 \`post\` succeeds once the event is stored in the inbox, even if the entity is halted. The
-entity runs it later, and an event that it refuses becomes a dead letter. Use \`send\` to find
-out at once. Some node must serve the kind. ENTITY may also be written as KIND KEY.
+entity runs it later, and an event that it refuses becomes a dead letter. To learn immediately
+whether the entity accepts the event, use \`send\`. Some node must serve the kind. ENTITY may
+also be written as KIND KEY.
 
 With the same --once, within the \`onceForMs\` of the kind, the event runs only once. Without
 it, a command that has timed out is not safe to repeat.
@@ -243,33 +250,36 @@ it, a command that has timed out is not safe to repeat.
     title: 'Retrying',
     commands: ['retry'],
     text: `
-\`retry\` succeeds once the work has started again, so the entity may halt again afterwards.
-An entity that halts before the answer counts as failed. A halted step gets one more
-attempt, or with --reset-attempts all its retries. An \`atMostOnce\` step is repeated only if
-its error has halted the entity, and only by a retry of that ENTITY without --event,
---restart or --reset-attempts. The command shows the call and asks in a terminal, even with
---yes. It repeats nothing if the entity has halted again meanwhile.
+\`retry\` succeeds once the work has started again, so the entity may halt again afterwards. If
+it halts again before the command gets its answer, the retry counts as failed. A halted step
+gets one more attempt, or with --reset-attempts all its retries. An \`atMostOnce\` step is
+repeated only if its error has halted the entity, and only by a retry of that ENTITY without
+--event, --restart or --reset-attempts. The command shows the call and asks in a terminal, even
+with --yes. It repeats nothing if the entity has halted again meanwhile.
 
-A halt keeps the output of each step that has succeeded, and \`show\` prints it. After a fix of
-the machine, pass --outputs use: the step is not called again, even under another version, and
-the entity stays halted if the machine throws. After a fix of what the step returns, pass
---outputs discard, which calls it again. That fails for an \`atMostOnce\` step, which needs
-\`resolve\`. Without --outputs, the output is used, unless the machine throws on it again or has
-another version. The step then gets another attempt, and the node warns with OUTPUT_DISCARDED.
+When an entity halts, it keeps the output of each step that has succeeded, and \`show\` prints
+it. After a fix of the machine, pass --outputs use: the step is not called again, even under
+another version, and the entity stays halted if the machine throws. After a fix of what the step
+returns, pass --outputs discard, which calls the step again. That fails for an \`atMostOnce\`
+step, which needs \`resolve\`. Without --outputs, the output is used, unless the machine throws
+on it again or has another version. The step then gets another attempt, and the node warns with
+OUTPUT_DISCARDED.
 
 With --failed, a failed job continues at the step that failed, with the same idempotency key and
 all its retries. Name a KIND or one ENTITY. A job is refused, and stays as it is, if it was
-cancelled or resolved with an error, has a parent, failed in an \`atMostOnce\` step or in another
-entity, or was last written by release 0.6.0 or earlier. \`reopen\` runs it under a new key.
+cancelled or resolved with an error, has a parent, failed in an \`atMostOnce\` step or in
+another entity, or was last written by release 0.6.0 or earlier. Use \`reopen\` to run such a
+job again under a new idempotency key.
 
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.
 
---now ends the backoff of a step, even one that \`retryAfterMs\` has asked for. The attempt has the
-same idempotency key, does not count against \`retries\`, and still waits for a permit of its limit.
-A \`sleep\` is not shortened. An entity is refused while a call of its step has timed out and is
-still running. With filters, such as --status delayed, the command skips halted entities, unless
---halted or --cause selects them. --now cannot be combined with --event, --outputs or --restart.
+--now ends the backoff of a step, even a backoff that an error's \`retryAfterMs\` has requested.
+The attempt has the same idempotency key, does not count against \`retries\`, and still waits
+for a permit of its limit. A \`sleep\` is not shortened. An entity is refused while a call of
+its step has timed out and is still running. With filters, such as --status delayed, the command
+skips halted entities, unless --halted or --cause selects them. --now cannot be combined with
+--event, --outputs or --restart.
 
 --restart is for invocations that hang. It aborts each running invocation, and starts it
 again with the same input and idempotency key. With filters it skips halted entities, unless
@@ -277,11 +287,11 @@ again with the same input and idempotency key. With filters it skips halted enti
 and times out if actions keep causing further actions. An attempt that ignores its signal
 keeps its permit, unless its step has \`releaseAfterMs\`.
 
---event gives a halted entity an event, such as cancel, before its inbox, its delays and any
-attempt of a step. If the machine refuses or defers the event, the command fails and the
-entity stays halted: use \`resolve\` then. An entity that is not halted does not get the event.
---event needs an ENTITY or a KIND, and cannot be combined with --restart, --reset-attempts or
---outputs.
+--event sends a halted entity an event, such as cancel, which it handles before the messages in
+its inbox, its delays and any attempt of a step. If the machine refuses or defers the event, the
+command fails and the entity stays halted: use \`resolve\` then. An entity that is not halted
+does not get the event. --event needs an ENTITY or a KIND, and cannot be combined with
+--restart, --reset-attempts or --outputs.
 
 The history records each retry, with chartmesh:USER as its author.
 `,
@@ -293,27 +303,30 @@ The history records each retry, with chartmesh:USER as its author.
   chartmesh resolve orders/o-17 charge --output '{"id":"ch-7"}'
   chartmesh resolve orders o-17 charge --error 'no such payment'
 
-\`resolve\` records how a step has ended, and resumes the entity if it is halted. First look
-the call up at the provider, by the idempotency key that \`show\` prints. The command asks for
-confirmation, and succeeds once the new state is stored. It applies once, before the inbox,
-the delays and any further attempt. The history records it, with chartmesh:USER as its author.
+\`resolve\` records how a step has ended, and resumes the entity if it is halted. First look the
+call up at the provider, by the idempotency key that \`show\` prints. The command asks for
+confirmation, and succeeds once the new state is stored. The resolution is applied once, before
+the entity handles its inbox, its delays or any further attempt. The history records it, with
+chartmesh:USER as its author.
 
 With --output the machine takes \`onDone\`. The value is any JSON, '@FILE', or - for standard
 input, and is not compared with the type of the step. Pass null for a step without an output.
-With --error the machine takes \`onError\`, with an error for which \`isDefiniteFailure\` passes.
+With --error the machine takes \`onError\`, with an error that satisfies the guard
+\`isDefiniteFailure\`.
 
 The command resolves only the call that it shows, and not a later call of the same step.
 In a script, pass the key that you have looked up as --idempotency-key.
 
-While another step may have had an effect, the entity stays halted, and the command names that
-step. Resolve it too, or use \`retry\` to repeat it.
+If the outcome of another step is also unknown, the entity stays halted, and the command names
+that step. Resolve it too, or use \`retry\` to repeat it.
 
 STEP is the name in setup({ actors }), or the path of one invocation, such as payment/charge.
 The step may be halted, or wait for a retry or a permit. An askEntity or a runEntity can be
 resolved too: its real answer is dropped, and a child that still runs gets its cancel event.
 
 The command exits with 1 and changes nothing if an attempt is running, if STEP is unknown or
-ambiguous or has another key, or if the machine throws or has no \`onError\` for the error.
+ambiguous or has another idempotency key, or if the machine throws or has no \`onError\` for the
+error.
 `,
   },
   {
@@ -333,23 +346,22 @@ says so. A value that contains [hidden] is refused.
 All actions of the last stored transition run again, including those before the one that
 threw. A repeated \`ask\` with \`once\` still gets the answer from before the repair.
 
-Exit code 0 means that the change is stored and the work has started again. If the entity
-halts again before the answer, or a node or the store fails, the command exits with 1 and
-says whether the repair is or may be stored. Check with \`show\` before you repeat it, above
-all with --new-key.
+Exit code 0 means that the change is stored and the work has started again. If the entity halts
+again before the answer, or a node or the store fails, the command exits with 1 and says whether
+the repair is or may be stored. Check with \`show\` before you repeat the command, especially if
+it has --new-key.
 `,
   },
   {
     title: 'Inputs and keys in a repair',
     commands: ['repair'],
     text: `
-The plan shows the input with which each unfinished invocation will run. If the input
-function reads only the context, the input is computed again. The repair is refused until
-you give --input if that function reads the event, throws, or does not give the stored input
-for the old context. The same holds for a spawned actor, for several invokes with one id,
-for a child machine whose input would change, and for the other computed values that the
-plan names. The history records the value under \`inputs\`. To change only an input, give '{}'
-for the context.
+The plan shows the input with which each unfinished invocation will run. If the input function
+reads only the context, the input is computed again. The repair is refused until you give
+--input if that function reads the event, throws, or does not give the stored input for the old
+context. You also need --input for a spawned actor, for several invokes with one id, for a child
+machine whose input would change, and for the other computed values that the plan names. The
+history records the value under \`inputs\`. To change only an input, give '{}' for the context.
 
 --input and --new-key may be repeated. Their NAME is one of these:
 
@@ -382,22 +394,24 @@ A KIND selects all its entities in the state --from, and filters narrow that. Th
 JSON is merged into each context. --to takes a path such as paying.charging, the name of a
 part of a sequence, or one path for each parallel region, separated by commas.
 
-The command prints the number of entities and one plan, and then asks. It changes no entity
-whose plan has a risk that --accept does not name; --yes accepts none. The risks are the
-invocations and started entities that the machine can reach, skipped entry actions, stopped
-children, a deadline that has passed, a parent, and each field of the JSON that the context
-lacks, such as new:context.validDayz.
+The command prints the number of entities and the plan for one of them, and then asks for
+confirmation. It changes an entity only if --accept names every risk in that entity's plan;
+--yes does not accept any risk. The risks are the invocations and started entities that the
+machine can reach, skipped entry actions, stopped children, a deadline that has passed, a
+parent, and each field of the JSON that the context lacks, such as new:context.validDayz.
 
-Each entity is reopened once within 90 days, even if it has finished again. So the command
-is safe to repeat. A deliberate second round needs --once with a new name.
+Repeating the command within 90 days does not reopen an entity a second time, even if it has
+finished again. So the command is safe to repeat. To reopen the same entities again on purpose,
+pass --once with a new name.
 `,
   },
   {
     title: 'Forgetting',
     commands: ['forget'],
     text: `
-\`forget\` asks for confirmation even for a single entity. Messages and posts that wait for
-the entity outlive it and become first events for its key, unless you pass --purge.
+\`forget\` asks for confirmation even for a single entity. Messages and posts that wait in the
+entity's inbox are erased only if you pass --purge. Otherwise they are delivered as if their key
+were new, and so may create a new entity.
 `,
   },
   {
@@ -408,8 +422,8 @@ the entity outlive it and become first events for its key, unless you pass --pur
 unset shell variable.
 
 \`resend\` says how many of the dead letters come from an askEntity. The asking entity has
-already received the refusal, and may have asked again or undone its part. Discard such a
-dead letter unless its work is still wanted.
+already received the refusal, and may have asked again or rolled back its own work. Discard such
+a dead letter unless its work is still wanted.
 `,
   },
   {
@@ -417,10 +431,10 @@ dead letter unless its work is still wanted.
     commands: ['backfill'],
     text: `
 The feed gets one entry chartmesh.snapshot for each stored entity, with its state and context.
-The command waits while the feed has a backlog of 2,000 entries, and until all nodes of the
-kind declare the feed. It fails after --timeout without progress. Run it again to continue
-after any interruption, or with --restart to start over. It exits with 1 if some entities
-could not be read, and lists the first 20.
+The command waits while the feed has a backlog of 2,000 entries, and until all nodes of the kind
+declare the feed. It fails if it makes no progress for the time of --timeout. Run it again to
+continue after any interruption, or with --restart to start over. It exits with 1 if some
+entities could not be read, and lists the first 20.
 `,
   },
   {
@@ -499,7 +513,7 @@ minutes after the last attempt.
   schedule_paused   the schedule of the kind is paused
   schedules_differ  the nodes serve the kind with different schedules
 
-\`ls\` warns of the last two as well, which fails it with --strict.
+\`ls\` also warns of the last two problems, and so exits with 1 for them under --strict.
 
 A node keeps the latest five different NOT_DURABLE warnings for as long as it serves the kind.
 \`doctor\` names the steps that have lengthened the lease by blocking the event loop. That
@@ -508,15 +522,16 @@ does not change its exit code either.
 \`ls\` counts each final state up to 10,000. Above that it prints 10000+, and --json adds
 \`isCapped\`. If the store of a kind does not answer, both commands say so, and fail.
 
-The counts are as old and as exact as the gauges of \`telemetry\`. A failed attempt counts
-until two minutes after its last retry was due, or until the node restarts.
+The counts are cached and bounded in the same way as the gauges of \`telemetry\`. A failed
+attempt counts until two minutes after its last retry was due, or until the node restarts.
 
 \`doctor\` shows up to 20 causes. It groups the 2,000 most frequent errors of the 100,000
-entities that are longest in their state. Errors count as one cause if they differ only in
-keys, ids and numbers other than 400 to 599.
+entities that have been in their state for the longest time. Errors count as one cause if they
+differ only in keys, ids and numbers other than 400 to 599.
 
-If no kind of a store is served, only --store finds its kinds. To retire a kind without an
-\`unserved\` warning, \`forget\` its entities while a node still serves it.
+If no node serves any kind of a store, its kinds are found only if you pass it as --store. To
+retire a kind without an \`unserved\` warning, \`forget\` its entities while a node still serves
+it.
 `,
   },
   {
@@ -529,22 +544,24 @@ of each kind is one line. Progress goes to standard error. If the kinds are in s
 databases, run the command for each database, and name its kinds with --kind.
 
 They exit with 1 if an entity would be unreadable or stranded, or if only other clusters in the
-store have entities of a kind, which suggests a wrong --cluster-name. With --strict they also
-do so for a warning in a report, and for a kind without entities. If any has another version,
---strict turns two notes into warnings: work that will not start, and a finished entity in an
-active state. Other notes never fail it.
+store have entities of a kind, which suggests a wrong --cluster-name. With --strict they also do
+so for a warning in a report, and for a kind without entities. If any entity is stored with
+another version, --strict turns two notes into warnings: work that will not start, and a
+finished entity in an active state. Other notes never change the exit code.
 
 \`check --strict\` also fails if it reads finished entities whose \`forgetAfterMs\` is shortened to
 less than a minute. With --skip-finished it reads none.
 
 To detect a wrong database, check a kind that is never empty with --kind and --require-entities.
 
-If a kind has migrations, \`migrate\` reads it twice. Before it writes, it prints the fields that
-they empty or remove to standard error, except with --json. With --strict it writes nothing to
-a kind whose migration empties a field. It does not migrate stranded entities.
+If a kind has migrations, \`migrate\` reads its entities twice. Before it writes, it prints the
+fields that the migrations empty or remove to standard error, except with --json. With --strict
+it writes nothing to a kind whose migration empties a field. It does not migrate stranded
+entities.
 
-With --skip-finished, they take time in proportion to the unfinished entities. Finished ones
-keep their version, so run once without it before you remove a migration.
+With --skip-finished, both commands take time in proportion to the unfinished entities. Finished
+entities keep their version, so run \`migrate\` once without that option before you remove a
+migration.
 `,
   },
   {
@@ -556,12 +573,12 @@ messages, feed backlogs, dead letters, histories, indexes and paused limits. It 
 addresses of nodes, the permits and rate windows of limit(), and your application's tables.
 The tables of the target must have no rows. The URL may also be in CHARTMESH_STORE.
 
-\`copy\` refuses a file with a running node, but cannot detect a paused one. After a node was
-killed, it waits for that node's \`leaseMs\`.
+\`copy\` refuses a file with a running node, but cannot detect a node whose process is
+suspended. After a node was killed, it waits for that node's \`leaseMs\`.
 
 The command locks the file against writers, writes one transaction, and verifies each table
-before the commit. After an interruption the target has all rows or none, so run it again.
-The file is not changed, and you can return to it until the first event is stored in
+before the commit. After an interruption the target has all rows or none, so run it again. The
+file is not changed, and you can switch your nodes back to it until the first event is stored in
 PostgreSQL.
 `,
   },
@@ -574,25 +591,27 @@ letters, feed backlogs, deferred events and waiting messages. The target may hol
 but no data of this one. Run it as the owner of the tables.
 
 Stop the kind on all nodes first; other kinds keep running. After a node was killed, the command
-waits for that node's \`leaseMs\`. A node that was only paused can write no entity afterwards,
-but may repeat feed entries if it wakes during the move.
+waits for that node's \`leaseMs\`. A node whose process was only suspended can write no entity
+afterwards, but may repeat feed entries if it wakes during the move.
 
-The command copies and verifies all rows, then deletes them from the source, page by page. No node
-can serve the kind until it ends, and afterwards only from the target. After an interruption, run
-it again. Until it begins to delete, --cancel gives the kind back to the source instead. If the
-target is lost or unreachable, leave out --to; the copied rows then remain there.
+The command copies and verifies all rows, then deletes them from the source, page by page. No
+node can serve the kind until the command ends, and afterwards nodes can serve it only from the
+target. After an interruption, run it again. Until it begins to delete, --cancel gives the kind
+back to the source instead. If the target is lost or unreachable, pass --cancel without --to;
+the copied rows then remain in the target.
 
-The plan estimates the downtime from the number of rows and the round trips to both databases. While
-the kind still runs, the refusal of the command has the same estimate.
+The plan estimates the downtime from the number of rows and the round trips to both databases.
+If the kind is still running, the command refuses to move it, and prints the same estimate.
 
 Messages that are sent during the move keep their order. If the source is the store of
-Cluster.start, a node fetches those that arrive there later: before it serves the kind, before the
-next post of a process that has posted there, and otherwise within 15 s. It also refuses to serve
-the kind from a store to which no move has taken it. Any other source is emptied by a node that
-serves a kind from there, or by running the command again. A post to the target can overtake those
-messages, and a post that SQL or another process writes to the source once the target is served.
-Messages that the kind has sent to other databases stay in the source until a node forwards them,
-so the command warns if any wait there.
+Cluster.start, a node fetches the messages that arrive in the source later. It does so before it
+serves the kind, before the next post of a process that has posted there, and otherwise within
+15 s. Such a node also refuses to serve the kind from a store that the kind was not moved to.
+From any other source, late messages are forwarded by a node that serves some kind from there,
+or by running the command again. A post to the target can overtake those messages. It can also
+overtake a post that SQL or another process writes to the source once the target is served.
+Messages that the kind has sent to other databases stay in the source until a node forwards
+them, so the command warns if any wait there.
 
 Each database counts the permits and rates of a limit() by itself. All limits that are paused in
 the source are paused in the target too, since the store does not know which of them the kind uses.
@@ -602,7 +621,8 @@ the source are paused in the target too, since the store does not know which of 
     title: 'Adopting',
     commands: ['adopt'],
     text: `
-Stop the nodes of the store first. Without an ENVIRONMENT, \`adopt\` removes the stored name.
+Stop the nodes of the store first. Without an ENVIRONMENT, \`adopt\` removes the name of the
+environment from the store, so that any node may use it.
 `,
   },
 ];

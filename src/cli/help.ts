@@ -10,41 +10,41 @@ Inspect:
   chartmesh page                 the same as console
   chartmesh ls                   how many actors and entities are in which state
   chartmesh ls actors [KIND]     rooms and machines of \`spawn\`, with state, age and node
-  chartmesh ls entities [KIND]   the same for entities, asleep or awake
+  chartmesh ls entities [KIND]   entities, asleep or awake, with state, age and node
   chartmesh ls dead-letters      dead letters with their ids; add a KIND or an ENTITY to filter
   chartmesh ls letters           the same as ls dead-letters
   chartmesh ls shards [KIND]     how many of the 256 shards of a kind each node serves
-  chartmesh ls names             the actors with a name
-  chartmesh ls limits [KIND]     the limits of steps: what runs, what waits, and what is paused
-  chartmesh show KEY|NODE        all about one of them: what it waits for, its last transitions
-  chartmesh history ENTITY       its stored transitions: each event, its sender, the next state
+  chartmesh ls names             the actors that are registered under a name
+  chartmesh ls limits [KIND]     the limits of steps, with running and waiting steps, and pauses
+  chartmesh show KEY|NODE        the details of one entity, actor or node, such as what it awaits
+  chartmesh history ENTITY       an entity's stored transitions, with event, sender and new state
   chartmesh snapshot TARGET      the state of an actor, an entity or a room
-  chartmesh watch TARGET         a line for its state, and for each transition
+  chartmesh watch TARGET         prints the current state, and then a line for each transition
 
 Send events:
   chartmesh ask TARGET EVENT     sends an event, and prints the answer
-  chartmesh send TARGET EVENT    sends an event, and ends when it has arrived
+  chartmesh send TARGET EVENT    sends an event, and waits until it has arrived
   chartmesh post ENTITY EVENT    stores an event in the inbox of an entity, which runs it later
 
 Manage entities:
   chartmesh retry ENTITY         resumes a halted entity; with --restart, restarts its invocations
   chartmesh resolve ENTITY STEP  ends a halted or waiting step with an --output or an --error
   chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and resumes it
-  chartmesh reopen ENTITY|KIND   puts finished entities back, --from a final state --to another
+  chartmesh reopen ENTITY|KIND   moves finished entities --from a final state --to an active one
   chartmesh forget ENTITY        erases an entity or a room; with --purge, also waiting messages
 
 Manage dead letters, feeds and limits:
-  chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them
-  chartmesh discard KIND [ID]    removes them
-  chartmesh backfill KIND FEED   gives a feed the state of each stored entity
-  chartmesh drop-feed KIND FEED  ends a feed that the kind no longer declares
-  chartmesh pause LIMIT          starts no more steps under a limit; with --for, only for a time
-  chartmesh resume LIMIT         ends a pause, also one after a provider's Retry-After
+  chartmesh resend KIND [ID]     resends the dead letters of a KIND or an ENTITY, or one by its ID
+  chartmesh discard KIND [ID]    deletes the dead letters of a KIND or an ENTITY, or one by its ID
+  chartmesh backfill KIND FEED   adds the current state of each stored entity to a feed
+  chartmesh drop-feed KIND FEED  removes a feed that the kind no longer declares
+  chartmesh pause LIMIT          keeps the steps of a limit from starting; with --for, for a time
+  chartmesh resume LIMIT         ends a pause, including one caused by a provider's Retry-After
 
 Deploy:
   chartmesh check MODULE         before a deploy: checks stored entities against their machines
-  chartmesh migrate MODULE       after it: stores them with the new version, beside running nodes
-  chartmesh drain NODE           makes a node hand over all that it serves, and leave
+  chartmesh migrate MODULE       after a deploy: migrates stored entities while the nodes run
+  chartmesh drain NODE           makes a node hand its work to other nodes, and leave the cluster
 
 Manage stores:
   chartmesh copy FILE [URL]      copies a stopped cluster from SQLite into an empty PostgreSQL
@@ -52,7 +52,7 @@ Manage stores:
   chartmesh adopt [ENVIRONMENT]  assigns the --store, such as a copy, to that environment
 
 TARGET is the name of an actor, or an ENTITY: its kind and key, such as orders/o-17.
-  Or an actor of \`ls actors\`: cart/16, or cart/16@NODE when several nodes have that number.
+  It may also be an id from \`ls actors\`: cart/16, or cart/16@NODE if several nodes have that number.
 With a filter, \`retry\`, \`send\` and \`forget\` take a KIND: chartmesh retry orders --halted
 NODE is the name of a node, its address or its whole id.
 MODULE is a JavaScript or TypeScript file that exports kinds of defineKind(). It needs --store.
@@ -67,12 +67,12 @@ Connection options:
   --secret-file FILE     the clusterSecret. Default: the secret in $CHARTMESH_SECRET
   --cluster-name NAME    for nodes with a clusterName
   --tls                  for nodes with \`tls: true\`
-  --cert, --key, --ca    files, for nodes with certificates; the certificate must name "guest"
+  --cert, --key, --ca    TLS files, for nodes with certificates; the certificate must name "guest"
   --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\` and \`backfill\`
 
 Filters:
-  --state NAME           those in this state
-  --older TIME           those in their state for longer: 30s, 10m, 1h30m, 2d, 1w
+  --state NAME           instances in this state
+  --older TIME           instances in their state for longer than this: 30s, 10m, 1h30m, 2d, 1w
   --key-prefix TEXT      entities whose key begins with this text
   --status NAME          entities that are queued, running, delayed, active, done or halted
   --halted               entities that are halted after an error
@@ -86,16 +86,16 @@ Options for managing entities and limits:
   --restart              \`retry\` restarts running invocations; \`backfill\` starts over
   --reset-attempts       \`retry\` resets the attempt count of a step, and keeps its idempotency key
   --now                  \`retry\` ends the backoff of a step, and keeps its idempotency key
-  --outputs use|discard  \`retry\` uses the outputs that a halt has kept, or calls their steps again
+  --outputs use|discard  \`retry\` reuses outputs from before the halt, or calls their steps again
   --event EVENT          \`retry\` first gives the halted entity this event, such as cancel
   --output JSON          \`resolve\` ends the step with this output
   --error TEXT           \`resolve\` ends the step with an error that has this message
   --idempotency-key KEY  \`resolve\` changes nothing unless the step has this key
-  --input NAME=JSON      \`repair\` sets these fields in a value that its plan names; {} accepts it
-  --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call
+  --input NAME=JSON      \`repair\` sets fields of the input NAME in its plan; {} accepts it as shown
+  --new-key NAME         \`repair\` gives an invocation or action a new idempotency key
   --from STATE           \`reopen\` takes entities from this final state
   --to STATE|URL         the new state for \`reopen\`, or the new database for \`move\`
-  --accept NAME,NAME     \`reopen\` may take these risks of its plan, such as a second charge
+  --accept NAME,NAME     \`reopen\` accepts these risks listed in its plan, such as a second charge
   --purge                \`forget\` also erases the messages that wait for the entity
   --for TIME             \`pause\` ends by itself after this time, such as 10m
 
@@ -103,7 +103,7 @@ Options for deploys and stores:
   --kind NAME            \`check\` and \`migrate\` handle only this kind; may be repeated
   --require-entities     \`check\` and \`migrate\` exit with 1 for a kind without stored entities
   --skip-finished        \`check\` and \`migrate\` do not read finished entities
-  --cancel               \`move\` ends an interrupted move that has deleted nothing yet
+  --cancel               \`move\` cancels an interrupted move that has deleted nothing yet
 
 Options of \`console\`:
   --port, --host         where the console listens. Default: a port of 127.0.0.1

@@ -7,7 +7,11 @@ import { isPlain } from '../fields.ts';
 import { HIDDEN } from '../inventory/redaction.ts';
 import { FIXED } from '../limits.ts';
 
-/** A private option: a list that gets each entity whose retry or repair discards a kept output. */
+/**
+ * The key of a private option of `retry` and `repair`, whose value is an array. If the call
+ * discards a step output that was kept when the entity halted, it appends the entity's id to that
+ * array.
+ */
 export const DISCARDING = Symbol('discarding');
 
 type Rule = readonly [isValid: (value: unknown) => boolean, expected: string, need?: 'required'];

@@ -1,4 +1,7 @@
-/** What the console and the commands read about queues beyond the public API. */
+/**
+ * Internal queries about job queues, which the web console and the command line need in addition to
+ * the public API.
+ */
 import type { AskOptions } from '../actors/association/association.ts';
 import { EntityError } from '../errors/durable.ts';
 import type { LastHour } from '../inventory/last-hour.ts';
@@ -6,7 +9,9 @@ import type { Unserved } from '../inventory/stored.ts';
 import { serviceOf } from './entities.ts';
 import type { EntityCluster } from './entity-types.ts';
 
-/** These pages have 100,000 messages. */
+/**
+ * The maximum number of inbox pages that `blockedKeys` reads. Together they hold 100,000 messages.
+ */
 const MAX_PAGES = 500;
 
 interface KeyRange {
@@ -15,8 +20,9 @@ interface KeyRange {
 }
 
 /**
- * Finds the halted entities behind which a creation waits. `isWhole` is false after the bound or a
- * failure. Nodes up to 0.5.0 refuse the query.
+ * Finds the halted entities that have a creation waiting in their inbox. `isWhole` is false if the
+ * result is incomplete, because `maxPages` was reached or a query failed. Nodes of releases up to
+ * 0.5.0 refuse this query.
  */
 export async function blockedKeys(
   cluster: EntityCluster,
@@ -39,7 +45,11 @@ export async function blockedKeys(
   return { keys, isWhole: false };
 }
 
-/** @throws EntityError, also from a node up to 0.5.0 */
+/**
+ * Reads a kind's statistics for the last hour.
+ *
+ * @throws EntityError, also if the query reaches a node of a release up to 0.5.0
+ */
 export function readLastHour(cluster: EntityCluster, kind: string): Promise<LastHour> {
   return serviceOf(cluster).router.query(kind, 'lastHour', {});
 }

@@ -22,11 +22,15 @@ export interface ReopenOptions extends AskOptions {
   readonly to: string | readonly string[];
   /** The names of the plan's `risks`. The call fails until it has them all. */
   readonly accept?: readonly string[] | undefined;
-  /** Fields to merge into the context. That of a sequence has the fields `input` and `results`. */
+  /**
+   * Fields to merge into the context. The context of a sequence has the fields `input` and
+   * `results`.
+   */
   readonly changes?: RepairChanges | undefined;
   /**
-   * An entity is reopened once for each value within 90 days, whatever `onceForMs` says, and even
-   * if it has finished again. A deliberate second round needs another value. Default: `reopen`.
+   * An idempotency key. For 90 days, whatever `onceForMs` says, another call with the same value
+   * does nothing, even if the entity has finished again. To reopen an entity a second time, pass
+   * another value. Default: `reopen`.
    */
   readonly once?: string | undefined;
   /**

@@ -1,7 +1,8 @@
 /**
- * An owner of release 0.3.0 ignores the idempotency key of a resolution, and repeats the other
- * steps of a halted entity. So the caller checks both on a snapshot first. Unlike the checks in the
- * entity's queue, that cannot exclude a change between the snapshot and the resolution.
+ * Safety checks for a `resolve` that goes to a node of release 0.3.0. Such a node ignores the
+ * option `idempotencyKey`, and repeats the other steps of a halted entity. So the caller first
+ * checks both on a snapshot of the entity. Unlike the checks of a current node, this cannot rule
+ * out that the entity changes between the snapshot and the `resolve`.
  */
 import { EntityError } from '../errors/durable.ts';
 import { namedSteps } from '../errors/steps.ts';
@@ -24,7 +25,8 @@ export function checkForOlderNode(
   if (snapshot === undefined || found.length > 1) return;
   const subject = `The call resolve() for ${entity}`;
   const key = steps.find((each) => each === found[0])?.key;
-  // The older owner shows no key of an `askEntity` or a `runEntity`, so there is none to compare.
+  // A node of 0.3.0 does not report the idempotency key of an `askEntity` or a `runEntity`, so that
+  // key cannot be checked.
   const isQuestion = questions.some((each) => each === found[0]);
   if (idempotencyKey !== undefined && key !== idempotencyKey && !isQuestion) {
     const cause = otherKeyError(step, key, idempotencyKey);

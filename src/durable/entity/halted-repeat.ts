@@ -1,6 +1,7 @@
 /**
- * Answers a repeated `once` in a halted entity. The event may have run before the halt, so a plain
- * refusal with `delivered: 'no'` would tell the caller that, say, a payment never began.
+ * Answers an event that reaches a halted entity with an idempotency key (`once`) that was used
+ * before. The first copy of the event may have run before the halt. The usual refusal with
+ * `delivered: 'no'` would then wrongly tell the caller that, for example, a payment never began.
  */
 import { isOnce } from '../record/request-id.ts';
 import { answered, failed, type Outcome } from './requests/outcome.ts';
@@ -8,7 +9,10 @@ import type { Entry } from './requests/queue.ts';
 import type { EntityParts } from './state/entity-parts.ts';
 import { needsRead } from './state/receipt-lookup.ts';
 
-/** Null if the entry is no repeat of a stored event. `refusal` is what other requests get. */
+/**
+ * Returns the outcome for a duplicate of an event that the entity has stored, or null if the entry
+ * is not such a duplicate. `refusal` is the error that the halted entity gives all other requests.
+ */
 export function outcomeOfRepeat(
   entry: Entry,
   parts: EntityParts,

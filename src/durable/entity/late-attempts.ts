@@ -1,4 +1,7 @@
-/** The attempts that were open when their entity halted, until their outputs are stored. */
+/**
+ * Tracks the step attempts that were unfinished when their entity halted. They keep running, and
+ * their outputs are stored with the halted entity, so that a `retry` need not call the steps again.
+ */
 import { OutputDiscardedError } from '../../errors/outputs.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import { STEPS } from '../../limits/steps.ts';
@@ -40,7 +43,10 @@ export class LateAttempts {
     this.#running.clear();
   }
 
-  /** Gives up all attempts and unstored outputs, so that the entity's shard may move. */
+  /**
+   * Aborts all attempts and discards the outputs that are not stored yet, so that the entity's
+   * shard can move to another node.
+   */
   close(cause: AbortCause): void {
     this.abort(cause);
     for (const attempt of this.#attempts) attempt.close();

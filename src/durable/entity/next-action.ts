@@ -153,7 +153,8 @@ function mustFlushBefore(
   { command, hasWaited, replaces }: EntryFacts,
   machine: MachineFacts,
 ): boolean {
-  // A finished machine runs out of work, so its replacement can wait for all of it.
+  // A creation that replaces a finished entity waits for as many writes as necessary. That wait
+  // ends, because a finished machine has only a limited amount of work left.
   if (!hasWaited || replaces) return true;
   // One write was attempted, which is enough for most entries. But that write may have failed.
   if (command === null) return false;

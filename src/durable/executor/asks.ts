@@ -104,7 +104,10 @@ export class Asks {
     return this.#spilledUntil;
   }
 
-  /** Makes calls look their receipts up in the separate table, until this wall-clock time. */
+  /**
+   * Until this wall-clock time, each call must also look for its receipt (stored reply) in the
+   * table that holds the receipts that are not in the record.
+   */
   spillUntil(until: number): void {
     this.#spilledUntil = Math.max(this.#spilledUntil, until);
   }

@@ -45,10 +45,16 @@ export type Arrival = Pick<
   'id' | 'once' | 'hash' | 'message' | 'trace' | 'isCancel' | 'row' | 'storedAt'
 >;
 
-/** Where a deferred event may wait. */
+/**
+ * The facts that decide whether a deferred event waits in the record, waits in the store, or is
+ * refused.
+ */
 export interface Room {
   readonly maxDeferred: number | null;
-  /** True for an inbox row. A call has a caller that can retry, and never waits in the store. */
+  /**
+   * True if the event comes from an inbox row. Only such events may overflow into the store. A
+   * direct call is refused instead, since its caller can retry.
+   */
   readonly isRow: boolean;
 }
 
@@ -123,19 +129,24 @@ export class DeferredEvents {
     return this.#next() !== undefined;
   }
 
-  /** The type of the queue that must be read before any event or delay runs; null if none. */
+  /**
+   * The event type whose queue must be read from the store before any event or delay runs. Null if
+   * there is none.
+   */
   get queueToRead(): string | null {
     return this.#queues?.toRead(this.#waiting) ?? null;
   }
 
   /**
-   * Counts a row that leaves its queue. Returns the refusal if the row must become a dead letter.
-   * `mark` is the `deferredId` of its message; undefined if that cannot be decoded.
+   * Called when a row has been read from a stored queue of deferred events, to update that queue's
+   * count. Returns the refusal if the row must become a dead letter. `mark` is the `deferredId` of
+   * the row's message, or undefined if the message cannot be decoded.
    */
   dequeue(type: string, mark: string | undefined): Refusal | null {
     const refusal = mark === undefined ? null : this.takeRefusal(mark);
     this.#execution.markDirty();
-    // A node that cannot read a record deletes the entity without its queues.
+    // The row was left behind by an earlier entity with this key. That happens if a node deletes an
+    // entity whose record it cannot read, because it then cannot find the entity's queues.
     if (refusal === null && mark !== undefined && mark !== this.#execution.generation) {
       return {
         reason: 'forgotten',
@@ -304,7 +315,9 @@ export class DeferredEvents {
     const { self } = this.#host;
     const refused = { id, once, hash, reason, error: textOf(cause ?? reason).toWellFormed() };
     this.#refused = [...this.#refused, refused];
-    // Queues run before the inbox, so the refusals of a whole queue could pile up in the record.
+    // While events wait in stored queues, send the refused event to a special queue instead of the
+    // inbox. Queues are read before the inbox, so the refusals of a whole queue would otherwise
+    // pile up in the record.
     if (this.#queued > 0) this.#enqueue(REFUSED_QUEUE, deferred, id);
     else {
       const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
@@ -367,7 +380,10 @@ function placeOf(
   return new RangeError(`the record has no room for another deferred event, and ${rule}`);
 }
 
-/** Adds an event in the order of arrival. Pages of different queues return in any order. */
+/**
+ * Inserts an event at its position in the order of arrival. It cannot simply be appended, because
+ * the stored queues of different event types are read in any order.
+ */
 function withEvent(waiting: readonly DeferredEvent[], added: DeferredEvent): DeferredEvent[] {
   const id = added.row?.id ?? Number.POSITIVE_INFINITY;
   const later = waiting.findIndex(({ row }) => row !== undefined && row.id > id);

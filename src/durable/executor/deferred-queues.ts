@@ -1,10 +1,14 @@
 /**
- * Counts the deferred events of one entity that wait in the store, and adds rows to their queues.
+ * Counts the deferred events of one entity that wait in the store because its record is full, and
+ * adds rows to their queues.
  *
- * Each event type has its own queue, or the awaited type could lie behind one that stays deferred.
- * An event never runs from its queue. It first returns to the record, by the path of any inbox row.
- * The record must hold the oldest event of each queued type, because guards decide by the payload
- * whether a state defers it. Until it does, the entity runs no other event and no delay.
+ * Each event type has its own queue. With a single queue, an event that the machine is ready for
+ * could be stuck behind events that are still deferred. An event never runs directly from its
+ * queue. It is first read like an inbox row, and moved back into the record.
+ *
+ * The record must contain the oldest event of each queued type, because guards use the payload to
+ * decide whether a state defers an event. Until those events have been read, the entity runs no
+ * other event and no delay.
  */
 import { deferredQueueOf, REFUSED_QUEUE } from '../record/deferred-queue.ts';
 import type { DeferredEvent, StoredDeferrals } from '../record/entity-record.ts';
@@ -12,7 +16,10 @@ import { type Outgoing, writeMessage } from '../record/message.ts';
 
 export class DeferredQueues {
   readonly #counts: Map<string, number>;
-  /** The refused events that the next write inserts. Until then, their queue cannot be read. */
+  /**
+   * The number of refused events that the next write inserts into `REFUSED_QUEUE`. They are counted
+   * separately, because they cannot be read before that write.
+   */
   #unstoredRefusals = 0;
 
   constructor(stored: StoredDeferrals['queued']) {

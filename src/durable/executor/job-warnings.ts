@@ -1,14 +1,24 @@
-/** Mistakes in jobs that only their data shows. A node reports each of them once for each kind. */
+/**
+ * Warnings about mistakes in jobs that can be detected only at run time, from a job's data. A node
+ * reports each mistake once for each kind.
+ */
 import type { AnyActorLogic } from 'xstate';
 import { NotDurableError } from '../../errors/machines.ts';
 import { fieldsOf } from '../../fields.ts';
 import { partsOf } from '../sequence/parts.ts';
 import type { EffectHost } from './logic/effects.ts';
 
-/** All creations go into one write. 200,000 of them block a node for over 30 seconds. */
+/**
+ * A transition that starts more entities than this causes a warning. All its creations go into one
+ * write, and 200,000 of them block a node for over 30 seconds.
+ */
 const MAX_QUIET_STARTS = 10_000;
 
-/** The types refuse such a name, but JavaScript and inputs with undeclared fields do not. */
+/**
+ * Warns if a part of a sequence has the same name as a field of the job's input, because the part's
+ * result then hides that field. The compiler catches this, except in plain JavaScript or if the
+ * input has undeclared fields.
+ */
 export function warnOfHiddenInput(host: EffectHost, logic: AnyActorLogic, input: unknown): void {
   for (const { name } of partsOf(logic) ?? []) {
     if (!Object.hasOwn(fieldsOf(input), name)) continue;

@@ -6,7 +6,11 @@ import type { ActorTree } from './actor-tree.ts';
 import { isInvokedPromise } from './logic/invoked-logic.ts';
 import { hasUnknownOutcome, keptOutputOf } from './logic/step-logic.ts';
 
-/** Created before a resolution, it compares the calls of a halted entity with those after it. */
+/**
+ * Finds the calls of a halted entity whose outcome is still unknown after an operator's `resolve`.
+ * Create it before `resolve` is applied, so that it can tell the restored calls from those that
+ * start afterwards.
+ */
 export class OpenCalls {
   readonly #tree: ActorTree;
   readonly #known: readonly HaltedCall[];
@@ -19,8 +23,8 @@ export class OpenCalls {
   }
 
   /**
-   * `unknown` has the paths of the remaining calls whose outcome is unknown. `calls` is the list
-   * for the envelope, in case the entity stays halted.
+   * `unknown` lists the paths of the remaining calls whose outcome is unknown. `calls` is the value
+   * to store in `Envelope.haltedCalls` if the entity stays halted.
    */
   remaining(): { readonly unknown: readonly string[]; readonly calls: readonly HaltedCall[] } {
     const unknown: string[] = [];
@@ -29,7 +33,8 @@ export class OpenCalls {
       const path = this.#tree.pathOf(actor)?.join('/') ?? '';
       const step: StoredStep | undefined = actor.getSnapshot().step;
       if (!this.#restored.has(actor)) {
-        // The record of a step says that it has not started, and that of a promise does not.
+        // This invocation is new, and has not run yet. A step's stored state shows that, but a
+        // promise's does not. So list a promise as a call that has had no effect (`error: null`).
         if (step === undefined) calls.push({ path, error: null });
         continue;
       }

@@ -7,7 +7,7 @@ import type { EntityRecord } from '../record/entity-record.ts';
 import type { EntityActors } from './entity-actors.ts';
 import { isInvokedCode } from './logic/invoked-logic.ts';
 
-/** The members of `Execution` that show follow-up work. */
+/** The members of `Execution` that show whether the recovered work has led to further work. */
 interface Execution {
   readonly isFinished: boolean;
   readonly hasUnrecordedEffects: boolean;

@@ -14,7 +14,10 @@ export interface StepChoice {
   readonly step: string;
   /** The key that the invocation must have, so that a later call of the same step is left alone. */
   readonly idempotencyKey?: string | undefined;
-  /** The key that the record has at the path `step`, which a deploy may have renamed. */
+  /**
+   * The idempotency key of the step that the stored record has at the path `step`. It finds the
+   * step even if a deploy has renamed it.
+   */
   readonly storedKey?: string | undefined;
 }
 
@@ -61,7 +64,10 @@ export function stepNamed<
   return new Error(`${count}: pass the path of one, such as ${listOf(found)}`);
 }
 
-/** `key` is undefined if the step is unknown. */
+/**
+ * Builds the error for a step whose idempotency key is not the expected one. `key` is undefined if
+ * the step was not found.
+ */
 export function otherKeyError(step: string, key: string | undefined, expected: string): Error {
   const has =
     key === undefined ? 'no idempotency key' : `the idempotency key ${JSON.stringify(key)}`;

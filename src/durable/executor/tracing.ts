@@ -6,7 +6,10 @@
 import type { Counters, Work } from '../../ports.ts';
 import type { StoredActor } from '../record/entity-record.ts';
 
-/** A reply continues a trace only for this long, or a looping parent would keep one forever. */
+/**
+ * The maximum age of a trace that a reply may continue. A later reply starts a new, linked trace.
+ * Otherwise a parent that sends requests in a loop would extend one trace forever.
+ */
 const MAX_TRACE_MS = 60_000;
 
 type Traced = Pick<StoredActor, 'trace' | 'tracedAt'>;
@@ -14,7 +17,10 @@ type Traced = Pick<StoredActor, 'trace' | 'tracedAt'>;
 export class Tracing {
   /** The span in which the machine is computing. Its effects and messages inherit it. */
   work: Work | null = null;
-  /** While an invocation continues its trace: the `tracedAt` that further invocations inherit. */
+  /**
+   * When the trace that an invocation is continuing began. New invocations inherit this time. It is
+   * undefined unless `continuing` is running.
+   */
   tracedAt: number | undefined;
   readonly #counters: Pick<Counters, 'probe'>;
   readonly #kind: string;
@@ -42,7 +48,7 @@ export class Tracing {
     }
   }
 
-  /** The work of a stored trace. It is no span of its own. */
+  /** Returns a context in which code continues a stored trace. No new span is started. */
   resume(trace: string | undefined): Work | undefined {
     return trace === undefined ? undefined : this.#counters.probe?.resume(trace);
   }
@@ -65,14 +71,20 @@ export class Tracing {
     this.#linked('delay', link, run);
   }
 
-  /** Like `continuing`, but the reply to a request runs in a linked trace if its own is old. */
+  /**
+   * Like `continuing`, but for the result of an invocation. If that is the reply to a request whose
+   * trace is older than `MAX_TRACE_MS`, it runs in a new trace that links to the old one.
+   */
   answered(invocation: Traced & Pick<StoredActor, 'asked'>, now: number, run: () => void): void {
     const { trace, tracedAt = now, asked } = invocation;
     if (asked !== undefined && now - tracedAt > MAX_TRACE_MS) this.#linked('reply', trace, run);
     else this.continuing(invocation, run);
   }
 
-  /** Runs an event of an invocation in its trace, whose age passes on to further invocations. */
+  /**
+   * Handles an event of an invocation within that invocation's trace. Invocations that start
+   * meanwhile inherit the trace and its start time.
+   */
   continuing({ trace, tracedAt }: Traced, run: () => void): void {
     const outer = this.tracedAt;
     this.tracedAt = tracedAt;

@@ -1,6 +1,8 @@
 /**
- * The serving node's part of `backfill`: one page of entities for each request. The progress is
- * stored with the page's entries, so any node can take the next request, and none repeats an entry.
+ * The part of `backfill` that runs on a node that serves the kind. A backfill adds a snapshot of
+ * each stored entity to a feed, and each request handles one page of entities. The progress is
+ * stored together with the page's entries, so any node can handle the next request, and no entry is
+ * added twice.
  */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { shortened, thrownText } from '../../errors/short-text.ts';
@@ -22,7 +24,10 @@ export interface BackfillReport {
   readonly entries: number;
   /** The number of entities that got no entry, because they cannot be read or migrated. */
   readonly unreadable: number;
-  /** The first 20 of those entities. `check` finds them by cause. */
+  /**
+   * The first 20 of the entities that got no entry, with their errors. Run `check` to find all of
+   * them, grouped by cause.
+   */
   readonly failures: readonly { readonly key: string; readonly error: string }[];
 }
 
@@ -39,13 +44,19 @@ export interface PortionRequest {
   readonly feed: string;
   /** Identifies the call of `backfill`, so that a repeated request does not start over. */
   readonly call: string;
-  /** What the call does with stored progress. Null once the call has stored a page. */
+  /**
+   * Whether to resume an interrupted backfill or to restart it. Null once this call has stored a
+   * page.
+   */
   readonly start: 'resume' | 'restart' | null;
 }
 
 export type Portion =
   | { readonly report: BackfillReport; readonly isDone: boolean }
-  /** Nothing was stored. `reason` is that of the `FeedError` if the obstacle lasts. */
+  /**
+   * Nothing was stored, because of a temporary obstacle. If it persists, the call fails with a
+   * `FeedError` that has this `reason`.
+   */
   | { readonly reason: 'backlog' | 'deploying'; readonly detail: string }
   /** Nothing was stored, because a concurrent call has stored a page first. */
   | { readonly reason: 'contended' };
@@ -53,7 +64,7 @@ export type Portion =
 interface Progress {
   /** The call that stored the last page. */
   readonly call: string;
-  /** The last key that is covered; null once all are. */
+  /** The key of the last entity that has been processed. Null once the backfill is complete. */
   readonly after: string | null;
   readonly report: BackfillReport;
 }
@@ -126,8 +137,9 @@ function checkRequest({ kind, canBackfill }: BackfillHost, args: unknown): Porti
 }
 
 /**
- * A node that may run entities of the kind without announcing the feed; null if there is none. Its
- * transitions would get no entry, so a snapshot could remain the last entry and be outdated.
+ * Returns a node that may still run entities of the kind without declaring the feed, or null if
+ * there is none. The backfill must wait for such a node. Its transitions add no entries to the
+ * feed, so an outdated snapshot could remain an entity's last entry.
  */
 async function nodeWithout({ kind, store, leases }: BackfillHost, feed: string) {
   for (const { life, name, serves } of leases()) {
@@ -141,7 +153,10 @@ async function nodeWithout({ kind, store, leases }: BackfillHost, feed: string) 
   return null;
 }
 
-/** Builds the entries of the first records. It stops after a time slice, since writes may wait. */
+/**
+ * Builds the feed entries for as many of the records as fit into one time slice. The time is
+ * limited because writes to these entities may be blocked meanwhile.
+ */
 function pageOf(host: BackfillHost, records: readonly BackfillRecord[], before: BackfillReport) {
   const until = host.clock.now() + BACKFILLS.sliceMs;
   const entries: BackfillEntry[] = [];

@@ -66,12 +66,14 @@ export async function backfill(
       if (portion.isDone) return portion.report;
       [start, advancedAt] = [null, clock.now()];
     } else if (portion.reason === 'contended') {
-      // Another call has stored a page. Share its run, unless this call must start over.
+      // A concurrent call has stored a page first. Continue from its progress, unless this call
+      // must restart the backfill.
       [start, advancedAt] = [start === 'restart' ? start : null, clock.now()];
     } else if (clock.now() - advancedAt >= timeoutMs) {
       throw new FeedError(feedKindOf(kind, feed), portion.reason, { detail: portion.detail });
     }
-    // Rest for as long as the page took, which leaves half of the time to other work.
+    // After a page, wait for as long as it took, so that the backfill leaves half of the time to
+    // other work.
     const restMs = 'report' in portion ? Math.min(tookMs, BACKFILLS.maxRestMs) : BACKFILLS.pollMs;
     await pause(clock, restMs);
   }

@@ -294,11 +294,13 @@ export class Delivery {
     if (attempt === 1 && isTransient(rest.cause)) return;
     const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
     const error = new FeedError(queue, reason, { ...rest, detail });
-    // The id comes last, because programs may match the text before it.
+    // Append the row id at the end, because existing programs may match the preceding text of the
+    // message.
     if (reason === 'unreadable') error.message += ` (row id ${waiting.id})`;
     const secrets = this.#secretsOf(waiting);
     withQuotable(error, secrets);
-    // The views name the feed, so what the handler threw says all.
+    // Record the handler's own error, without the `FeedError` around it. The views that display it
+    // already name the feed.
     failed(waiting.key, reason === 'threw' ? withQuotable(rest.cause, secrets) : error);
     report(waiting.key, error);
   }
@@ -306,11 +308,13 @@ export class Delivery {
   #secretsOf(waiting: WaitingEntry): readonly string[] {
     const body = this.#bodies.get(waiting);
     try {
-      // The names of states are no field names.
+      // Leave out `from` and `to`. Their keys are names of states, which must not be mistaken for
+      // names of secret fields.
       const { from: _from, to: _to, ...data } = fieldsOf(body && readEntry(waiting.key, body));
       return secretsIn(data, this.#host.isSecret);
     } catch {
-      // The handler has not seen an entry that cannot be decoded.
+      // The entry cannot be decoded. The handler has then never seen it, so no error can quote its
+      // secrets.
       return [];
     }
   }

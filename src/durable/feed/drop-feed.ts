@@ -60,7 +60,8 @@ export async function dropPortion(
   if (!isName || Buffer.byteLength(kind.name + feed) >= DURABLE.maxKindBytes) {
     throw new InvalidEntityOptionError(`dropFeed() needs the name of a feed, got ${preview(feed)}`);
   }
-  // Any node of the kind may get this request, also one of a build that never had the feed.
+  // Check the feeds of all nodes. This request may have reached a node whose build lacks the feed,
+  // while other nodes still declare it.
   const declaring = served
     .leases()
     .find(({ serves }) =>

@@ -11,8 +11,9 @@ import { writeContext, writeEntry } from '../record/transition-entry.ts';
 const SNAPSHOT_EVENT = 'chartmesh.snapshot';
 
 /**
- * The entry is no transition, so it repeats the `seq` of the last one. A record of an older version
- * is migrated in memory, because the handler expects the context of the current machine.
+ * Encodes the snapshot entry for one stored entity. The entry is not a transition, so it repeats
+ * the `seq` of the entity's last transition. A record of an older version is migrated in memory,
+ * because the handler expects the context of the current machine.
  *
  * @throws UnreadableRecordError, or what a migration throws
  */

@@ -4,8 +4,10 @@ import type { Clock } from '../../ports.ts';
 import type { RelayBatch, StoreSession } from '../store/entity-store.ts';
 
 /**
- * Senders may keep the inbox from ever being empty. A batch that is not full ends a round of
- * `pack`, which takes all rows that existed at its start. The first two may have begun earlier.
+ * Limits the number of rounds, because new messages may keep the inbox from ever being empty. In
+ * one round, `pack` takes all rows that existed when the round began, and a batch that is not full
+ * marks its end. The first two rounds may have begun before this call, so they do not prove that
+ * all earlier messages have been forwarded.
  */
 const MAX_ROUNDS = 3;
 
@@ -15,8 +17,9 @@ export interface Sessions {
 }
 
 /**
- * Resolves to the number of messages once the target has all that waited at the time of the call.
- * Other processes may forward the same kind meanwhile, since the target ignores a repeated batch.
+ * Moves a kind's messages from the inbox of `source` to that of `target`. Resolves to their number,
+ * once all messages that were waiting at the time of the call have arrived. Other processes may
+ * forward the same kind meanwhile, since the target ignores a repeated batch.
  *
  * @throws StoreError
  */

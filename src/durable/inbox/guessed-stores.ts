@@ -1,7 +1,7 @@
 /**
- * Keeps posts in order when a kind leaves the store to which this process has posted them. A
- * process that knows only the name of a kind has to guess its store, and keeps posting to the old
- * one until a node announces the new one.
+ * Keeps posts in order when a kind moves to another store. A process that knows only the name of a
+ * kind has to guess its store, and keeps posting to the old store until a node announces the new
+ * one. Those posts must be forwarded before this process posts to the new store.
  */
 import { MessagesWaitError } from '../../errors/durable.ts';
 import type { Routes } from '../routing/routes.ts';
@@ -9,8 +9,8 @@ import type { Routes } from '../routing/routes.ts';
 export interface GuessHost {
   readonly routes: Pick<Routes, 'isServed' | 'isElsewhere'>;
   /**
-   * Asks a node of the kind to fetch its messages from that store. Resolves to false if the node
-   * cannot, and rejects if no node has answered.
+   * Asks a node that serves the kind to fetch the kind's messages from the store with the id
+   * `storeId`. Resolves to false if the node cannot do that, and rejects if no node has answered.
    */
   forward(kind: string, storeId: string): Promise<boolean>;
   troubled(kind: string, error: unknown): void;
@@ -18,13 +18,18 @@ export interface GuessHost {
 
 interface Guess {
   readonly storeId: string;
-  /** A node has been asked to forward the posts, when the guess proved to be wrong. */
+  /**
+   * True once the guess has turned out to be wrong, and a node has been asked to forward the posts.
+   */
   isChecked: boolean;
 }
 
 export class GuessedStores {
   readonly #host: GuessHost;
-  /** The store of the last post of each kind, until a node has forwarded it from there. */
+  /**
+   * For each kind, the store to which its last post was written. An entry is removed once a node
+   * has forwarded the posts from that store.
+   */
   readonly #guesses = new Map<string, Guess>();
   readonly #forwarding = new Map<string, Promise<void>>();
 
@@ -42,7 +47,10 @@ export class GuessedStores {
     }
   }
 
-  /** Call it when a node has announced its kinds. Reports posts that no node can fetch. */
+  /**
+   * Call this method when a node has announced its kinds and their stores. If posts have gone to
+   * the wrong store, it asks a node to fetch them, and reports an error if that fails.
+   */
   announced(): void {
     for (const [kind, guess] of this.#guesses) {
       if (guess.isChecked || !this.#isWrong(kind, guess)) continue;
@@ -57,9 +65,12 @@ export class GuessedStores {
   }
 
   /**
-   * What the next post of the kind must wait for; null if nothing. The node is asked once more,
-   * because the transaction of the last post may have been open at the announcement. Rejects if no
-   * node has answered, and the next call then asks again.
+   * If earlier posts of the kind went to the wrong store, returns a promise that resolves once they
+   * have been forwarded. The next post must wait for it. Otherwise returns null.
+   *
+   * This asks a node again even if `announced` has done so, because the last post's transaction may
+   * not have been committed at that time. The promise rejects if no node has answered, and the next
+   * call then asks again.
    */
   forwarding(kind: string): Promise<void> | null {
     const guess = this.#guesses.get(kind);

@@ -1,6 +1,7 @@
 /**
- * Groups the posts that queue on one transaction, so that they share their statements. A group has
- * posts of one tick only, and so cannot span two transactions of a connection.
+ * Groups the posts that wait on one transaction, so that they are inserted by shared statements. A
+ * group contains only posts from one tick of the event loop, so it cannot span two transactions of
+ * the same connection.
  */
 import { DURABLE } from '../../limits/durable.ts';
 import type { BurstDeadline, Progress } from '../routing/burst-deadline.ts';
@@ -22,7 +23,10 @@ interface Group<TPost> {
 
 export class TransactionGroups<TPost extends Post> implements Progress {
   progressAt = Number.NEGATIVE_INFINITY;
-  /** The last group of each kind, until it starts. Joining an earlier one would reorder posts. */
+  /**
+   * The newest group of each kind, until its insert begins. Only that group accepts more posts,
+   * because adding one to an earlier group would reorder the posts.
+   */
   readonly #open = new Map<string, Group<TPost>>();
 
   /** Adds a post to a waiting group, and returns the group's outcome. Null if it fits into none. */
@@ -34,7 +38,10 @@ export class TransactionGroups<TPost extends Post> implements Progress {
     return group.done;
   }
 
-  /** Opens a group. `run` waits for its turn, and then calls `close` to get the group's posts. */
+  /**
+   * Starts a new group with this post. `run` must wait until the earlier groups have finished, and
+   * then call `close`, which returns the posts to insert.
+   */
   lead(post: TPost, run: (close: () => Posts<TPost>) => Promise<void>): Promise<void> {
     const group: Group<TPost> = { posts: [post], bytes: post.body.length, done: null };
     const close = () => {

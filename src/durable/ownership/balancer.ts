@@ -22,7 +22,10 @@ export interface BalancerNeeds {
   readonly peers: Peers;
   readonly host: ShardHost;
   readonly handOver: HandOver;
-  /** Whether nodes with room are taking shards of the kind (`work-stealing.ts`). */
+  /**
+   * Whether nodes with spare capacity have recently been taking over shards of the kind from
+   * overloaded nodes (see `work-stealing.ts`).
+   */
   readonly isStolenFrom: (kind: string) => boolean;
   /**
    * Called for a kind whose shards must be kept away from nodes of old chartmesh releases (see
@@ -35,7 +38,10 @@ export interface BalancerNeeds {
   readonly mapRefreshed: () => void;
 }
 
-/** Names one receiver for each shard of a kind that exceeds this node's share. */
+/**
+ * The shards of one kind that this node owns beyond its share. `receivers` contains one lease for
+ * each such shard, to which a shard should go.
+ */
 interface Surplus {
   readonly kind: string;
   readonly receivers: readonly LeaseId[];
@@ -133,7 +139,8 @@ export class Balancer {
     let isComplete = true;
     for (let from = 0; from < wanted.length; from += DURABLE.shardsAtOnce) {
       const piece = wanted.slice(from, from + DURABLE.shardsAtOnce);
-      // The earlier pieces took time, in which other nodes may have announced their claims.
+      // Skip shards that are no longer free. Other nodes may have claimed them while this node was
+      // claiming the earlier batches.
       const free = piece.filter(({ freeSinceMs }) => freeSinceMs !== null);
       if (this.#isLeaving || leases.own !== leaseId) break;
       isComplete = free.length === 0 || (await this.#claim(leaseId, free));
@@ -156,8 +163,9 @@ export class Balancer {
     for (const kind of this.#isLeaving ? [] : shards.kinds) {
       const candidates = candidatesFor(kind, leases.staying);
       if (!candidates.includes(leaseId)) continue;
-      // A node that has stopped the kind announces version 0. While the kind is moved to another
-      // store, it would retry its refused claims without end.
+      // Claim no shards of a kind that this node has stopped serving, which it announces as version
+      // 0. While the kind is being moved to another store, the claims would be refused and retried
+      // forever.
       const served = servedIn(leases.get(leaseId)?.serves ?? [], kind);
       if (served?.version === 0) continue;
       for (const shard of shards.ofKind(kind)) {
@@ -211,7 +219,10 @@ export class Balancer {
     if (!this.#isSendingIdle) void this.#sendIdle(surpluses);
   }
 
-  /** Starts the hand-overs of a kind. If only its idle shards may move, adds to `surpluses`. */
+  /**
+   * Starts handing over the shards of a kind that exceed this node's share. During work stealing
+   * only idle shards may move, so the excess is then added to `surpluses` instead.
+   */
   #rebalanceKind(kind: string, leaseId: LeaseId, surpluses: Surplus[]): void {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
@@ -224,7 +235,8 @@ export class Balancer {
     // node will have.
     if (!this.#isLeaving && all.some((shard) => shard.leaseId === null)) return;
     const candidates = candidatesFor(kind, leases.staying, true);
-    // A node is no candidate once another has a higher `version` of the kind.
+    // This node must give up all shards of the kind if it is leaving, or if it is not a candidate
+    // for them, as when another node has a higher `version`.
     const mustMove = this.#isLeaving || !candidates.includes(leaseId);
     // A node with no more than its share has nothing to hand over.
     const own = all.filter((shard) => shard.leaseId === leaseId);
@@ -254,9 +266,11 @@ export class Balancer {
   }
 
   /**
-   * Reduces the surpluses by idle shards. Stealing makes the shares uneven again and again, so
-   * evening them out must neither interrupt work nor send it back. All kinds share one statement
-   * for each receiver, since a join would otherwise occupy all connections to the store.
+   * Evens out the shares by handing over idle shards only. Work stealing keeps making the shares
+   * uneven, and correcting that must neither interrupt running work nor return it to the overloaded
+   * node. The shards of all kinds that go to one receiver are transferred by one statement.
+   * Otherwise a joining node would cause so many statements that they would occupy all connections
+   * to the store.
    */
   async #sendIdle(surpluses: readonly Surplus[]): Promise<void> {
     const { handOver, host } = this.#needs;

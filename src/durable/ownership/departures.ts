@@ -165,8 +165,9 @@ export class Departures {
   }
 
   /**
-   * Each kind contributes as many shards as if it were alone. At most `shardsAtOnce` shards are
-   * moving at a time, so that no statement exceeds its timeout.
+   * Builds a batch for the receiver `to`. The number of shards is computed for each kind
+   * separately. At most `shardsAtOnce` shards move at a time, so that no statement exceeds its
+   * timeout.
    */
   #batchFor(to: LeaseId | null, going: readonly Departure[]): readonly Departure[] {
     const counts = new Map<string, number>();
@@ -186,8 +187,9 @@ export class Departures {
   }
 
   /**
-   * Shards with loaded entities move first, because their steps wait for the move. Such a shard
-   * also warms up a new receiver, whereas an idle one would run no code there.
+   * Sorts the shards that have loaded entities first, because their steps cannot start until the
+   * move is done. Such a shard also gives a newly joined receiver code to run, and so warms up its
+   * JIT compiler.
    */
   #loadedFirst(going: readonly Departure[]): readonly Departure[] {
     const { host } = this.#needs;
@@ -211,7 +213,10 @@ export class Departures {
     return this.#departures.values().filter(({ stage }) => stage === 'moving').length;
   }
 
-  /** The first shard that can move. A receiver that is warming up gets none if it has one. */
+  /**
+   * The first shard that can move now. A receiver that has just joined (see `isWarmingUp`) is
+   * skipped if it already owns a shard.
+   */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const all = this.#needs.shards.all();
     const receivers = [...new Set(going.map(({ to }) => to))];

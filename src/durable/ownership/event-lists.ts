@@ -1,21 +1,30 @@
-/** The event types of a machine, in the form in which a lease lists them. */
+/**
+ * Encodes the event types that a machine handles as a list of short hashes. A node stores that list
+ * in its lease, so that other nodes can tell which events its machine accepts.
+ */
 import { createHash } from 'node:crypto';
 import type { AnyActorLogic } from 'xstate';
 import { coreOf, covers, isMachine, statesOf } from '../../xstate/machines.ts';
 import { deferredTypesOf } from '../machine/defer.ts';
 
-/** Each renewal reads all lists, so a type takes only this many characters of its hash. */
+/**
+ * The number of characters of an event type's hash that are stored. It is small, because each lease
+ * renewal reads the lists of all nodes.
+ */
 const HASH_LENGTH = 6;
 const MAX_TYPES = 1_000;
 
 export interface MachineEvents {
-  /** The sorted hashes of the exact types, as one string. */
+  /** The sorted hashes of the machine's event types, without wildcards, joined into one string. */
   readonly list: string;
-  /** Whether any state takes or defers the type, also by a wildcard. */
+  /** Whether any state handles or defers this event type, either by name or through a wildcard. */
   knows(type: string): boolean;
 }
 
-/** Undefined for logic without states, which takes any event. */
+/**
+ * The event types that a machine handles. Undefined for logic without states, which accepts any
+ * event.
+ */
 export function eventsOf(logic: AnyActorLogic): MachineEvents | undefined {
   if (!isMachine(logic)) return undefined;
   const taken = statesOf(coreOf(logic).root).flatMap(([, node]) => [...node.transitions.keys()]);

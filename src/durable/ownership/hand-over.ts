@@ -84,8 +84,9 @@ export class HandOver {
   }
 
   /**
-   * Hands over one batch of shards that `isMovable` has just accepted, unless the receiver is still
-   * warming up. The shards stop serving within this call, so no code can start before they move.
+   * Immediately hands over shards for which `isMovable` has just returned true. Does nothing if the
+   * receiver has only just joined, or is unavailable. The shards stop serving requests during this
+   * call, so no code can start in them before they move.
    */
   async sendNow(movable: readonly Shard[], to: LeaseId): Promise<void> {
     if (movable.length === 0 || this.#departures.isWarmingUp(to) || !this.#isAvailable(to)) return;
@@ -150,8 +151,9 @@ export class HandOver {
   }
 
   /**
-   * Stops new attempts in a shard, so that it can move. While the receiver warms up, the shard
-   * has to wait anyway, so its steps keep starting here unless this node must give up the kind.
+   * Stops new step attempts from starting in a shard, so that the shard can move. That is skipped
+   * while the receiver is warming up after its start, since the shard could not move yet anyway. It
+   * is never skipped if this node must give up the kind (`mustMove`).
    */
   #drain(departure: Departure, mustMove: boolean): void {
     if (!mustMove && this.#departures.isWarmingUp(departure.to)) return;
@@ -180,7 +182,8 @@ export class HandOver {
     const { clock, timing, host, shards, events } = this.#needs;
     const to = departures[0]?.to ?? null;
     if (to !== null && !this.#isAvailable(to)) {
-      // Cancel all of them. Each further failed batch would postpone the next rebalance again.
+      // Cancel all waiting hand-overs to this receiver, and not only this batch. Otherwise each
+      // further batch would fail too, and postpone the next rebalance again.
       for (const each of this.#departures.waiting) if (each.to === to) this.#cancel(each);
       events.failed();
       return false;

@@ -1,7 +1,8 @@
 /**
- * Chooses the duration of this node's lease. A step that blocks the event loop also stops the
- * renewals, so each successor would repeat it and lose its lease in turn. A node that has lost its
- * lease in this way therefore asks all nodes for a longer one, through its lease row.
+ * Chooses the duration of this node's lease. A step that blocks the event loop for a long time also
+ * keeps the node from renewing its lease. Another node then takes over, repeats the step, and loses
+ * its lease too. To end that cycle, a node that has lost its lease in this way asks all nodes to
+ * use a longer one. It stores that request in its lease row.
  */
 import { adoptedLeaseText, type LongLease, longLeaseLines } from '../../inspect/long-lease.ts';
 import { DURABLE } from '../../limits/durable.ts';
@@ -10,12 +11,21 @@ import type { Clock } from '../../ports.ts';
 import type { Stall } from './stall-watch.ts';
 import type { OwnershipTiming } from './timing.ts';
 
-/** The next input may be larger, so the lease is a multiple of the block, with a minimum. */
+/**
+ * The longer lease lasts this many times as long as the event loop was blocked, and at least
+ * `MIN_LONG_LEASE_MS`. The margin is needed because the step's next input may be larger.
+ */
 const BLOCKS_PER_LEASE = 2;
 const MIN_LONG_LEASE_MS = 30_000;
-/** A longer lease delays the takeover from a failed machine, so it ends once the blocks stop. */
+/**
+ * How long the request for a longer lease lasts after the event loop was last blocked. It expires
+ * because a longer lease delays the takeover when a host fails.
+ */
 const NEEDED_FOR_MS = 3_600_000;
-/** A block below this share of the lease cannot explain its loss. */
+/**
+ * A blocked event loop is ignored if it lasts less than this fraction of the lease, since that is
+ * too short to make the node lose its lease.
+ */
 const MIN_BLOCK_SHARE = 0.5;
 
 interface Block extends LongLease {
@@ -28,9 +38,15 @@ export class LeaseDuration {
   readonly #timing: OwnershipTiming;
   readonly #clock: Clock;
   readonly #warn: (warning: Warning) => void;
-  /** The longest block that no renewal has followed yet. */
+  /**
+   * The longest block of the event loop since the last lease renewal. The next renewal shows
+   * whether it has cost the node its lease.
+   */
   #pending: Block | null = null;
-  /** The blocks of the last hour that need a longer lease than all later ones, oldest first. */
+  /**
+   * The blocks of the event loop in the last hour, oldest first. A block is listed only if it needs
+   * a longer lease than all later ones, so the first one determines the duration.
+   */
   #blocks: readonly Block[] = [];
 
   constructor(timing: OwnershipTiming, clock: Clock, warn: (warning: Warning) => void) {
@@ -46,7 +62,10 @@ export class LeaseDuration {
     return block && { leaseMs: block.leaseMs, blockedMs: block.blockedMs, steps: block.steps };
   }
 
-  /** `steps` names the steps that ran during the stall. */
+  /**
+   * Called after the event loop was blocked or the process was paused. `steps` names the steps that
+   * ran during that time.
+   */
   stalled({ sinceMs, forMs, isBlock }: Stall, steps: readonly string[]): void {
     if (!this.#timing.adaptsLease || !isBlock || steps.length === 0) return;
     if (forMs < (this.#pending?.blockedMs ?? this.#timing.leaseMs * MIN_BLOCK_SHARE)) return;
@@ -61,7 +80,10 @@ export class LeaseDuration {
     this.#pending = null;
   }
 
-  /** Called after each confirmed renewal. `neededMs` is the most that any lease row asks for. */
+  /**
+   * Called after each confirmed renewal. `neededMs` is the longest lease that any node has
+   * requested.
+   */
   renewed(sentAtMs: number, neededMs: number): void {
     const { leaseMs, adaptsLease } = this.#timing;
     if (!adaptsLease) return;
@@ -70,8 +92,9 @@ export class LeaseDuration {
     const block = this.#pending;
     if (block && sentAtMs >= block.endedAtMs) {
       this.#pending = null;
-      // A block that only the longer lease has survived prolongs it. Otherwise a regular job would
-      // be repeated once an hour.
+      // If the node has survived this block only because of the longer lease, keep requesting that
+      // lease. Otherwise the request would expire each hour, and a recurring job would then lose
+      // the lease and run twice.
       if (this.wantedMs > leaseMs && block.blockedMs >= leaseMs) this.#add(block);
     }
     if (neededMs > this.wantedMs)

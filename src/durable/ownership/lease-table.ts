@@ -149,7 +149,11 @@ export class LeaseTable {
     return this.#timing.gapMs * Math.max(1, this.#durationOf(row) / OWNERSHIP_TIMING.leaseMs);
   }
 
-  /** A holder that a step already blocks cannot store the longer lease, but gets it anyway. */
+  /**
+   * The time after which this node treats the lease as expired. If any node has requested a longer
+   * lease, that applies even if the holder has not stored it. The holder's event loop may already
+   * be blocked by a step, so that it cannot update its row.
+   */
   #durationOf(row: LeaseRow): number {
     const adapts = row.serves[0]?.neededLeaseMs !== undefined;
     return Math.max(leaseMsOf(row), adapts ? this.neededMs : 0);

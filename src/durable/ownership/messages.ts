@@ -5,7 +5,10 @@ import type { LeaseId, ShardClaim } from '../store/entity-store.ts';
 const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const isNatural = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0;
-/** Checks a claim in place. A schema would copy each of the thousands that a message can have. */
+/**
+ * Validates a `[kind, shard, epoch]` tuple without copying it. A Valibot schema would copy each
+ * tuple, and a message can contain thousands.
+ */
 const isClaim = (each: unknown) =>
   Array.isArray(each) && typeof each[0] === 'string' && isNatural(each[1]) && isNatural(each[2]);
 
@@ -40,9 +43,15 @@ const MESSAGE = v.variant('type', [
    * message renews its lease rapidly, to show that it is alive.
    */
   v.object({ type: v.literal('suspected'), life: natural }),
-  /** Steps wait because the sender has reached its `perNode`. The numbers describe the first. */
+  /**
+   * Steps are waiting on the sender, because it has reached the `perNode` bound of a limit.
+   * `priority` and `queuedAt` describe the first waiting step.
+   */
   v.object({ type: v.literal('backlog'), ...queue, priority: natural, queuedAt: v.number() }),
-  /** Answers `backlog`: the sender has room for `count` of those steps. */
+  /**
+   * The reply to `backlog`: the sender has capacity for `count` of the waiting steps, and asks for
+   * their shards.
+   */
   v.object({ type: v.literal('steal'), ...queue, count: natural }),
 ]);
 

@@ -44,7 +44,8 @@ export class OwnershipProtocol {
     const isAway = reach.reach.state === 'away';
     this.#hasReportedOutage ||= isAway;
     peers.send({ type: 'hello', life: leases.own, isReply, ...(isAway && { isAway }) }, node);
-    // A node that has joined since this one began to leave would hand the shards back.
+    // Repeat that this node is leaving. A node that has joined since the first announcement has
+    // missed it, and would hand shards back to this node.
     if (leases.own !== null && leases.isLeaving(leases.own))
       peers.send({ type: 'leaving', life: leases.own }, node);
   }

@@ -48,7 +48,9 @@ export interface OwnershipOptions {
   readonly mesh: OwnershipMesh;
   readonly host: ShardHost;
   readonly load?: Load;
-  /** How inspectors see the actor of the lease. */
+  /**
+   * The settings with which the state machine of this node's lease appears in XState inspectors.
+   */
   readonly inspected?: {
     readonly id: string;
     /** The inspector of the option `inspect`. */
@@ -85,7 +87,10 @@ export interface OwnershipOptions {
   readonly lengthened?: (warning: Warning) => void;
   /** Called after this node has taken a lease, or changed the kinds that the lease lists. */
   readonly registered?: () => void;
-  /** Called when the first event of a kind waits for `node`, whose machine knows its type. */
+  /**
+   * Called when the first event of a kind has to wait for `node`, because only that node's machine
+   * handles its type.
+   */
   readonly yielded?: (kind: string, type: string, node: string) => void;
   /** Called with the active leases after each renewal. */
   readonly renewed?: (leases: readonly LeaseRow[]) => void;
@@ -103,7 +108,10 @@ export class Ownership {
   readonly missingLinks: MissingLinks;
   readonly clonedStores: ClonedStoreDetector;
   readonly leaseDuration: LeaseDuration;
-  /** By kind. A kind whose logic has no states has no entry. */
+  /**
+   * For each kind, tracks the event types that only other nodes handle. A kind whose logic has no
+   * states has no entry.
+   */
   readonly newEvents = new Map<string, NewEvents>();
   readonly #options: OwnershipOptions;
   readonly #timing: OwnershipTiming;
@@ -477,7 +485,8 @@ export class Ownership {
    */
   #applyLease(): void {
     const row = this.#leases.rows.find(({ life }) => life === this.#leases.own);
-    // A longer lease counts only once it is stored, and a shorter one before it is written.
+    // Use the shorter of the stored and the wanted duration. Other nodes honour a longer lease only
+    // once it is stored, and may apply a shorter one as soon as its write is sent.
     const storedMs = Math.min(row ? leaseMsOf(row) : 0, this.leaseDuration.wantedMs);
     const leaseMs = Math.max(this.#timing.leaseMs, storedMs);
     const older = leaseMs === FIXED_LEASE_MS ? null : this.#leases.withFixedLease;

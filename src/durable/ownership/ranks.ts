@@ -77,8 +77,9 @@ export function candidatesFor(
 }
 
 /**
- * Leaves out the machines that yield (see `new-events.ts`), unless no other remains. Nodes up to
- * 0.4.0 are then left out too, since they would hand the shards back to the yielding nodes.
+ * Removes the nodes whose machine yields its shards to one with additional event types (see
+ * `new-events.ts`), unless no other node would remain. Nodes of releases up to 0.4.0 are removed
+ * with them, because they do not support yielding and would hand the shards back.
  */
 function withoutYielding<T extends { readonly served: Served }>(all: readonly T[]): readonly T[] {
   const yielding = all.flatMap(({ served }) => (served.yields ? [served.events] : []));

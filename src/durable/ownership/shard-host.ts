@@ -13,7 +13,8 @@ export interface ShardHost {
   lost(kind: string, shard: number): void;
   /**
    * The shard is about to move, so the host holds back new work in it. `kept` undoes this.
-   * `mustMove` is false for mere balancing, for which work is not held back long.
+   * `mustMove` is false if the move only evens out the load, in which case work is held back only
+   * briefly.
    */
   drain?(kind: string, shard: number, mustMove: boolean): void;
   /**
@@ -30,7 +31,10 @@ export interface ShardHost {
   isQuiet(kind: string, shard: number): boolean;
   /** True if the shard could move now without interrupting any code. */
   isMovable?(kind: string, shard: number): boolean;
-  /** If any movable shard will do, the one with the lowest rank moves. */
+  /**
+   * Ranks a shard as a candidate for a move. When any movable shard may be chosen, the one with the
+   * lowest rank moves first.
+   */
   moveRankOf?(kind: string, shard: number): number;
   /** True if at least one entity of the shard is loaded in memory. */
   isAwake(kind: string, shard: number): boolean;

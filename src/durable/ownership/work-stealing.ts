@@ -1,7 +1,13 @@
 /**
- * Moves shards whose steps wait under `perNode` to nodes with room. A full node announces a
- * `backlog`, a node with room answers `steal`, and the owner hands over shards in which no code
- * runs. The `Balancer` then returns idle shards. A lost or stale message costs only time.
+ * Work stealing for limits with `perNode`. If steps wait because their node has reached that bound,
+ * their shards move to nodes with spare capacity:
+ *
+ * 1. The full node sends the message `backlog`.
+ * 2. A node with spare capacity replies with `steal`.
+ * 3. The full node hands over shards that have waiting steps and no running code.
+ *
+ * The `Balancer` later evens out the shares by moving idle shards back. A lost or outdated message
+ * only causes a delay.
  */
 import { STEALING } from '../../limits/stealing.ts';
 import type { Clock } from '../../ports.ts';
@@ -19,7 +25,10 @@ type Backlog = Extract<OwnershipMessage, { type: 'backlog' }>;
 type Steal = Extract<OwnershipMessage, { type: 'steal' }>;
 type Urgency = Pick<Backlog, 'priority' | 'queuedAt'>;
 
-/** The `count` steps of a shard that wait under one limit, with the urgency of the first. */
+/**
+ * The steps of one shard that wait under one limit: their `count`, and the priority and queueing
+ * time of the first.
+ */
 export interface Offer extends ShardName, Urgency {
   readonly limit: string;
   readonly count: number;
@@ -65,7 +74,10 @@ export class WorkStealing {
     this.#asking = new Alarm(needs.clock, () => this.#ask());
   }
 
-  /** Whether uneven shares of the kind may be the result of stealing. */
+  /**
+   * Whether another node has recently announced a backlog of the kind. Uneven shares of its shards
+   * may then be the result of work stealing.
+   */
   concerns(kind: string): boolean {
     const atMs = this.#heardAtMs.get(kind);
     return atMs !== undefined && this.#needs.clock.now() - atMs < STEALING.sparingMs;
@@ -78,7 +90,10 @@ export class WorkStealing {
     this.#announcing.setWithin(Math.max(STEALING.patienceMs, this.#mayAnnounceAtMs - clock.now()));
   }
 
-  /** Called when this node may have room. */
+  /**
+   * Called when this node may have capacity for more steps. It schedules a reply to the backlogs
+   * that other nodes have announced.
+   */
   askSoon(): void {
     if (this.#backlogs.size === 0) return;
     this.#asking.setWithin(Math.max(0, this.#mayAskAtMs - this.#needs.clock.now()));
@@ -148,7 +163,8 @@ export class WorkStealing {
   #roomFor({ kind, limit }: Backlog): number {
     const { load, reach, handOver } = this.#needs;
     const room = reach.reach.state === 'reachable' ? load.roomFor(kind, limit) : 0;
-    // Each step may bring a shard, for which another has to go back.
+    // Ask for no more steps than this node has idle shards. Each step may come with its own shard,
+    // and an idle shard must then move back to keep the shares even.
     return room > 0 ? Math.min(room, handOver.movableOf(kind).length) : 0;
   }
 
@@ -163,14 +179,16 @@ export class WorkStealing {
       left -= offer.count;
     }
     void this.#needs.handOver.sendNow(given.slice(0, STEALING.maxShards), life);
-    // The other node has dropped the announcement, and may soon have room again.
+    // Announce the backlog again soon. The other node has discarded the announcement that it
+    // answered, and may soon have capacity again.
     this.#announcing.setWithin(STEALING.patienceMs);
   }
 
   #offersOf(limits: readonly string[]): readonly Offer[] {
     const { clock, load } = this.#needs;
     const now = clock.wallNow();
-    // `queuedAt` is in the future if a clock was set back, which must not hold the step here.
+    // Offer only steps that have waited for a while. `Math.abs` is needed because `queuedAt` is in
+    // the future after a clock was set back, which must not keep a step from being offered.
     return limits
       .flatMap((limit) => load.offersOf(limit))
       .filter(({ queuedAt }) => Math.abs(now - queuedAt) >= STEALING.patienceMs)

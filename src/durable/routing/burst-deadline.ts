@@ -1,4 +1,7 @@
-/** The deadline of a creation or a post, which may be one of very many in its tick. */
+/**
+ * Deadlines for creations and posts. An application may make very many of these calls in one tick
+ * of the event loop, so their default timeout is extended while they wait to be sent.
+ */
 import { timeLimitMs } from '../../actors/association/deadlines.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
@@ -39,14 +42,15 @@ export class Ticks {
 }
 
 /**
- * A given timeout counts from the call. The default counts from the end of the caller's tick, since
- * no call completes while the caller's loop runs. While the call waits in a queue, the default also
- * restarts with each call that the queue completes. So a slow store fails no call, and an outage
- * fails all of them in the usual time.
+ * The deadline of one creation or post. An explicit `timeoutMs` counts from the call. The default
+ * timeout counts from the end of the caller's tick, since no call can complete while the caller's
+ * loop still runs. While the call waits in a queue, the default timeout also restarts whenever that
+ * queue completes a call. So a store that is merely slow makes no call time out, whereas in an
+ * outage all calls time out after the usual time.
  */
 export class BurstDeadline implements Deadline {
   readonly tick: Tick;
-  /** Null for the default. */
+  /** The caller's explicit timeout. Null if the default applies. */
   readonly timeoutMs: number | null;
   readonly calledAt: number;
   #until: number;
@@ -72,7 +76,10 @@ export class BurstDeadline implements Deadline {
     return this.timeoutMs !== null && this.timeoutMs < DURABLE.askMs;
   }
 
-  /** When half of a given timeout has passed. Null for the default, which a queue extends. */
+  /**
+   * The time at which half of an explicit timeout has passed, and the call should stop waiting in
+   * its queue. Null for the default timeout, which is extended instead.
+   */
   get urgentAt(): number | null {
     return this.timeoutMs === null ? null : this.calledAt + this.timeoutMs / 2;
   }

@@ -1,13 +1,16 @@
 /**
- * Flow control for creations and posts. A burst is the calls of one tick, as from a `Promise.all`
- * over many jobs. Sent at once, they would block the receiving node, and time out together. So each
- * destination has a window of calls in flight, and further calls wait in this process.
+ * Flow control for creations and posts. A burst is all calls of one tick of the event loop, as from
+ * a `Promise.all` over many jobs. If they were all sent immediately, they would block the receiving
+ * node, and time out together. So each destination has a window: a maximum number of calls in
+ * flight. Further calls wait in this process.
  *
- * Each kind has its own lane in a window, because one kind may be stuck at its `maxAwake` or its
- * store. A lane may always use an equal share of the window, even if other lanes have filled it.
+ * Each kind has its own queue (lane) in a window, because one kind may be blocked by its `maxAwake`
+ * or by its store. A lane may always use an equal share of the window, even if other lanes have
+ * filled it.
  *
- * Asks have no window, because a reply may depend on a later ask. A call with a short timeout or a
- * signal never waits either, because the window's round trips might exceed the caller's deadline.
+ * Asks bypass the window, because the reply to one ask may depend on a later ask. A call with a
+ * short timeout or a signal bypasses it too, because waiting for earlier calls might exceed the
+ * caller's deadline.
  */
 import { Deadlines } from '../../actors/association/deadlines.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
@@ -17,14 +20,21 @@ import { Deferred } from '../support/deferred.ts';
 import { atMost } from '../support/timers.ts';
 import { BurstDeadline, type Progress, type Tick, Ticks } from './burst-deadline.ts';
 
-/** The entities with calls in flight to one destination. They fill one statement of the store. */
+/**
+ * The maximum number of entities with calls in flight to one destination. It equals the number of
+ * writes that fit into one statement of the store.
+ */
 const WINDOW = DURABLE.maxBatch;
 /**
- * A stop waits for delayed calls for up to 10 s, and gives up after 2 s without progress. It counts
- * checks instead of time, so that a blocked event loop does not look like an outage.
+ * A stopping node waits for the delayed calls for up to 10 s, and gives up after 2 s without
+ * progress. That period is measured as a number of checks, so that a blocked event loop is not
+ * mistaken for an outage.
  */
 const DRAIN = { checkMs: 250, maxIdleChecks: 8, maxMs: 10_000 };
-/** Failures that do not show a working destination, unlike a refusal such as `exists`. */
+/**
+ * The errors that do not count as progress of a queue. Any other error, such as `exists`, proves
+ * that the destination is processing calls.
+ */
 const NO_PROGRESS: readonly EntityErrorReason[] = [
   'timeout',
   'store',
@@ -43,7 +53,10 @@ export interface BurstCall {
   readonly entity: string;
   readonly deadline: BurstDeadline;
   readonly signal: AbortSignal | null | undefined;
-  /** Names the call's window. The name may change while the call waits, as when a shard moves. */
+  /**
+   * The name of the destination, which selects the call's window. It may change while the call
+   * waits, as when a shard moves.
+   */
   destination(): string;
   /** Called before the call waits. If it returns false, the call is sent at once. */
   prepareToWait?(): boolean;
@@ -57,7 +70,7 @@ interface Destination {
   readonly name: string;
   /** The lanes with pending calls, by kind. */
   readonly lanes: Map<string, Lane>;
-  /** The slots that all lanes have taken. */
+  /** The number of the window's slots that are in use, by all lanes together. */
   taken: number;
 }
 
@@ -76,7 +89,10 @@ class Lane implements Progress {
     this.kind = kind;
   }
 
-  /** Whether a new call is sent at once. Shares are unknown until the caller's loop has ended. */
+  /**
+   * Whether a new call may be sent immediately. This ignores the lane's share of the window,
+   * because the number of lanes is not known until the caller has made all calls of its tick.
+   */
   get hasRoom(): boolean {
     return this.bursts.size === 0 && (this.destination.taken < WINDOW || this.sent.size === 0);
   }
@@ -91,7 +107,10 @@ interface Held {
   readonly call: BurstCall;
   readonly outcome: Deferred<void>;
   lane: Lane;
-  /** Created by `drained`. A handler on `outcome` would hide an unhandled rejection. */
+  /**
+   * Resolves when the call has ended. `drained` creates it when needed. Waiting on `outcome`
+   * instead would mark a rejection as handled, even if the application ignores it.
+   */
   settled: Deferred<void> | null;
 }
 
@@ -131,13 +150,19 @@ export class BurstWindow {
     for (const held of this.#waiting.get(entity) ?? []) this.#release(held);
   }
 
-  /** Sends the waiting calls of a kind, whose last chance it may be to reach a node. */
+  /**
+   * Sends all waiting calls of a kind immediately. Use it when they may not be able to reach a node
+   * later.
+   */
   flushKind(kind: string): void {
     for (const entity of this.#waiting.keys())
       if (entity.startsWith(`${kind}/`)) this.flush(entity);
   }
 
-  /** Waits for the calls that were delayed so far, while they progress. Null if there are none. */
+  /**
+   * Waits for the calls that have been delayed so far, for as long as they make progress (see
+   * `DRAIN`). Returns null if there are none.
+   */
   drained(): Promise<void> | null {
     return this.#delayed.size === 0 ? null : this.#drain([...this.#delayed]);
   }
@@ -258,8 +283,9 @@ export class BurstWindow {
     if (lane.willRefill || lane.isFull) return;
     if (lane.bursts.size > 0) {
       lane.willRefill = true;
-      // The refill yields to I/O and timers, so that a synchronous store cannot starve the lease's
-      // renewal. It also covers all replies of a batch, so the next calls share statements too.
+      // Let I/O and timers run before the refill, so that a synchronous store cannot keep this node
+      // from renewing its lease. By then all replies of a batch have also arrived, so the next
+      // calls are sent together and share statements too.
       this.#clock.afterPoll(() => this.#refill(lane));
     } else if (lane.sent.size === 0) {
       const { name, lanes } = lane.destination;
@@ -268,7 +294,10 @@ export class BurstWindow {
     }
   }
 
-  /** The bursts take turns, one call at a time, so that a single call passes a long burst. */
+  /**
+   * Fills the lane's free slots. It takes one call from each burst in rotation, so that a single
+   * later call need not wait for all of a long burst.
+   */
   #refill(lane: Lane): void {
     for (const [tick, burst] of lane.bursts) {
       if (lane.isFull) break;
@@ -297,8 +326,10 @@ export class BurstWindow {
   }
 
   /**
-   * Fails the calls that have timed out, and sends the urgent ones, since a window costs round
-   * trips for which a given timeout may have no room. In an outage they stay, and fail as unsent.
+   * Fails the waiting calls that have timed out. It also sends those that have used up half of an
+   * explicit timeout, since they may not have time to wait for a slot. If the lane has made no
+   * progress, as in an outage, they keep waiting instead, and fail with `delivered: 'no'`. Returns
+   * the time of the next check.
    */
   #expire(now: number): number {
     let next = Number.POSITIVE_INFINITY;

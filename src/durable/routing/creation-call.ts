@@ -1,6 +1,7 @@
 /**
- * A `create` in its burst's window. It is a class without closures, because a caller's loop may
- * make 100,000 of them, and blocks the node for that long.
+ * One call of `create`, in the form in which it waits for flow control (see `burst-window.ts`). It
+ * is a class without closures, to make it cheap to allocate: an application may make 100,000 calls
+ * in one loop, which blocks the node until the loop ends.
  */
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import { shardOf } from '../entity/kind/shard-of.ts';

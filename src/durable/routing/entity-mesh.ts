@@ -30,7 +30,10 @@ const KIND = 'chartmesh.entities';
  * is too large for the link would be lost.
  */
 const KEYS_PER_NOTIFICATION = 50;
-/** Optional notices wait while a link has more unsent data, so that they cannot fill its outbox. */
+/**
+ * While a link has more unsent bytes than this, optional progress notices are held back, so that
+ * they cannot fill its send queue.
+ */
 const CONGESTED_BYTES = 1_048_576;
 
 export interface MeshHost {
@@ -127,7 +130,9 @@ export class Response {
     return (this.association.outbox?.queuedBytes ?? 0) > CONGESTED_BYTES;
   }
 
-  /** Sends a notice that the caller can do without. Returns false if it cannot be sent. */
+  /**
+   * Sends an optional progress notice, which is not retried. Returns false if it cannot be sent.
+   */
   offer(value: unknown): boolean {
     const caller = { association: this.association, number: this.#endpoint };
     return trySend(caller, [FRAME.notice, this.#request, 'yes', value]);
@@ -161,7 +166,10 @@ export class EntityMesh implements EndpointHandler {
     return this.#node.endpoints.whenAnnounced();
   }
 
-  /** Announces which kinds this node serves, and on which limits they forbid turns. */
+  /**
+   * Announces which kinds this node serves. `withoutTurns` names the limits whose permits no node
+   * may reuse for another step (see `permits/turns.ts`).
+   */
   announce(served: StoreIds, withoutTurns: readonly string[]): void {
     const notice = {
       kinds: [...served.keys()],
@@ -412,7 +420,7 @@ function servedIn(notice: Uint8Array): StoreIds {
   return served;
 }
 
-/** A notice that is missing or malformed has no fields. */
+/** Parses a node's announcement. If it is missing or malformed, the result has no fields. */
 function fieldsIn(notice: Uint8Array = new Uint8Array()) {
   try {
     return fieldsOf(JSON.parse(Buffer.from(notice).toString()));

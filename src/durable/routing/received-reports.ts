@@ -1,4 +1,7 @@
-/** The live reports from the notices of one long poll. See `service/report-sender.ts`. */
+/**
+ * Rebuilds the live progress reports of an entity's steps from the patches that its node sends
+ * during one long poll. `service/report-sender.ts` is the sending side.
+ */
 import { type Patch, patched } from '../../codec/patch.ts';
 import { isPlain } from '../../fields.ts';
 import type { LiveReport } from '../machine/live-reports.ts';
@@ -16,7 +19,10 @@ export class ReceivedReports {
   #count = 0;
   #reports = NO_REPORTS;
 
-  /** Returns false if an earlier notice is missing. Only a new poll can then continue. */
+  /**
+   * Applies a notice. Returns false if an earlier notice was lost, in which case the caller must
+   * start a new poll.
+   */
   take(notice: unknown): boolean {
     const [tag, index, patch]: readonly unknown[] = Array.isArray(notice) ? notice : [];
     if (typeof index !== 'number') return true;

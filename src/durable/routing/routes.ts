@@ -88,9 +88,13 @@ export class Routes {
   }
 
   /**
-   * Whether all nodes that serve a kind allow turns on the limit. A node with a lease but without a
-   * link forbids them, because its steps are unknown. `ALL_LIMITS` comes from a step with groups or
-   * priorities that could choose any limit, which is no obstacle for one with only `perNode`.
+   * Whether all nodes that serve a kind allow turns on this limit. With turns, a node reuses a
+   * permit for another step instead of returning it (see `permits/turns.ts`).
+   *
+   * A node that has a lease but no link to this node counts as forbidding them, because its steps
+   * are unknown. A node announces `ALL_LIMITS` if it has a step with groups or priorities that
+   * could choose any limit. That forbids turns on all limits, except those that have only
+   * `perNode`.
    */
   allowsTurns(limit: string, leases: readonly LeaseRow[], hasOnlyPerNode: boolean): boolean {
     for (const { kinds, withoutTurns } of this.#endpoints.values()) {
@@ -101,7 +105,11 @@ export class Routes {
     return leases.every(({ name }) => this.#endpoints.has(name));
   }
 
-  /** Releases up to 0.5.0 announce no `limits`, and their `pause()` does not wait for turns. */
+  /**
+   * Records a node's announcement. `limits` names the limits whose permits must not be reused.
+   * Releases up to 0.5.0 omit it, which forbids reuse for all limits, because their `pause()` does
+   * not wait for reused permits.
+   */
   set(endpoint: Endpoint, kinds: StoreIds, isOwn: boolean, limits?: unknown): void {
     const withoutTurns = Array.isArray(limits) ? new Set(limits) : null;
     const { nodeId } = endpoint.association;

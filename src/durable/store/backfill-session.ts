@@ -1,8 +1,9 @@
 /** The store operation behind `backfill`. */
 
 /**
- * The progress of a feed's backfill is a receipt with this id and key, whose kind is the feed's
- * queue. So `read` returns it, and `clean` removes it once it has expired.
+ * The progress of a feed's backfill is stored as a receipt. This string is both its id and its
+ * entity key, and its kind is the feed's queue name. So the ordinary `read` returns the progress,
+ * and `clean` removes it once it has expired.
  */
 export const BACKFILL = 'backfill';
 
@@ -22,7 +23,10 @@ export interface BackfillPage {
   readonly kind: string;
   /** Names the kind and the feed (see `feedKindOf`). */
   readonly queue: string;
-  /** The `print` of the progress that the caller has read; null if there was none. */
+  /**
+   * The field `print` of the progress that the caller has read, which serves as a compare-and-swap
+   * tag. Null if no progress was stored.
+   */
   readonly was: string | null;
   /** The page starts after this key. It ends at `limit` rows, or at `BACKFILLS.pageBytes`. */
   readonly after: string;
@@ -43,9 +47,10 @@ export interface BackfillPage {
 
 export interface BackfillSession {
   /**
-   * Reads a page of a kind's records in key order, and stores what `fill` makes of them. Returns
-   * false, and stores nothing, if another call has changed the progress, or if `chartmesh move` has
-   * marked the kind. A node that wakes from a pause could otherwise skip records that have moved.
+   * Reads a page of a kind's records in key order, and stores the feed entries that `fill` builds
+   * from them. Returns false, and stores nothing, if another call has changed the progress, or if
+   * `chartmesh move` has marked the kind. Without that second check, a process that was paused
+   * during a move could skip the records that have left this store.
    *
    * No write of these entities commits between the read and the insert, so each entry is ordered
    * with the other entries of its entity. The records and their tags stay unchanged, because an

@@ -1,10 +1,15 @@
-/** The keys that begin with a prefix, as one range in the order of UTF-8 bytes. */
+/**
+ * Converts a key prefix to the range of keys that begin with it, in the order of their UTF-8 bytes.
+ */
 
 const LAST_CODE_POINT = 0x10ffff;
 /** The surrogates lie between these code points, and UTF-8 cannot encode them. */
 const [BEFORE_SURROGATES, AFTER_SURROGATES] = [0xd7ff, 0xe000];
 
-/** The first string after all that begin with `prefix`. Null if there is none, as for ''. */
+/**
+ * Returns the smallest string that sorts after all strings that begin with `prefix`. Returns null
+ * if there is none, as for the empty prefix.
+ */
 export function prefixEnd(prefix: string): string | null {
   const points = [...prefix].map((character) => character.codePointAt(0) ?? 0);
   while (points.at(-1) === LAST_CODE_POINT) points.pop();

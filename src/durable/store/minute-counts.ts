@@ -4,7 +4,10 @@ import type { Dialect } from './search-sql.ts';
 
 export const MINUTE_MS = 60_000;
 
-/** The statement reads only the index on states. */
+/**
+ * Builds the query for a `MinuteSearch`. It reads only the index on states, and no rows of the
+ * table.
+ */
 export function minutesSql({ kind, state, from, limit }: MinuteSearch, to: Dialect): string {
   return `select since / ${MINUTE_MS} as minute, count(*) as count from (
     select since from chartmesh_entity
@@ -14,7 +17,7 @@ export function minutesSql({ kind, state, from, limit }: MinuteSearch, to: Diale
   ) latest group by 1 order by 1 desc`;
 }
 
-/** The result of `minutesSql` for these values of the column `since`. */
+/** The in-memory equivalent of `minutesSql`. `times` are the values of the column `since`. */
 export function minutesOf(times: readonly number[], search: MinuteSearch): readonly MinuteCount[] {
   const latest = times.filter((since) => since >= search.from).sort((a, b) => b - a);
   const counts = new Map<number, number>();

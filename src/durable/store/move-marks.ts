@@ -1,7 +1,8 @@
 /**
- * The mark that `chartmesh move` leaves for a kind in both databases. No lease can take a shard of
- * a kind that has a mark, and no handler one of its feed entries. Like the environment, a mark is a
- * row of `chartmesh_history` whose `kind` is `/`, so it needs no new table.
+ * Move marks: the rows that `chartmesh move` writes for a kind in both the source and the target
+ * database. While a kind has a mark in a database, no node can claim its shards there, and no feed
+ * handler can take its entries. A mark is a row of `chartmesh_history` whose `kind` is `/`, like
+ * the row with the environment's name, so it needs no new table.
  */
 import { StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
@@ -9,8 +10,8 @@ import { preview } from '../../errors.ts';
 export const MARK_PREFIX = 'move/';
 
 /**
- * The name under which the target of a finished move keeps its last mark. No kind has such a name,
- * so this mark locks nothing.
+ * The name under which the target database keeps a kind's mark after the move has finished. No kind
+ * can have such a name, so this mark blocks nothing. It only records that the kind was moved here.
  */
 export const originOf = (kind: string) => `/${kind}`;
 
@@ -27,16 +28,20 @@ export interface MoveMark {
   readonly state: 'copying' | 'deleting' | 'moved' | 'arriving';
   /** Identifies the move, which may take several runs of the command. */
   readonly id: string;
-  /** The store id of the other database, and its name for people. */
+  /** The other database: its store id, and a name to show in messages. */
   readonly other: { readonly id: string; readonly label: string };
   /**
-   * The last id given to a waiting message. Set before the source deletes its first row. The source
-   * keeps a copy, which shows whether the target has lost commits since. Release 0.3.0 keeps none.
+   * The highest inbox id that the move has given to a waiting message in the target. It is set
+   * before the source deletes its first row. The source keeps a copy, which shows whether the
+   * target has lost commits since. Release 0.3.0 does not keep that copy.
    */
   readonly lastId?: number;
 }
 
-/** The memory store has no marks, and a wrapped store may not forward this method. */
+/**
+ * A store session that can read move marks. The memory store has no marks, and an application's
+ * wrapper around a store might not forward this method.
+ */
 export interface MoveSession {
   /** The marks of the cluster, by kind. */
   moveMarks(): Promise<ReadonlyMap<string, MoveMark>>;
@@ -60,7 +65,10 @@ export const marksSql = (cluster: string, text: string) => `
 select substr(key, ${MARK_PREFIX.length + 1}) as kind, ${text} as mark from chartmesh_history
 where cluster = ${cluster} and kind = '/' and key like '${MARK_PREFIX}%'`;
 
-/** The error of a node that is to serve a kind from a database where it has a mark. */
+/**
+ * Builds the error for a node that tries to serve a kind from a database in which that kind has a
+ * move mark.
+ */
 export function movedError(store: string, kind: string, { state, other }: MoveMark) {
   const name = `the kind ${preview(kind)}`;
   if (state === 'moved') {
@@ -74,7 +82,10 @@ export function movedError(store: string, kind: string, { state, other }: MoveMa
   return new StoreSetupError(store, 'moved', problem, hint);
 }
 
-/** The error of a node that is to serve a moved kind from a store that does not have it. */
+/**
+ * Builds the error for a node that tries to serve a moved kind from a store other than the one to
+ * which it was moved.
+ */
 export function wrongStoreError(
   given: { readonly name: string; readonly label: string; readonly cluster: string },
   kind: string,

@@ -137,7 +137,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   readLimit: { access: 'read', monitoring: 'health' },
   swapLimit: { access: 'write', monitoring: 'health' },
 
-  // The remembered retention
+  // The stored retention settings of kinds (see `retention-session.ts`)
   readRetention: {
     access: 'read',
     monitoring: 'health',

@@ -1,7 +1,7 @@
 /**
- * The store operations that remember the retention of each kind. Like the mark of a move, the
- * retention is a row of `chartmesh_history` whose `kind` is `/`, which earlier releases ignore. Its
- * column `at` holds the compare-and-swap tag.
+ * The store operations for each kind's retention settings: how long its finished entities and its
+ * history are kept. The settings are a row of `chartmesh_history` whose `kind` is `/`, which
+ * earlier releases ignore. That row's column `at` holds its compare-and-swap tag.
  */
 import type { Served } from './served.ts';
 
@@ -13,7 +13,10 @@ export interface RetentionRow {
   readonly tag: number;
   /** JSON, or null if the kind has no row. */
   readonly body: string | null;
-  /** The retention that `clean` applies to the history, in all releases. Null if none is set. */
+  /**
+   * How long `clean` keeps the kind's history, in ms. All releases obey this value. Null if none is
+   * set.
+   */
   readonly historyMs: number | null;
   /** The time of the oldest history entry, in milliseconds since 1970. Null if there is none. */
   readonly oldestEntryAt: number | null;
@@ -50,7 +53,8 @@ export interface RetentionSession {
   readRetention(kinds: readonly string[]): Promise<StoredRetentions>;
   /**
    * Replaces the kind's row if it still has the tag `was`, and returns whether it did. Unless
-   * `historyMs` is null, the same transaction sets it, as `keepHistory` would.
+   * `historyMs` is null, the same transaction also sets the history's retention, as `keepHistory`
+   * would.
    */
   swapRetention(swap: RetentionSwap): Promise<boolean>;
 }

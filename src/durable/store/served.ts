@@ -19,9 +19,10 @@ export interface Served {
    */
   readonly leaseMs?: number;
   /**
-   * The lease that this node asks of all nodes, because a step has blocked its event loop;
-   * otherwise 0. Only a node's first kind has it. It is missing if the node's lease never changes:
-   * with an explicit `leaseMs`, and in releases up to 0.5.0.
+   * The lease duration in ms that this node asks all nodes to use, because a step has blocked its
+   * event loop. It is 0 if there is no such request. Only the entry of a node's first kind has this
+   * field. It is missing if the node's lease duration is fixed, as with an explicit `leaseMs` and
+   * in releases up to 0.5.0.
    */
   readonly neededLeaseMs?: number;
   /**
@@ -48,7 +49,10 @@ export interface Served {
   readonly events?: string;
   /** When this node began to serve the kind, in milliseconds since 1970. */
   readonly startedAt?: number;
-  /** Set while nodes with these `events` leave the kind to nodes that know further types. */
+  /**
+   * Set while the nodes with these `events` give up the kind's shards to nodes whose machine
+   * handles additional event types (see `ownership/new-events.ts`).
+   */
   readonly yields?: true;
   /** Set by releases that obey the marks of `chartmesh move`, which 0.2.0 does not. */
   readonly knowsMoves?: true;
@@ -56,7 +60,10 @@ export interface Served {
 
 const indexes = new WeakMap<readonly Served[], ReadonlyMap<string, Served>>();
 
-/** The entry of a kind in a lease's list. Each list is indexed once, so it must not change. */
+/**
+ * Finds a kind's entry in a lease's list of served kinds. The lookup table is cached for each list,
+ * so a list must never be mutated.
+ */
 export function servedIn(serves: readonly Served[], kind: string): Served | undefined {
   let index = indexes.get(serves);
   if (index === undefined) {

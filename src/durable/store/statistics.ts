@@ -4,10 +4,16 @@
  */
 import { LISTS } from '../../limits/durable.ts';
 
-/** The rows to read in a final state. One more than the cap shows whether there are more. */
+/**
+ * The maximum number of rows that a count reads for a final state. It is one more than the cap on
+ * that count, so that the extra row shows whether the cap was exceeded.
+ */
 export const FINAL_ROWS = LISTS.maxFinished + 1;
 
-/** Limits the count of a final state to the cap, and marks it. */
+/**
+ * If the count of a final state exceeds `LISTS.maxFinished`, reduces it to that number and sets
+ * `isCapped`.
+ */
 export function capped<Total extends { readonly count: number }>(total: Total) {
   if (total.count < FINAL_ROWS) return total;
   return { ...total, count: LISTS.maxFinished, isCapped: true as const };

@@ -18,8 +18,9 @@ interface Queries {
 /**
  * Yields the keys of a kind's unfinished entities in order, in groups of `DURABLE.scanRecords`.
  *
- * The index of states is not in key order, so each statement reads all unfinished entities, and
- * returns many keys. Paging through that index would miss an entity that changes its state.
+ * The keys come from the index on states, which is not in key order. So each statement has to read
+ * and sort all unfinished entities, and returns many keys to make up for that cost. Paging in the
+ * order of that index would be cheaper, but would miss an entity that changes its state meanwhile.
  */
 export async function* unfinishedKeysOf(kind: string, queries: Queries) {
   const finalStates = finalStatesIn(await queries.ends((to) => stateEnds(kind, to)));

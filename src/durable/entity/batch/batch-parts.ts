@@ -59,7 +59,10 @@ export class BatchParts implements Parts {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });
   }
 
-  /** Takes rows out of those that the write deletes. */
+  /**
+   * Removes these inbox rows from `consumed` and `ran`, so that the batch's write does not delete
+   * them.
+   */
   omitRows(rows: readonly InboxRowId[]): void {
     const ids = new Set(rows.map(({ id }) => id));
     this.consumed = this.consumed.filter(({ id }) => !ids.has(id));

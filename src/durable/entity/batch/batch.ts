@@ -126,7 +126,10 @@ export class Batch implements Settlement {
     if (generation === this.execution?.generation) this.dispatcher.receiveReply(entry, id, reply);
   }
 
-  /** The refusal that the entity has already decided on for a row with a deferred event. */
+  /**
+   * If the row holds a deferred event that the entity has already decided to refuse, returns that
+   * refusal. Otherwise returns null.
+   */
   #refusalOf(queue: string | undefined, deferredId: string | undefined): Refusal | null {
     const deferred = this.execution?.deferred;
     if (deferred === undefined) return null;

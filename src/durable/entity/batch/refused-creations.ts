@@ -1,12 +1,16 @@
 /**
- * Routes the refusal of a child entity's creation. It must become a dead letter only if the parent
- * does not get the error, or `resend` would create a second child. Only the parent knows whether it
- * still waits, so there are up to three steps:
+ * Decides where the error goes when the creation of a child entity is refused. The creation must
+ * become a dead letter only if the parent does not get the error. Otherwise the parent could try
+ * again, and a `resend` of the dead letter would create a second child. Only the parent knows
+ * whether it still waits for the child, so there are up to three steps:
  *
- * 1. The child's kind refuses the creation, and attaches it to the reply. It stores no dead letter.
- * 2. A parent that no longer waits returns the attached creation, which carries its refusal.
- * 3. The child's kind makes the returned row a dead letter without running it. That row has an id
- *    in `once`, which a dead letter does not keep. So the copy that `resend` inserts does run.
+ * 1. The child's kind refuses the creation, and attaches the creation to its reply. It stores no
+ *    dead letter.
+ * 2. If the parent has stopped waiting, it sends the attached creation back, marked with the
+ *    refusal.
+ * 3. The child's kind turns the returned inbox row into a dead letter without running it. It
+ *    recognises such a row by an id in the column `once`. A dead letter does not keep that id, so
+ *    the copy that `resend` inserts does run.
  */
 import { isEntityErrorReason } from '../../../errors/durable.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
@@ -26,8 +30,9 @@ import type { Creation } from '../state/incoming.ts';
 import { replyOfRefusal, type Settlement } from './settlement.ts';
 
 /**
- * Step 1: the reply that takes the place of a dead letter. Null if the row must become one, because
- * it was returned, or because its sender is an older release, which would not return it.
+ * Step 1: builds the reply that reports the refusal to the parent. Returns null if the row must
+ * become a dead letter instead: either the parent has already sent it back, or the parent runs on
+ * an older release, which would never send it back.
  */
 export function refusalForParent(
   settlement: Settlement,
@@ -38,7 +43,8 @@ export function refusalForParent(
   if (mode === null || message.back === null || message.refusal) return null;
   const { reason, cause } = refusal;
   const error = textOf(cause ?? reason).toWellFormed();
-  // A parent that stops waiting has cancelled any other child, so nothing is left to resend.
+  // Attach the creation only for a detached child. Any other child is cancelled when its parent
+  // stops waiting, so there would be no reason to resend its creation.
   const body = mode === 'detached' ? writeMessage({ ...message, refusal: [reason, error] }) : null;
   return answerTo(message.back, replyOfRefusal(settlement, refusal, true).bytes, { body });
 }
@@ -50,7 +56,10 @@ interface ReceivedRefusal {
   readonly creation: RefusedCreation;
 }
 
-/** Step 2. Call it before the reply is delivered. */
+/**
+ * Step 2: sends a refused creation back to the child's kind if the parent has stopped waiting for
+ * that child. Call this function before the reply is delivered to the parent's machine.
+ */
 export function returnUnawaited(
   { dispatcher: { execution }, parts, entity }: Settlement,
   { troubled }: Pick<EntityHost, 'troubled'>,
@@ -59,7 +68,8 @@ export function returnUnawaited(
   if (!('refused' in answer) || answer.by === undefined) return;
   const children = execution?.generation === generation ? execution.children : null;
   if (children?.awaits(id)) return;
-  // An operator who has ended the invocation of a halted parent has decided against its child.
+  // Only report the refusal if no creation is attached, or if an operator has ended the halted
+  // parent's invocation. In the second case the operator does not want the child any more.
   if (body === null || children?.wasEndedByOperator(id)) {
     const what = `A child that the entity no longer waits for was not created: ${answer.refused}`;
     troubled(entity, new NotDurableError(what, 'Fix the cause if it also affects other children.'));
@@ -70,7 +80,10 @@ export function returnUnawaited(
   parts.messages.push({ kind, key, once: returnedCreationId(generation, id), body });
 }
 
-/** Step 3: the refusal that a returned creation carries. Null for any other row. */
+/**
+ * Step 3: if the row is a creation that the parent has sent back, returns the original refusal.
+ * Returns null for any other row.
+ */
 export function refusalOfReturned({ message }: Creation, once: string | null): Refusal | null {
   if (message.refusal === undefined || once === null) return null;
   const [reason, error] = message.refusal;

@@ -1,7 +1,8 @@
 /**
- * Settles the waiting creations that ask for a run which is about to start or to resume. They have
- * met an unfinished entity. But a short run may finish before they are read from the inbox, and
- * they would then run it a second time. So the write that starts or resumes the run deletes them.
+ * Deletes duplicate creations from an entity's inbox when the entity starts or resumes. These
+ * creations arrived while the entity was unfinished, so they should have no effect. But a short job
+ * may finish before they are read from the inbox, and they would then run it a second time. To
+ * prevent that, the write that starts or resumes the entity also deletes them.
  */
 import { CreationsDroppedError } from '../../../errors/dropped-creations.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -12,21 +13,26 @@ import type { InboxRow } from '../../store/entity-store.ts';
 import { NO_PARTS, OutdatedError, type StoredEntity } from '../storage/stored-entity.ts';
 import type { Batch } from './batch.ts';
 
-/** After this many pages the batch starts over, unless a command's caller has given up. */
+/**
+ * The maximum number of inbox pages that one search reads. If there are more, the batch is
+ * discarded and computed again, unless it belongs to a command whose caller has stopped waiting.
+ */
 const MAX_PAGES = 64;
 
 /**
- * Settles the creations that have waited behind a halt, for a batch that resumes the entity.
- * Returns how many of them the batch's write deletes, for `reportDropped`. It reports the others
- * itself.
+ * For a batch that resumes a halted entity, deletes the duplicate creations that have waited in its
+ * inbox. Returns how many of them the batch's own write will delete. Pass that number to
+ * `reportDropped` after the write. Any others are deleted by earlier writes, and reported here.
  *
  * @throws the errors of `StoredEntity.rewrite`
  */
 export async function settleRepeatedCreations(batch: Batch, record: StoredEntity): Promise<number> {
   const { host } = batch;
-  // An entity that has halted in its last actions is finished, and may have started its own key.
+  // An entity that halted in the actions of its final transition is already finished. Keep its
+  // creations, because it may have sent one to its own key in order to run again.
   if (!record.envelope || host.form.read(record.envelope.record).root.status !== 'active') return 0;
-  // A `cancel` that has waited for the step gives the run up, like one that an operator sends.
+  // A `cancel` that was waiting for the step ends the job now. Keep the creations, so that they
+  // start a new run, as they would after an operator's `cancel`.
   if (endsAsCancelled(batch)) return 0;
   let deleted = 0;
   try {
@@ -38,36 +44,45 @@ export async function settleRepeatedCreations(batch: Batch, record: StoredEntity
   }
 }
 
-/** Emits the event for creations that an operator's command has deleted. */
+/**
+ * Emits `entity.troubled` to report that an operator's command has deleted `count` waiting
+ * creations.
+ */
 export function reportDropped({ host, entity, kind }: Batch, count: number): void {
   if (count === 0) return;
   host.troubled(entity, new CreationsDroppedError(entity.slice(kind.name.length + 1), count));
 }
 
-/** Whether inbox rows in the batch start a run that is unfinished at the end of the batch. */
+/**
+ * Whether the batch creates the entity from inbox rows, and the entity is still unfinished at the
+ * end of the batch.
+ */
 export function startsFromInbox({ parts, execution, dispatcher }: Batch): boolean {
   if (parts.inputHash === null || execution?.isFinished !== false) return false;
   return dispatcher.taken.every(({ request }) => request.type === 'row');
 }
 
 /**
- * Settles the creations behind a batch for which `startsFromInbox` holds. They are not reported,
- * because a creation that meets a running entity is routine.
+ * Deletes the duplicate creations that follow in the inbox after a batch has created the entity
+ * (see `startsFromInbox`). They are not reported, because it is normal for a repeated creation to
+ * find a running entity.
  *
  * @throws the errors of `StoredEntity.rewrite`
  */
 export async function settleLaterCreations(batch: Batch, record: StoredEntity): Promise<void> {
   const { request } = batch.dispatcher.taken.at(-1) ?? {};
   const ids = batch.parts.consumed.map(({ id }) => id);
-  // The rows that the run has taken stay until the batch's write, so a crash cannot lose the run.
+  // Skip the rows that the new entity has already processed. Only the batch's own write may delete
+  // them, because a crash before that write would otherwise lose the creation.
   const end = request?.type === 'row' ? ids.indexOf(request.row.id) + 1 : ids.length;
   await settle(batch, record, new Set(ids.slice(0, end)));
 }
 
 /**
- * Adds the repeated creations that follow the rows in `skipped` to the batch, and returns their
- * number. Any other row ends the search, since it may make way for the next creation. Rows that do
- * not fit in the batch's write are deleted first, and counted with `deleted`.
+ * Finds the duplicate creations that follow the inbox rows in `skipped`, adds them to the rows that
+ * the batch deletes, and returns their number. The search stops at the first other message, since
+ * that may end the entity, and a later creation would then be valid. Rows that do not fit in the
+ * batch's write are deleted by earlier writes, and their number is passed to `deleted`.
  */
 async function settle(
   batch: Batch,
@@ -88,7 +103,8 @@ async function settle(
     const rows = end === -1 ? inbox : inbox.slice(0, end);
     if (rows.length === 0) return 0;
     if (end === -1 && hasMore) {
-      // One row stays, so that `forget` still leads to a new run if the resuming write fails.
+      // Leave one creation in the inbox. If the write that resumes the entity fails and an operator
+      // calls `forget`, that creation still starts a new run.
       await deleteNow(rows.length > 1 ? rows.slice(0, -1) : rows);
       continue;
     }
@@ -115,11 +131,12 @@ function isRepeatedCreation({ body }: InboxRow, { host, dispatcher }: Batch): bo
     const message = body && readMessage(body);
     if (message?.type !== 'create' && message?.type !== 'replace') return false;
     const event = host.form.readEvent(message.event);
-    // A parent waits for the reply to its creation.
+    // Never drop a creation that another entity has sent as a parent, because that entity waits for
+    // a reply.
     if (message.back || isRunRequest(event)) return false;
     return dispatcher.wasCreatedWith(fieldsOf(event).input);
   } catch {
-    // `fromRow` refuses an unreadable row, with its cause.
+    // Leave an unreadable row in the inbox. `fromRow` later refuses it, and reports the cause.
     return false;
   }
 }

@@ -41,7 +41,9 @@ export function settleRow(
   }
   if ('refusal' in decision) return refuseRow(settlement, received, decision.refusal);
   if (decision.type === 'taken' && decision.isQueued) {
-    // The request is registered again, and gets its receipt, when its row returns from the queue.
+    // The event goes to a stored queue of deferred events, so unregister its request. The request
+    // is registered again, and gets its receipt (stored reply), when the event is read from that
+    // queue.
     if (back) execution?.asks.drop(forwardedId(back));
   } else if (decision.type === 'taken' && id !== null) {
     // Store a receipt, by which duplicates of the event are recognised. If the machine has deferred

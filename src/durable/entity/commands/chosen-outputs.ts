@@ -1,4 +1,8 @@
-/** Applies the option `outputs` of `retry` to the outputs that a halt has kept. */
+/**
+ * When an entity halts, the outputs of steps that had succeeded are kept with its record. This
+ * module applies the option `outputs` of `retry`, which says whether to use or to discard those
+ * outputs.
+ */
 import { namedSteps } from '../../../errors/steps.ts';
 import type { OfferedOutput } from '../../executor/logic/output-replay.ts';
 import { renamed, stagesOf } from '../../executor/migration/migrations.ts';
@@ -14,7 +18,10 @@ import { isSameCall, type KeptOutput, type OutputChoice } from '../../record/kep
 
 interface ChosenOutputs {
   readonly offered: readonly OfferedOutput[];
-  /** Why the entity must stay halted; null if the choice applies to each output. */
+  /**
+   * Why the operator's choice cannot be applied, so that the entity must stay halted. Null if it
+   * can be applied to every output.
+   */
   readonly refusal: string | null;
 }
 
@@ -42,11 +49,12 @@ export function chosenOutputs(
       offered.push({ kept, obstacle: 'discarded' });
       continue;
     }
-    // Parallel steps may compute the same key, so the name must fit too.
+    // Parallel steps may compute the same idempotency key, so the step's name must match too.
     const [step, rival] = candidates.filter((each) => same || hasName(each, kept, kind));
     if (rival || (!step && candidates.length > 0))
       refusal = `the output of ${subject} fits no single step of the changed machine: pass it to \`resolve\``;
-    // With the current version, the choice still holds if the output is stored before it is taken.
+    // Label the output with the current machine version. If it is stored again before the machine
+    // has consumed it, it is then still used, and not discarded as the output of another version.
     offered.push({ kept: { ...kept, ...step?.call, version: kind.version }, obstacle: null });
   }
   return { offered, refusal };
@@ -57,7 +65,8 @@ function hasName({ call }: RunningStep, kept: KeptOutput, kind: ReconciledKind):
     const stages = stagesOf(kind.migrations, kept.version, kind.version);
     return call.name === renamed('actors', kept.name, stages);
   } catch {
-    // The migration has been removed since it rewrote the record.
+    // The migration that rewrote the record has since been removed, so compare the names as they
+    // are.
     return call.name === kept.name;
   }
 }

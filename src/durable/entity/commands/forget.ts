@@ -34,7 +34,10 @@ export class ForgetCommand implements Command {
   }
 }
 
-/** Only a record of format 4 can have deferred events in the store. */
+/**
+ * Whether the entity may have deferred events in queues outside its record. Only storage format 4
+ * supports such queues.
+ */
 function mayHaveQueues({ record, host }: EntityParts): boolean {
   const body = record.readableEnvelope && record.row?.body;
   return body ? host.envelopes.formatOf(body) === 4 : false;

@@ -3,10 +3,16 @@ import { redactedText } from '../../../inventory/redacted-text.ts';
 import { isSecretName } from '../../../inventory/redaction.ts';
 import type { EntityHost } from '../host/entity-host.ts';
 
-/** An error in a note is shortened to this length, since each write may hold many notes. */
+/**
+ * The maximum length of an error message in a note of the history. It is short, because one write
+ * may contain many notes.
+ */
 const MAX_ERROR_LENGTH = 500;
 
-/** The text of an error for the history's note of a halt or a command. */
+/**
+ * Redacts and shortens an error message for a note: the history's record of a halt or of an
+ * operator's command.
+ */
 export function notedError(error: string, { inventory }: Pick<EntityHost, 'inventory'>): string {
   return shortened(redactedText(error, inventory?.isSecret ?? isSecretName), MAX_ERROR_LENGTH);
 }

@@ -8,7 +8,10 @@ import type { EntityParts } from '../state/entity-parts.ts';
 import { unreachable } from '../state/lifecycle.ts';
 import { DUPLICATE_WINDOW_MS } from '../state/receipt-lookup.ts';
 
-/** A change that the machine has accepted. `halt` is called once the deferred events have run. */
+/**
+ * The result of a command that the machine has accepted. `halt` is called after any deferred events
+ * have run, and returns a cause if the entity must stay halted.
+ */
 export interface Applied {
   halt?(): CommandWrite['halt'];
 }
@@ -16,8 +19,8 @@ export interface Applied {
 const FINISHED: Refusal = { reason: 'finished', cause: undefined };
 
 /**
- * A command that changes the machine. It gets a write of its own, together with its receipt, so
- * that it applies once.
+ * The base class of commands that change the machine and must apply only once. Each gets a separate
+ * write, which also stores a receipt by which a retry of the command is recognised.
  */
 export abstract class OnceCommand<TRequest extends CommandRequest> implements Command {
   isActive = false;
@@ -26,7 +29,7 @@ export abstract class OnceCommand<TRequest extends CommandRequest> implements Co
   readonly receiptIds: readonly [string];
   protected readonly request: TRequest;
   protected readonly parts: EntityParts;
-  /** If true, an entity that is not halted replies `false`. */
+  /** If true, the command applies only to a halted entity. Any other entity replies `false`. */
   protected abstract readonly needsHalt: boolean;
   readonly #givenUpAt: number;
   #isNoted = false;
@@ -49,7 +52,8 @@ export abstract class OnceCommand<TRequest extends CommandRequest> implements Co
   run(machine: CommandMachine): CommandResult {
     const result = this.#runOnce(machine);
     if (result.type === 'store') return result;
-    // After a command without effect, a halted entity stays halted.
+    // The command has had no effect. Discard the machine if it has thrown, or if it was restored
+    // only for this command, because a halted entity must stay halted.
     if (machine.execution?.invalidation || this.parts.record.halted !== null) machine.discard();
     return result;
   }

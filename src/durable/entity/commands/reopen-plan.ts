@@ -1,4 +1,7 @@
-/** Describes a reopening by comparing the finished record with the one that it would store. */
+/**
+ * Builds the plan (the preview) of a `reopen`, by comparing the finished entity's record with the
+ * record that `reopen` would store.
+ */
 import type { StateValue } from 'xstate';
 import { secretsOfActor } from '../../../inventory/quoted-secrets.ts';
 import { isSecretName, shown } from '../../../inventory/redaction.ts';
@@ -13,7 +16,10 @@ import type { EntityParts } from '../state/entity-parts.ts';
  * steps or send messages, which the plan cannot list.
  */
 export interface ReopenPlan {
-  /** A hash of the entity's ending and of this plan. `reopen` applies only while it is the same. */
+  /**
+   * A hash of this plan and of how and when the entity finished. `reopen` is applied only if that
+   * hash is unchanged.
+   */
   readonly stamp: string;
   /** The state after all `always` transitions. */
   readonly state: StateValue;

@@ -1,6 +1,7 @@
 /**
- * Replies with the plan of a reopening, or puts a finished entity back into an active state. A plan
- * comes from a machine that is discarded before any write, so none of its effects runs.
+ * Runs `reopen` on the entity's node. The command either replies with a plan (a preview), or puts
+ * the finished entity back into an active state. The plan is computed on a machine that is
+ * discarded before any write, so none of its effects runs.
  */
 
 import { type AnyStateMachine, matchesState } from 'xstate';
@@ -37,7 +38,10 @@ const RECEIPT_KEPT_MS = 90 * 86_400_000;
 
 export type ReopenRefusal = 'not_found' | 'not_finished' | 'other_state' | 'bad_target' | 'changed';
 
-/** True if this request has reopened the entity, and false if another with its `once` has. */
+/**
+ * The reply to `reopen`: a plan, a refusal or a boolean. The boolean is true if this request has
+ * reopened the entity, and false if an earlier request with the same idempotency key (`once`) did.
+ */
 export type ReopenAnswer =
   | boolean
   | ReopenPlan
@@ -58,7 +62,10 @@ export class ReopenCommand implements Command {
     this.#parts = parts;
   }
 
-  /** The id has the generation, so that a new entity with the same key can be reopened too. */
+  /**
+   * The receipt's id includes the entity's generation. So if the entity is deleted and its key is
+   * reused, the new entity can be reopened with the same `once`.
+   */
   get receiptIds(): readonly [string] {
     const { record, host } = this.#parts;
     const born =
@@ -100,7 +107,7 @@ export class ReopenCommand implements Command {
     return outcome ?? { type: 'store', notes: [], halt: undefined };
   }
 
-  /** A reopening needs no note, because it is an entry of the history. */
+  /** `reopen` adds no note to the history, because it is recorded there as a transition. */
   notes(): readonly never[] {
     return [];
   }
@@ -121,11 +128,15 @@ export class ReopenCommand implements Command {
     return refuse('other_state', `it has finished in ${state}, and not in ${preview(from)}`);
   }
 
-  /** Returns null if the runner's machine is reopened, and must be stored. */
+  /**
+   * Returns the reply, which is a plan or a refusal. Returns null if the machine has been reopened
+   * instead, and must now be stored.
+   */
   #reopen(runner: CommandMachine, machine: AnyStateMachine, before: EntityRecord): Outcome | null {
     const { host, assignment } = this.#parts;
     const { from, to, changes, stamp } = this.#request.reopening;
-    // A parallel region would match each ending.
+    // `from` must be a final state. A parallel region, for example, would match however the entity
+    // had finished.
     if (stateAt(machine, from).type !== 'final')
       return refuse('other_state', `${preview(from)} is not a final state`);
     const target = targetOf(machine, to);
@@ -164,7 +175,9 @@ export class ReopenCommand implements Command {
       transitions.logAs({ type: REOPEN_EVENT, to, changes }, by, before.root, root, enter);
     else enter();
     if (execution.invalidation) throw execution.invalidation.cause;
-    // The last part of a sequence may be a `start`, which does its work without waiting.
+    // It is an error if the machine finishes again in the same state, except for a sequence. Its
+    // last part may be a `start`, which does its work without waiting, so that the sequence ends
+    // immediately.
     if (execution.isFinished && !partsOf(machine) && matchesState(from, root.getSnapshot().value))
       throw new Error(`an \`always\` transition leads back to ${preview(from)}`);
     execution.moved();
@@ -175,7 +188,8 @@ export class ReopenCommand implements Command {
   #contextFor(machine: AnyStateMachine, stored: unknown): unknown {
     const { to, changes } = this.#request.reopening;
     const { form, clock } = this.#parts.host;
-    // The machine of the plan may change its context in place, so each machine gets a copy.
+    // Copy the changes. One machine computes the plan and a second one applies it, and the first
+    // may mutate its context.
     const copy = form.outside.read(form.outside.write(changes));
     const [parts, part = ''] = [partsOf(machine), ...to];
     if (!parts) return merged(stored, copy);

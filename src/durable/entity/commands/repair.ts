@@ -33,7 +33,7 @@ export class RepairCommand implements Command {
     return answered({ value: discards ? 'discarded' : this.isActive });
   }
 
-  /** A repair needs no note, because it is an entry of the history. */
+  /** A repair adds no note to the history, because it is recorded there as a transition. */
   notes(): readonly never[] {
     return [];
   }

@@ -66,7 +66,7 @@ export class RetryFailedCommand implements Command {
     return { type: 'store', notes: [], halt: undefined };
   }
 
-  /** The retry needs no note, because it is an entry of the history. */
+  /** This command adds no note to the history, because it is recorded there as a transition. */
   notes(): readonly never[] {
     return [];
   }
@@ -84,7 +84,8 @@ export class RetryFailedCommand implements Command {
     const { root, transitions } = execution;
     hostOf(root).retriedStep = step;
     const enter = () => execution.withClock(() => enterStates(root, machine));
-    // The handlers of feeds know this event as the one after which an entity finishes again.
+    // Log the same event as `reopen` does. It already tells the handlers of feeds that the entity
+    // will finish a second time.
     const event = { type: REOPEN_EVENT, to: [step.name], changes: {} };
     if (transitions) transitions.logAs(event, this.#by, before.root, root, enter);
     else enter();

@@ -1,12 +1,16 @@
-/** The cause of an entity that `resolve` has left halted, as operators read it. */
+/**
+ * Builds the error message of an entity that stays halted after `resolve`, because the outcome of
+ * another step is still unknown.
+ */
 import { namedSteps, repetitionWarning } from '../../../errors/steps.ts';
 
 const START = 'The entity stays halted, because the outcome of ';
 const ORIGIN = ' It had halted with: ';
 
 /**
- * `cause` is the stored cause, which may come from an earlier call of this function. `repeated` has
- * the `atMostOnce` steps that only a confirmed `retry` calls again.
+ * `paths` are the steps with an unknown outcome. `repeated` lists the `atMostOnce` steps, which
+ * `retry` calls again only if the operator confirms that. `cause` is the stored error message,
+ * which may itself be a result of this function.
  */
 export function stillHaltedText(
   paths: readonly string[],

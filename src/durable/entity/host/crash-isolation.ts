@@ -4,9 +4,10 @@
  * a dead process left unfinished is a suspect. After each further crash, the suspects run in
  * smaller groups, until only one of them can be the cause.
  *
- * A crash that comes late, as when memory runs out, finds its suspects already cleared. Their steps
- * are separated by random pauses instead. A longer isolation would serialise long jobs, and block
- * the requests to their entities.
+ * A suspect is cleared if the process survives for a few seconds. This misses crashes that take
+ * longer, as when memory runs out. For those, the interrupted steps wait for random delays before
+ * they run again, so that they run at different times. Isolating suspects for longer would make
+ * long jobs run one after another, and block the requests to their entities.
  */
 import type { Clock, Timer } from '../../../ports.ts';
 import type { Crash } from '../../executor/logic/effects.ts';
@@ -32,9 +33,15 @@ export const MAX_ATTEMPTS = GROUP_SIZES.length;
  */
 const SURVIVAL_MS = 3_000;
 
-/** Fewer crashes in a row may be kills from outside, which should delay no step. */
+/**
+ * An interrupted step waits for a random delay once this many consecutive crashes have interrupted
+ * it. Fewer crashes may just be kills from outside, which should not delay any step.
+ */
 const CRASHES_BEFORE_PAUSE = 3;
-/** The longest pause doubles with each further crash, from the first value to the second. */
+/**
+ * The upper bound of the random delay starts at `FIRST_PAUSE_MS`, and doubles with each further
+ * crash, up to `MAX_PAUSE_MS`.
+ */
 const FIRST_PAUSE_MS = 60_000;
 const MAX_PAUSE_MS = 900_000;
 
@@ -69,7 +76,10 @@ export class CrashIsolation {
     this.#lastArrivalMs = nowMs;
   }
 
-  /** Whether another suspect has arrived shortly before the one of `arrivalMs`, or after it. */
+  /**
+   * Whether another suspect has arrived shortly before the suspect that arrived at `arrivalMs`, or
+   * at any time after it.
+   */
   hasOtherSuspects(arrivalMs: number): boolean {
     return arrivalMs - this.#previousArrivalMs < SURVIVAL_MS;
   }
@@ -177,8 +187,9 @@ export class CrashCounter {
   }
 
   /**
-   * The crash that has interrupted the steps of the stored record. Null after the next write, since
-   * a later restore, as after an event that throws, follows no further crash.
+   * Describes the crash that interrupted the steps in the stored record. It is null after the
+   * entity's next write. If the machine is restored again later, as after an event on which it
+   * throws, the same crash is therefore not counted twice.
    */
   get crash(): Crash | null {
     if (this.#arrivalMs === null) return null;

@@ -68,8 +68,8 @@ export interface EntityHost extends ExpiryHost {
   rewound(): void;
   /**
    * Reports that an entity (`kind/key`) has halted, because its machine threw or its record is
-   * incompatible with the machine. The `atMostOnceSteps` have an unknown outcome, and the
-   * `succeededSteps` a kept output.
+   * incompatible with the machine. `atMostOnceSteps` lists the `atMostOnce` steps whose outcome is
+   * unknown. `succeededSteps` lists the steps whose outputs are kept until the entity resumes.
    */
   halted(
     entity: string,

@@ -1,4 +1,8 @@
-/** What the queue and the runner know of a command. `commands/` has a class for each type. */
+/**
+ * The interface through which an entity's queue and runner handle administrative commands, such as
+ * `retry` and `forget`. The folder `commands/` contains one implementation for each type of
+ * command.
+ */
 
 import type { Execution, Refusal } from '../../executor/execution.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
@@ -16,11 +20,15 @@ export interface LaunchOptions {
   /** The `atMostOnce` calls whose repetition an operator has confirmed. */
   readonly confirmed?: readonly unknown[];
   /**
-   * Set if the command calls a step again when the machine fails on its kept output. The runner
-   * adds each such call.
+   * The step calls whose outputs were kept at the halt, and on which the machine has since thrown.
+   * The runner appends to this list, and those steps are then called again. The field is absent if
+   * the command does not allow that.
    */
   readonly rejected?: StepCall[];
-  /** The operator's decision about all kept outputs. */
+  /**
+   * Whether the operator has chosen to use or to discard the step outputs that were kept at the
+   * halt.
+   */
   readonly outputs?: OutputChoice;
 }
 
@@ -40,7 +48,10 @@ export interface CommandMachine {
   restoreEdited(edit: (record: EntityRecord) => EntityRecord): Execution;
 }
 
-/** Asks for a write of the changed machine, after which the caller gets `true`. */
+/**
+ * A command returns this to have the changed machine stored. After that write, the command's caller
+ * gets the reply `true`.
+ */
 export interface CommandWrite {
   readonly type: 'store';
   readonly notes: readonly StoredNote[];
@@ -58,37 +69,51 @@ export interface Command {
    */
   readonly isActive: boolean;
   /**
-   * Whether it runs on a resumed entity before the inbox, the delays and the attempts of steps, any
-   * of which may halt that entity again.
+   * If true, the command runs on a resumed entity before its inbox, its delays and the attempts of
+   * its steps, because any of those could halt the entity again.
    */
   readonly isUrgent: boolean;
   /**
-   * What it still waits for if the write of the machine's earlier changes has failed:
-   * - `write`: a successful write, since the work that it resumes starts only after one.
-   * - `actions`: the record's pending actions, which it would otherwise drop.
+   * The machine's earlier changes are written before the command runs. This field says what the
+   * command still waits for if that write fails:
+   * - `write`: a successful write, because the work that the command resumes starts only after one.
+   * - `actions`: the pending actions in the record, which the command would otherwise drop.
    */
   readonly awaits: 'write' | 'actions';
-  /** The ids under which the store may have its receipt. They are read before it runs. */
+  /**
+   * The ids under which the store may have a receipt from an earlier run of this command. They are
+   * looked up before the command runs.
+   */
   readonly receiptIds: readonly string[];
   readonly launchOptions?: LaunchOptions;
-  /** Whether it may give the halted run up, so that a waiting creation must start a new one. */
+  /**
+   * Whether the command may abandon the halted run instead of continuing it. Creations that wait in
+   * the inbox are then kept, so that they can start a new run.
+   */
   readonly mayGiveUp?: boolean;
-  /** Whether the entity's next owner must treat the command as a repeated one. */
+  /**
+   * True if the command may already have had an effect. If the entity moves, its next node must
+   * then treat the command as a retry.
+   */
   readonly mayHaveRun?: boolean;
 
-  /** Called when it is the first request of a halted entity, unless it is active. */
+  /**
+   * Called when the command is first in the queue of a halted entity, unless `isActive` is true.
+   */
   whenHalted(): Outcome | 'resume' | 'delete';
   /** Called before a write that precedes `run`. */
   prepare?(execution: Execution): void;
-  /** Called when it is the first request of a running entity. */
+  /** Called when the command is first in the queue of a running entity. */
   run(machine: CommandMachine): CommandResult;
-  /** Its notes for the history that the next write must store. */
+  /**
+   * Returns the notes that record this command in the entity's history. The next write stores them.
+   */
   notes(): readonly StoredNote[];
 
-  /** A write has stored its notes. */
+  /** Called after a write has stored the result of `notes()`. */
   noted?(): void;
-  /** The entity has halted while the command was queued. */
+  /** Called if the entity halts while the command is queued. */
   halted?(): void;
-  /** The stored record has turned out to differ from the one in memory. */
+  /** Called if a read finds that the stored record differs from the one in memory. */
   outdated?(): void;
 }

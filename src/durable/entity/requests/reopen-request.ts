@@ -1,4 +1,7 @@
-/** The request of `reopen`. A first one fetches the plan, and a second one applies it. */
+/**
+ * The request that `reopen` sends to the entity's node. It is sent twice: first to get the plan (a
+ * preview of the changes), and then to apply that plan.
+ */
 import { fieldsOf, isPlain } from '../../../fields.ts';
 
 export interface Reopening {
@@ -6,7 +9,9 @@ export interface Reopening {
   readonly to: readonly string[];
   readonly changes: Readonly<Record<string, unknown>>;
   readonly once: string;
-  /** The stamp of the plan that the caller has accepted. Null requests a plan. */
+  /**
+   * The hash of the plan that the caller has accepted. Null requests a plan, and changes nothing.
+   */
   readonly stamp: string | null;
 }
 

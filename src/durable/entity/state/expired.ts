@@ -8,17 +8,22 @@ export function isExpired(parts: EntityParts): boolean {
   const [envelope, body] = [record.readableEnvelope, record.row?.body];
   if (!envelope || !body || record.isStopped) return false;
   if (!isPastRetention(assignment, envelope, host)) return false;
-  // Formats 3 and 4 mark deferred events, in the record or in the inbox, and an owed output or
-  // cancellation. A due time before `since` marks pending effects.
+  // Do not delete an entity that has work left. A record has storage format 3 or 4 if it has
+  // deferred events, in the record or in the inbox, or must still send an output or a cancellation.
+  // A due time before `since` means that it has pending effects.
   if (host.envelopes.formatOf(body) > 2 || (envelope.due ?? Infinity) < envelope.since)
     return false;
   const stored = recordIn(record, host.form, new Map());
   const now = host.clock.wallNow();
-  // A deadline already allows for waiting callers.
+  // If the stored deadline has passed, `isSettled` need not be checked: that deadline already
+  // includes the time for which callers may wait.
   return stored !== null && ((envelope.due ?? Infinity) <= now || isSettled(stored, now));
 }
 
-/** Whether the entity is too old, and needs a write that gives it a deadline. */
+/**
+ * Whether the finished entity is past its retention, and needs a write that sets a deadline for its
+ * deletion.
+ */
 export function isOverdue({ record, assignment, host }: EntityParts): boolean {
   return lacksDeadline(assignment, record.readableEnvelope, host);
 }

@@ -3,7 +3,11 @@ import { type Entry, queueOf } from '../requests/queue.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { fromRow } from './incoming.ts';
 
-/** Why the entry's event waits for another node (see `new-events.ts`); null if it can run here. */
+/**
+ * During a deploy, an event whose type only a newer machine handles waits until the entity has
+ * moved to a node with that machine (see `new-events.ts`). Returns an error that explains this
+ * wait, or null if the entry can run on this node.
+ */
 export function holdOf(entry: Entry, { host, assignment, record }: EntityParts): Error | null {
   const { kind } = assignment;
   const newEvents = host.newEventsOf?.(kind.name);

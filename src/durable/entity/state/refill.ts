@@ -1,4 +1,7 @@
-/** Reads the next page of a queue of deferred events, so that its rows return to the record. */
+/**
+ * Deferred events that do not fit in an entity's record wait in queues in the store. This module
+ * reads the next page of such a queue, so that its events move back into the record.
+ */
 import { DeferredMissingError } from '../../../errors/durable.ts';
 import { DURABLE } from '../../../limits/durable.ts';
 import type { Execution } from '../../executor/execution.ts';
@@ -7,7 +10,12 @@ import { firstRows } from '../../store/first-rows.ts';
 import { bytesOfMessage } from '../../store/storable.ts';
 import type { EntityParts } from './entity-parts.ts';
 
-/** Puts the page at the head of the entity's queue. @throws the errors of `StoredEntity.confirm` */
+/**
+ * Reads a page of the deferred events of this `type`, and puts them at the head of the entity's
+ * queue of requests.
+ *
+ * @throws the errors of `StoredEntity.confirm`
+ */
 export async function refill(
   { record, queue, host }: EntityParts,
   execution: Execution,
@@ -25,7 +33,8 @@ export async function refill(
       page.map(({ row }) => row),
     );
   }
-  // The queue is also empty if another node has taken over, and has run its events.
+  // The queue is unexpectedly empty. Before reporting its events as missing, confirm that this node
+  // still owns the entity, because another node may have taken over and run them.
   await record.confirm();
   host.troubled(record.id, new DeferredMissingError(type, execution.deferred.dropQueue(type)));
 }

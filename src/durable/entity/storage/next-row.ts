@@ -15,12 +15,18 @@ export interface Row {
   readonly columns: RecordColumns;
 }
 
-/** What a write of `migrateAll` or `resolve` preserves, if it does not resume the entity. */
+/**
+ * The data that a write preserves because it does not resume the entity, such as the cause of a
+ * halt. `migrateAll` and `resolve` make such writes.
+ */
 export interface Kept
   extends Pick<RecordColumns, 'halted'>,
     Pick<Envelope, 'haltedCalls' | 'outputs'> {
   readonly since?: number;
-  /** The earliest deadline that the write may give a finished entity. Null allows none. */
+  /**
+   * The write must not make a finished entity expire before this time. Null means that it must not
+   * set an expiry at all.
+   */
   readonly minExpiry?: number | null;
 }
 

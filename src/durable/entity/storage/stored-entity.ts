@@ -52,13 +52,19 @@ export interface Parts {
   readonly ran?: readonly number[] | undefined;
   readonly refused?: readonly RefusedRow[] | undefined;
   readonly ranOnce?: readonly string[] | undefined;
-  /** The generation to delete. If the write has a record, that starts a new generation. */
+  /**
+   * The generation (one lifetime of the entity) whose data the write deletes. If the write also
+   * stores a record, that record begins a new generation.
+   */
   readonly erases?: number | undefined;
   readonly erasesHistory?: boolean | undefined;
   readonly history?: readonly HistoryRow[] | undefined;
   /** The halts and commands to add to the history, if the kind has one. */
   readonly notes?: readonly StoredNote[] | undefined;
-  /** For `rewrite`: replaces the list in the envelope of a halted entity. */
+  /**
+   * Used only by `rewrite`, to replace the field `haltedCalls` in the envelope (the metadata) of a
+   * halted entity's record.
+   */
   readonly haltedCalls?: readonly HaltedCall[] | undefined;
   readonly haltError?: Envelope['haltError'];
   readonly outputs?: Envelope['outputs'];
@@ -343,7 +349,10 @@ export class StoredEntity {
     await this.#write(rewritten, parts, fields ? null : this.#envelope);
   }
 
-  /** The stored notes and the new ones. Undefined if there are no new ones, or no history. */
+  /**
+   * Appends the new notes (the history's records of halts and commands) to the stored ones. Returns
+   * undefined if there are no new notes, or if the kind keeps no history.
+   */
   #notesWith({ notes }: Parts): readonly StoredNote[] | undefined {
     if (!notes?.length || this.#assignment.kind.keepHistoryMs === null) return undefined;
     const envelope = this.readableEnvelope;

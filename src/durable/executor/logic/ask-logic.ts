@@ -63,15 +63,18 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
   });
 }
 
-/** What only the invocation of a child entity does. */
+/** The additional handlers that a `runEntity` invocation needs, and `askEntity` does not. */
 interface ChildHandlers {
   /** Handles an event that the machine sends to the invocation. */
   forward(state: CodeState, event: EventObject, scope: AnyActorScope): CodeState;
-  /** Handles `askAgain`. */
+  /** Sends the request again, in response to `askAgain`. */
   again(state: CodeState, scope: AnyActorScope): CodeState;
 }
 
-/** Creates the logic of an invocation that sends one request, by `ask`, and ends with its reply. */
+/**
+ * Creates the logic of an invocation that sends one request and ends with the reply. The function
+ * `ask` sends that request.
+ */
 export function wrapRequest(
   ask: (state: CodeState, scope: AnyActorScope) => CodeState,
   child?: ChildHandlers,

@@ -17,12 +17,13 @@ import { isValidDelay } from './valid-delays.ts';
 export interface Mistake {
   readonly reason: 'invalid_delay' | 'duplicate_id' | 'async_function';
   /**
-   * The name of the delay, guard or action, or the id. For an inline function, that of its state.
+   * The name of the faulty delay, guard or action, or the duplicate id. For an inline function, it
+   * is the name of the state that contains it.
    */
   readonly name: string;
   readonly text: string;
   readonly remedy: string;
-  /** Set for an async function that may do no damage, so that `check` only warns. */
+  /** True for an async function that may be harmless. `check` then warns instead of failing. */
   readonly isWarning?: boolean;
 }
 
@@ -156,7 +157,10 @@ function asyncActionsIn({ root, implementations }: AnyStateMachine, machine: str
     });
 }
 
-/** XState runs both invocations of an id, but lists only one, so a record would lose the other. */
+/**
+ * Finds invocations that have the same id and can be active together. XState runs both, but lists
+ * only one among the children, so the stored record would lose the other.
+ */
 function duplicateIdsIn({ root }: AnyStateMachine, machine: string): Mistake[] {
   const invokes = statesOf(root).flatMap(([path, state]) =>
     state.invoke.map(({ id }) => ({ id: String(id), path, state })),

@@ -79,7 +79,10 @@ export interface TransitionWatch {
   end(event: EventObject, before: RootState | null, after: RootState, isMachine: boolean): boolean;
 }
 
-/** Learns when a machine does more than compute, so that `explore` knows what it may look up. */
+/**
+ * Is notified when a machine reads the time or queues an action. `explore` uses this to find out
+ * which transitions are pure, so that it can reuse their results.
+ */
 export interface MachineObserver {
   dateRead(): void;
   /** Called during a transition, with an action of the application that runs after the write. */
@@ -99,11 +102,20 @@ export interface EffectHost {
   /** Null unless the entity is restored after its process has died or lost its lease. */
   readonly crash: Crash | null;
   readonly halts: HaltWatch;
-  /** The latest step without `atMostOnce` that has ended with the error of its last attempt. */
+  /**
+   * The most recent step that has failed for good, unless it has `atMostOnce`. It is stored with a
+   * failed job, so that `retry` can continue that step.
+   */
   failedStep?: FailedStep | undefined;
-  /** Set while a failed sequence enters its step again, which then continues this call. */
+  /**
+   * Set while `retry` re-enters the failed step of a sequence. The new step then takes over this
+   * step's idempotency key, attempt number and checkpoint.
+   */
   retriedStep?: FailedStep | undefined;
-  /** Null unless the entity is a sequence. */
+  /**
+   * Records the failed attempts and the cancellation of a job. Null unless the entity is a
+   * sequence.
+   */
   readonly jobTrace: JobTracer | null;
   readonly clock: Clock;
   readonly admissions: Admissions;
@@ -212,8 +224,15 @@ export interface EffectHost {
 
 /** What crash-loop isolation has decided about the steps that a crash has interrupted. */
 export interface Crash {
-  /** True if isolation has missed the crash, and the node has several suspects to separate. */
+  /**
+   * True if the crash counts toward a random delay of the interrupted steps. That is so if
+   * crash-loop isolation was not watching the entity when the process died, and the node has
+   * several suspects to tell apart.
+   */
   readonly isCounted: boolean;
-  /** The bound of a step's random pause after this many counted crashes in a row; 0 for none. */
+  /**
+   * The upper bound of the random delay before a step runs again, after this many consecutive
+   * counted crashes. 0 means no delay.
+   */
   longestPauseMs(crashes: number): number;
 }

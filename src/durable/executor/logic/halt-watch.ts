@@ -1,6 +1,7 @@
 /**
- * Connects the steps of one running machine with the halts of its entity: finds the `atMostOnce`
- * step whose error halts the entity, and tells a restored step what is known of its last attempt.
+ * Passes information about halts to and from the steps of one running machine. It finds the
+ * `atMostOnce` step whose error halts the entity. After a halt, it tells each restored step what is
+ * known about that step's last attempt.
  */
 import type { AbortCause } from '../../../errors/steps.ts';
 import { hadNoEffect } from '../../machine/attempts.ts';
@@ -8,10 +9,13 @@ import type { HaltedCall } from '../../record/halted-calls.ts';
 import type { StepCall } from '../../record/kept-outputs.ts';
 import { type OfferedOutput, OutputReplay } from './output-replay.ts';
 
-/** The halt from which a machine is restored. */
+/** What a restored machine knows about the halt from which it is being resumed. */
 export interface Resumption {
   readonly calls: readonly HaltedCall[];
-  /** True if an operator has confirmed the repetition of the calls that have an error. */
+  /**
+   * True if an operator has agreed to repeat those `calls` that have an `error`, whose outcome is
+   * unknown.
+   */
   readonly repeats: boolean;
   /** The error of the halt. Missing or null if the entity was not halted. */
   readonly error?: string | null | undefined;
@@ -24,15 +28,15 @@ export type AttemptOutput = Uint8Array | 'unstorable' | 'none';
 /** An attempt that has started, and whose outcome is not stored. */
 export interface OpenAttempt {
   /**
-   * Lets the attempt outlive its machine. Unless it is aborted, `ended` gets its output, at once if
-   * it already has one.
+   * Lets the attempt keep running after its machine is discarded. Unless the attempt is aborted,
+   * `ended` is called with its output, immediately if it has already finished.
    */
   detach(ended: (call: StepCall, output: AttemptOutput) => void): DetachedAttempt;
 }
 
 export interface DetachedAttempt {
   abort(cause: AbortCause): void;
-  /** Lets the attempt's shard move. */
+  /** Stops the attempt from blocking a move of its shard to another node. */
   close(): void;
 }
 
@@ -44,7 +48,9 @@ export interface HaltingStep {
 export class HaltWatch {
   /** The `atMostOnce` step whose unhandled error has failed the machine; null if there is none. */
   haltingStep: HaltingStep | null = null;
-  /** Null unless the restored record has kept outputs. */
+  /**
+   * Gives restored steps the outputs that were kept when the entity halted. Null if there are none.
+   */
   readonly replay: OutputReplay | null;
   readonly #resumption: Resumption;
   #lastFailure: { readonly path: string; readonly error: unknown } | null = null;
@@ -73,7 +79,11 @@ export class HaltWatch {
     this.#lastFailure = { path, error };
   }
 
-  /** XState passes an unhandled error up to the root at once, and unchanged. */
+  /**
+   * Called when the root machine fails, to check whether a step's error was the cause. Comparing it
+   * with the last step failure is enough, because XState passes an unhandled error up to the root
+   * immediately and unchanged.
+   */
   machineFailed(error: unknown): void {
     const failure = this.#lastFailure;
     if (failure === null || !Object.is(failure.error, error)) return;

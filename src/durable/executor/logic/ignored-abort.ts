@@ -4,7 +4,10 @@ import { fieldsOf } from '../../../fields.ts';
 import { partsOf } from '../../sequence/parts.ts';
 import type { EffectHost } from './effects.ts';
 
-/** A form or a query string gives `abort: 'true'`, with which the step keeps running. */
+/**
+ * Warns if a job gets a `cancel` event whose field `abort` is not a boolean. A form or a query
+ * string yields the string `'true'`, for example, which does not abort the running step.
+ */
 export function warnOfIgnoredAbort(
   host: EffectHost,
   logic: AnyActorLogic,

@@ -1,6 +1,7 @@
 /**
- * Detects a step that changes its input in place. Its retry gets the same object, and not a copy,
- * because a step may rely on that to mark the items that it has finished.
+ * Detects a step that mutates its input, so that the node can warn about it. The mutation is not
+ * prevented: a retry gets the same object instead of a copy, because a step may rely on that to
+ * mark the items that it has finished.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { stepTo } from '../../../codec/payload-fault.ts';
@@ -10,7 +11,10 @@ import { ANY_REFERENCE } from './outward.ts';
 
 const codec = new RecordCodec({ ...ANY_REFERENCE, fromParts: (parts) => parts });
 
-/** Null for an input that cannot change, or cannot be encoded. */
+/**
+ * Encodes the input for a later comparison. Returns null if it is a primitive value, or cannot be
+ * encoded.
+ */
 export function encodedInput(input: unknown): Buffer | null {
   if (typeof input !== 'object' || input === null) return null;
   try {

@@ -111,7 +111,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       const host = hostOf(scope);
       const kept = host.policies.keptReplyTo === 'dropped' ? withoutKeptReplyTo(input) : input;
       const state = { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
-      // A callback or an observable may send events for months, which no trace should last.
+      // Only a promise continues the current trace. A callback or an observable may send events for
+      // months, which is too long for one trace.
       return isPromise ? withTrace(state, host) : state;
     },
     restoreSnapshot: (stored, scope) => {

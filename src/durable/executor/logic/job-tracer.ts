@@ -1,4 +1,7 @@
-/** Keeps the trace of a running job up to date, free of secrets, and within its size limit. */
+/**
+ * Maintains a job's trace: a short record of its failed steps and its cancellation, which is stored
+ * with the job. Secrets are redacted from it, and its size is limited.
+ */
 
 import { applicationFrameOf } from '../../../errors/application-frame.ts';
 import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
@@ -9,15 +12,19 @@ import { redactedSender, redactedText } from '../../../inventory/redacted-text.t
 import { type IsSecret, withoutQuoted } from '../../../inventory/redaction.ts';
 
 const MAX_STEPS = 5;
-/** The limits in bytes of UTF-8. A single step with the longest strings fits into `steps`. */
+/**
+ * The size limits of the trace's fields, in UTF-8 bytes. `steps` limits all steps together, and is
+ * large enough for one step whose strings all have their maximum length.
+ */
 const MAX_BYTES = { steps: 1_850, by: 100, name: 100, key: 1_030, error: 500, frame: 160 };
 /** An upper bound for the numbers and headers of one encoded step. */
 const STEP_OVERHEAD_BYTES = 40;
 /** Older errors are shortened to this size before a step is dropped. */
 const OLD_ERROR_BYTES = 100;
 /**
- * Only about this much of a message is searched for secrets, and far less is stored. The search
- * would block the event loop for seconds if an error quoted a thousand addresses of its job.
+ * Roughly the maximum number of characters of an error message that are searched for secrets. Far
+ * fewer are stored. Without a limit, an error that quotes a thousand secret values of its job would
+ * block the event loop for seconds.
  */
 const MAX_SEARCHED_LENGTH = 2_000;
 
@@ -71,8 +78,9 @@ export class JobTracer {
 }
 
 /**
- * The start of a text. A secret that crosses the cut moves it, because its first part would stay
- * visible otherwise. The words after such a secret are kept too, since they may name the cause.
+ * Truncates a string to the part that is searched for secrets. The cut never falls inside a secret,
+ * because half a secret would not be recognized and would stay visible. Some text after such a
+ * secret is kept too, since it may explain the error.
  */
 function searchedPart(text: string, secrets: readonly string[]): string {
   if (text.length <= MAX_SEARCHED_LENGTH) return text;

@@ -1,9 +1,11 @@
 /**
- * The calls of one step that have outlasted the default timeout, and may still succeed. Only the
- * output of the latest call can end the step, since the next step must not start beside that call.
- * The success of an earlier one shows that the latest is slow and not hung, so the step awaits it.
+ * Tracks the late calls of one step: calls of its function that have exceeded the default timeout,
+ * but still run and may succeed. Only the output of the most recent call can end the step, since
+ * the next step must not start while that call runs. If an earlier call succeeds, the function is
+ * evidently slow and not hung. The step then waits for its most recent call instead of retrying.
  *
- * None of this is stored. After a crash or a move, the step is retried as after any timeout.
+ * None of this is stored. After a crash or a move to another node, the step is retried as after any
+ * timeout.
  */
 import { STEPS } from '../../../limits/steps.ts';
 import type { Timer } from '../../../ports.ts';
@@ -35,7 +37,10 @@ export class LateCalls {
   /** The step's most recent call, whether or not it is late. */
   latest: StartedCall;
   readonly #host: Pick<EffectHost, 'clock' | 'countLateCalls'>;
-  /** `STEPS.lateMs` bounds the size, since a step has at most one timeout a minute. */
+  /**
+   * The late calls. The map stays small, because each call is removed after `STEPS.lateMs`, and a
+   * step times out at most once a minute.
+   */
   readonly #calls = new Map<StartedCall, LateCall>();
   /** The duration of the last late success. Null unless the step is known to be slow. */
   #slowMs: number | null = null;
@@ -45,7 +50,7 @@ export class LateCalls {
     this.latest = latest;
   }
 
-  /** Registers a call at its timeout. `timeout` is that error. */
+  /** Registers a call that has just timed out. `timeout` is the timeout error. */
   add(call: StartedCall, timeout: unknown): void {
     const timer = this.#host.clock.setTimeout(() => this.#remove(call), STEPS.lateMs);
     this.#calls.set(call, { timeout, timer });
@@ -53,11 +58,15 @@ export class LateCalls {
     this.#host.countLateCalls(1);
   }
 
-  /** Takes the result of a call. Returns its duration if it is a success that counts. */
+  /**
+   * Records the result of a late call. Returns the call's duration if it has succeeded and its
+   * output can be trusted, and otherwise null.
+   */
   settle(call: StartedCall, given: InvocationResult): number | null {
     const late = this.#calls.get(call);
     if (!late || late.result) return null;
-    // A function that has read its aborted signal may have returned with a part of its work done.
+    // Treat the call as timed out if it has read its `AbortSignal`. It may have returned early
+    // because of the abort, with only a part of its work done.
     const result = call.hasReadSignal ? { error: late.timeout } : given;
     const tookMs = 'output' in result ? this.#host.clock.now() - call.at : null;
     this.#slowMs = tookMs ?? this.#slowMs;
@@ -68,7 +77,10 @@ export class LateCalls {
     return tookMs;
   }
 
-  /** Decides whether the step has to await its latest call. It is true once for such a call. */
+  /**
+   * Whether the step should wait for its most recent call instead of retrying. Returns true at most
+   * once for each call, which `awaitLatest` must then wait for.
+   */
   claimLatest(): boolean {
     const late = this.#calls.get(this.latest);
     if (!late || late.isAwaited || this.#slowMs === null || this.latest.hasReadSignal) return false;
@@ -84,8 +96,8 @@ export class LateCalls {
   }
 
   /**
-   * Passes on the result of the claimed call, or its timeout after `waitMs`. Returns a function
-   * that ends the wait.
+   * Waits for the call that `claimLatest` has selected. `onResult` gets the call's result, or its
+   * timeout error if there is none within `waitMs`. Returns a function that ends the wait.
    */
   awaitLatest(onResult: (result: InvocationResult) => void): () => void {
     const call = this.latest;
@@ -103,7 +115,10 @@ export class LateCalls {
     return () => this.#remove(call);
   }
 
-  /** Drops the calls, except one that an attempt awaits: that attempt may outlive a halt. */
+  /**
+   * Forgets all late calls, except one that an attempt is waiting for. That attempt may keep
+   * running after the entity halts, and still needs the result.
+   */
   clear(): void {
     for (const [call, { onResult }] of this.#calls) if (!onResult) this.#remove(call);
   }

@@ -5,8 +5,9 @@ import type { ActionNames } from './action-names.ts';
 import type { EffectHost } from './effects.ts';
 
 /**
- * XState copies all children for each one that it starts, so starting this many in one transition
- * takes about half a second, and three times as many take longer than a lease.
+ * A machine with more children than this causes a warning. XState copies the list of children for
+ * each child that it starts. So starting this many in one transition takes about half a second, and
+ * three times as many block the node for longer than its lease lasts.
  */
 const MAX_QUIET_CHILDREN = 1_000;
 
@@ -29,7 +30,10 @@ export function stopInGroups(
   }
 }
 
-/** Finished children count too, because they stay in the record until `stopChild` removes them. */
+/**
+ * Warns if the machine has too many children. Finished children count too, because they stay in the
+ * record until `stopChild` removes them.
+ */
 export function warnOfManyChildren(
   name: string,
   { children }: AnyMachineSnapshot,

@@ -1,4 +1,7 @@
-/** Gives the outputs that a halt has kept to the steps of one restored machine. */
+/**
+ * When an entity halts, the outputs of its successful steps are kept. This module gives them to the
+ * steps of the restored machine, so that those steps need not be called again.
+ */
 import { OutputDiscardedError } from '../../../errors/outputs.ts';
 import { isSameCall, type KeptOutput, type StepCall } from '../../record/kept-outputs.ts';
 
@@ -12,14 +15,20 @@ const CAUSES = {
 
 export interface OfferedOutput {
   readonly kept: KeptOutput;
-  /** Why the step must not take it; null if it may. */
+  /** Why the step must not use this output. Null if it may. */
   readonly obstacle: 'version' | 'repaired' | 'rejected' | 'discarded' | null;
 }
 
 export class OutputReplay {
-  /** The output of a repeatable step that the machine is taking, or has failed on. */
+  /**
+   * The kept output that the machine is processing, or on which it has thrown. It is set only for
+   * steps that may be called again, which excludes those with `atMostOnce`.
+   */
   taking: KeptOutput | null = null;
-  /** The latest such output since the last write, which may make the record unstorable. */
+  /**
+   * The most recent value of `taking` since the last write. If the next record cannot be stored,
+   * this output may be the cause.
+   */
   lastTaken: KeptOutput | null = null;
   readonly hasUnusable: boolean;
   #offered: readonly OfferedOutput[];
@@ -41,14 +50,18 @@ export class OutputReplay {
     this.lastTaken = kept;
   }
 
-  /** The call has ended with an output, which is the kept one or that of an operator. */
+  /**
+   * Called when a step's call has ended with its kept output, or with one that an operator has
+   * supplied. The kept output is then no longer offered.
+   */
   ended(call: StepCall): void {
     this.#offered = this.#offered.filter(({ kept }) => !isSameCall(kept, call));
   }
 
   /**
-   * The outputs for the next envelope, given the restored calls that are still open. An output of
-   * another version stays for `resolve`, even if a migration has renamed its step.
+   * Returns the outputs that must still be kept in the next write. `open` lists the restored step
+   * calls that have not ended. An output from another machine version is kept too, even if a
+   * migration has renamed its step, so that an operator can pass it to `resolve`.
    */
   store(open: readonly StepCall[]): readonly KeptOutput[] | undefined {
     const stays = ({ kept, obstacle }: OfferedOutput) =>
@@ -60,7 +73,10 @@ export class OutputReplay {
     return this.#offered.length > 0 ? this.#offered.map(({ kept }) => kept) : undefined;
   }
 
-  /** Called after a write. Returns a warning for each output that it has dropped unused. */
+  /**
+   * Called after a write. Returns a warning for each kept output that the write has discarded
+   * without using it.
+   */
   stored(): readonly Error[] {
     this.lastTaken = null;
     return this.#discarded.map(

@@ -1,6 +1,7 @@
 /**
- * A chart picks what it keeps of an output, but a sequence stores all of it. So a result that the
- * record would refuse, such as that of a database client, is converted to plain data.
+ * Converts a step's result to plain data if it cannot be stored as it is, such as the result object
+ * of a database client. Only sequences need this, because they store each result whole. An ordinary
+ * machine chooses which parts of an output it keeps.
  */
 import { types } from 'node:util';
 import { partsOf, stepTo } from '../../../codec/payload-fault.ts';
@@ -17,10 +18,13 @@ import type { CallPart } from '../../sequence/parts.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
 export interface PlainResult {
-  /** After `refused`, it is the original result, on which the entity halts. */
+  /**
+   * The value that replaces the result. If `outcome` is `refused`, it is the original result, which
+   * cannot be stored and so halts the entity.
+   */
   readonly output: unknown;
   readonly outcome: 'converted' | 'dropped' | 'refused';
-  /** The path of the responsible value, and what that value is. */
+  /** Says which value inside the result cannot be stored, by its path, and why. */
   readonly cause: string;
 }
 
@@ -31,7 +35,10 @@ const LIMIT_TEXTS = {
   size: 'holds too many values',
 };
 
-/** Null if the record can store the result as it is. */
+/**
+ * Converts, drops or refuses a result that cannot be stored. Returns null if it can be stored as it
+ * is.
+ */
 export function plainResult(
   result: unknown,
   part: CallPart,
@@ -41,7 +48,8 @@ export function plainResult(
   if (cause === null) return null;
   try {
     assertSuccess(result, part.name);
-    // `endUnless` must still see that there was a result.
+    // Drop a result that no later part reads. If the part may end the sequence (`endUnless`), store
+    // `true` in its place, so that it still counts as a result.
     if (part.isUnread) return { output: part.mayEnd || undefined, outcome: 'dropped', cause };
     const output = converted(result, part.name, isSecret);
     codec.writeShared({ [part.name]: output }, RECORD_LIMITS);
@@ -91,7 +99,8 @@ function failureOf(value: object): string | null {
   if (typeof fields.then === 'function') return 'is a promise that the step has not awaited';
   if (isPlain(value)) return null;
   if (types.isGeneratorObject(value)) return 'is a generator that the step has not run';
-  // Kysely's queries, unlike those of other builders, have no `then`.
+  // Detect a Kysely query separately, because it has no `then` method, unlike the queries of other
+  // builders.
   if (typeof fields.execute === 'function' && typeof fields.compile === 'function')
     return 'is a query that the step has not executed';
   const hasFailed = isResponse(value) && fields.ok === false;
@@ -120,7 +129,8 @@ function converted(result: unknown, name: string, isSecret: IsSecret): unknown {
       path.push(typeof key === 'string' ? stepTo(key) : `[${String(key)}]`);
       if (isInInstance && !isInRow && part != null && typeof key === 'string' && isSecret(key))
         refuse('is inside a class instance, and may be a secret');
-      // A step may return a query's rows by themselves, so refusing their columns protects nothing.
+      // Do not refuse secret-looking columns in the `rows` of a query result. That would protect
+      // nothing, since the step could return the same rows directly.
       const isRow = Array.isArray(container) && path.at(-2) === '.rows' && isPlain(part);
       const plain = convert(part, isInInstance, isInRow || isRow);
       path.pop();
@@ -137,7 +147,8 @@ function converted(result: unknown, name: string, isSecret: IsSecret): unknown {
     }
     const { toJSON } = fieldsOf(value);
     if (typeof toJSON === 'function') {
-      // Entering the instance bounds a `toJSON` that returns further instances.
+      // Go through `walk.into`, so that its depth limit stops a `toJSON` that keeps returning new
+      // class instances.
       const visit = (json: unknown) => convert(json, isInInstance);
       return fieldsOf(walk.into(value, visit, [toJSON.call(value)]))[0];
     }

@@ -52,7 +52,10 @@ export function warnOfLateSuccess(host: EffectHost, step: string, tookMs: number
   );
 }
 
-/** Call it for each failed attempt that its new checkpoint has kept from using up a retry. */
+/**
+ * Warns about a step that keeps failing without using up its retries, because each attempt saves a
+ * different checkpoint. Call it for each such failed attempt.
+ */
 export function warnOfChangingCheckpoint(
   host: EffectHost,
   { step, key, attempt }: { step: string; key: string; attempt: number },

@@ -1,9 +1,12 @@
-/** Tells the `runEntity` invocations whose result no transition can take. */
+/**
+ * Identifies the `runEntity` invocations whose results the machine ignores, because no transition
+ * handles them.
+ */
 import { type AnyActorRef, isMachineSnapshot } from 'xstate';
 import { parentOf } from '../../../xstate/actors.ts';
 import { coreOf, ignoresEverywhere, statesOf } from '../../../xstate/machines.ts';
 
-/** The invocations that the transition which has spawned them also stops. */
+/** The invocations that were spawned and stopped in the same transition. */
 export const stoppedAtOnce = new WeakSet<AnyActorRef>();
 
 /** Whether the actor was spawned by a machine without a transition for its output or its error. */

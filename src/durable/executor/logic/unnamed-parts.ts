@@ -1,6 +1,7 @@
 /**
- * Finds the parts of a machine that a record can identify only by guessing (see `compat/`).
- * `requireNames` refuses them, and `check` notes them.
+ * Finds a machine's inline actions, and its invocations that need an `id` but have none. After a
+ * deploy, stored references to these can be matched to the new machine only by guessing (see
+ * `compat/`). The option `requireNames` rejects them, and `check` lists them in its notes.
  */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { answerOf } from '../../../actors/refs/reply.ts';
@@ -28,7 +29,8 @@ export function unnamedPartsOf(
 function inlineActionsIn(machine: AnyStateMachine, name: string): readonly string[] {
   return statesOf(coreOf(machine).root).flatMap(([path, state]) =>
     inlineActionsOf(state)
-      // A reply is computed during its transition, so it never has to be found again.
+      // An inline `reply` needs no name. It is computed during its transition, so it is never
+      // stored as a pending action.
       .filter(({ exec }) => answerOf(exec) === undefined)
       .map(
         ({ trigger }) =>

@@ -10,12 +10,16 @@ import { awaitsResult } from './invoked-logic.ts';
 import { runOf } from './run-logic.ts';
 
 /**
- * `states` are the active states of the parent, which tell an invoked child from a spawned one.
+ * Classifies a child that is stopped before it has started. `states` are the parent's active
+ * states, which show whether the child was invoked or spawned. The results are:
  *
- * - `starts`: a `runEntity` with `cancel: null`, whose child entity outlives the invocation.
- * - `dropped`: other work, which would be cancelled before it could begin.
- * - `skipped`: a `runEntity` in a state that a guarded `always` has left at once.
- * - null: nothing is lost. That includes a step behind such a guard, the usual way to skip it.
+ * - `starts`: the child must still start. It is a `runEntity` with `cancel: null`, whose child
+ *   entity outlives the invocation.
+ * - `dropped`: any other work, which is lost because it is cancelled before it begins.
+ * - `skipped`: a `runEntity` whose state was left immediately, by an `always` transition with a
+ *   guard.
+ * - null: nothing is lost. That includes a step in such a state, since a guarded `always` is the
+ *   usual way to skip a step.
  */
 export function fateOf(
   child: AnyActorRef,
@@ -35,7 +39,9 @@ function hasWork(actor: AnyActorRef): boolean {
 }
 
 /**
- * Whether the machine can ever rest in the state. If not, its `invoke` was not meant as optional.
+ * Whether the machine can ever stay in the state: it is not final, and has no unconditional
+ * `always` transition out of it. If the machine cannot stay, the state's `invoke` never runs, which
+ * cannot be intended.
  */
 function mayLast({ type, always = [] }: StateNode): boolean {
   return type !== 'final' && !always.some(({ guard, target }) => !guard && target);
@@ -56,7 +62,10 @@ export function skippedChild(machine: string, child: AnyActorRef) {
   };
 }
 
-/** The invocation has failed at its start, and its machine no longer receives the error. */
+/**
+ * Builds the warning for a `runEntity` that has failed as it started. The machine has already
+ * stopped that invocation, and so does not receive the error.
+ */
 export function failedChild(machine: string, child: AnyActorRef): NotDurableError {
   return new NotDurableError(
     `'${machine}' cannot create the child entity of '${child.src}' (${explainedText(child.getSnapshot().error)})`,

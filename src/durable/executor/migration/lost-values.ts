@@ -3,7 +3,10 @@ import { isPlain } from '../../../fields.ts';
 import type { Incompatibility } from './incompatibilities.ts';
 
 const MAX_DEPTH = 8;
-/** Bounds the report of one entity, since an object that is keyed by ids has a path for each. */
+/**
+ * The maximum number of fields that are reported for one entity and one type of problem. An object
+ * that is keyed by ids could otherwise yield one finding for each id.
+ */
 const MAX_FIELDS = 10;
 
 /** The paths in a context, such as `items[].price`. The items of a collection share one path. */
@@ -12,7 +15,7 @@ export class ContextPaths {
   readonly defined = new Set<string>();
   readonly empty = new Set<string>();
   readonly invalid = new Set<string>();
-  /** One value of each innermost path, other than null. */
+  /** A sample value, other than null, for each path that has no paths below it. */
   readonly leaves = new Map<string, unknown>();
   readonly #seen = new Set<unknown>();
 
@@ -53,7 +56,10 @@ export function lostValues(before: ContextPaths, after: ContextPaths): Incompati
   ].flatMap((found) => found.slice(0, MAX_FIELDS));
 }
 
-/** A correct rename adds a value for each one that it removes, and keeps strings as they are. */
+/**
+ * Whether the migration seems to have lost a value instead of renaming it. A correct rename adds
+ * one value for each that it removes, and each removed string appears again under another path.
+ */
 function hasVanishedValue(before: ContextPaths, after: ContextPaths): boolean {
   const gone = [...before.leaves].filter(([path]) => !after.defined.has(path));
   const added = [...after.leaves].filter(([path]) => !before.leaves.has(path));

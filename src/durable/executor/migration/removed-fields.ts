@@ -13,7 +13,10 @@ export function isSubset(part: unknown, whole: unknown): boolean {
   );
 }
 
-/** The path of a field of `value` that one of the `versions` has, and that the last one lacks. */
+/**
+ * Finds a field, at any depth, that `value` still has although the migrations have removed it: an
+ * earlier item of `versions` has the field, and the last item lacks it. Returns its path, or null.
+ */
 export function removedPath(value: unknown, versions: readonly unknown[]): string[] | null {
   const last = versions.at(-1);
   if (!areComparable(value, last) || isDeepStrictEqual(value, last)) return null;

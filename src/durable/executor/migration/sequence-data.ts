@@ -1,7 +1,9 @@
 /**
- * A sequence stores its data twice: in its context, and in the input of the part that it waits for.
- * This module carries a migration of the context over to a `step`, whose input is that data. The
- * input of another part was computed by a function, so `check` can only report it.
+ * A sequence stores its data (its input and the results so far) twice: in its context, and in the
+ * input of the part that it is waiting for. If that part is a `step`, its input is exactly this
+ * data, so this module applies a migration of the context to that input too. The input of any other
+ * part was computed by a function and cannot be converted, so `check` only reports that it is out
+ * of date.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { fieldsOf, isPlain } from '../../../fields.ts';
@@ -17,13 +19,24 @@ const MAX_NAMED_PATHS = 5;
 export class SequenceData {
   readonly #parts: readonly Part[];
   readonly #stages: readonly Stage[];
-  /** The data before each migration, and after the last. Null for the context of a former chart. */
+  /**
+   * The sequence's data before each migration, and after the last one. An item is null if the
+   * machine of that version was not a sequence.
+   */
   readonly #versions: (Data | null)[] = [];
-  /** Whether a migration has left the input of the waiting part to this class. */
+  /**
+   * True if some migration converts the context, but has no `inputs` function for the waiting part.
+   */
   #lacksInputs = false;
-  /** Whether a change was left to the `inputs` of a later migration. */
+  /**
+   * True if a change of the context was not applied to the step's input, because a later migration
+   * converts that input with `inputs`.
+   */
   #isPostponed = false;
-  /** The first path that a migration changes, and at which the step's input had another value. */
+  /**
+   * The first path that a migration changes in the context, but at which the step's input already
+   * differed from the context. The input keeps its value there.
+   */
   #conflict: string | null = null;
   /** The paths of the step's input that `follow` has changed. */
   readonly #changed = new Set<string>();
@@ -33,7 +46,10 @@ export class SequenceData {
     this.#parts = parts;
   }
 
-  /** Takes a copy, because the next migration may change the context in place. */
+  /**
+   * Records the data of one version of the context. It makes a copy, because the next migration may
+   * mutate the context.
+   */
   add(context: unknown): void {
     const { input, results } = fieldsOf(context);
     const isData = isPlain(input) && isPlain(results);
@@ -54,9 +70,10 @@ export class SequenceData {
   }
 
   /**
-   * A later `inputs` may have been written for the unconverted input, which 0.5.0 passes to it. So
-   * it gets a converted one only if a trial of all remaining migrations ends with exactly the
-   * migrated data. A value that is converted twice fails that trial.
+   * Whether this migration's change of the context may be applied to the step's input. A later
+   * migration's `inputs` function may expect the unconverted input, because that is what release
+   * 0.5.0 passes to it. So the change is applied only if a dry run of all remaining migrations then
+   * produces exactly the migrated data. A value that would be converted twice fails that test.
    */
   #mayFollow(name: string, input: unknown, stageIndex: number): boolean {
     const remaining = this.#stages.slice(stageIndex).map((stage, at, stages) => ({
@@ -78,7 +95,7 @@ export class SequenceData {
       }
       return this.#isMigrated(value);
     } catch {
-      // The function expects the unconverted input.
+      // The later `inputs` function has thrown, so it evidently expects the unconverted input.
       return false;
     } finally {
       this.#conflict = conflict;
@@ -86,9 +103,10 @@ export class SequenceData {
   }
 
   /**
-   * A removed field stays in the input, because the step may rely on it, as it can in 0.5.0. A
-   * nested one stays only if nothing else in its top-level field changes: a dictionary with renamed
-   * keys would otherwise have each entry twice.
+   * Applies one migration's change of the context to the step's input. A field that the migration
+   * removes stays in the input, because the step may rely on it, as it could in release 0.5.0. A
+   * removed nested field stays only if nothing else in its top-level field changes. Otherwise a
+   * dictionary whose keys are renamed would contain each entry twice.
    */
   #followed(input: unknown, stageIndex: number): unknown {
     const [before, after] = [this.#dataAt(stageIndex, input), this.#dataAt(stageIndex + 1, input)];
@@ -99,7 +117,10 @@ export class SequenceData {
     return this.#merge(before, { ...before, ...Object.fromEntries(changes) }, input, 'input');
   }
 
-  /** Whether `input` is the migrated data. It may have removed fields, with their last values. */
+  /**
+   * Whether `input` equals the fully migrated data. It may additionally contain fields that the
+   * migrations removed, with the values that they last had.
+   */
   #isMigrated(input: unknown): boolean {
     const withRemoved = this.#stages.reduce<unknown>(
       (data, _, index) => this.#followed(data, index) ?? this.#dataAt(index + 1, input),
@@ -112,8 +133,9 @@ export class SequenceData {
   }
 
   /**
-   * A copy, because `inputs` may change it in place. It includes the values of `ifPassed` that the
-   * step's input has, since the context lacks them.
+   * Returns the data of one version. It is a copy, because an `inputs` function may mutate it. It
+   * also includes the `ifPassed` values (the default results of newly added parts) that the step's
+   * input has, since the context lacks them.
    */
   #dataAt(index: number, input: unknown): Data | null {
     const data = this.#versions[index];
@@ -123,7 +145,11 @@ export class SequenceData {
     return data ? fieldsOf(copyOf({ ...Object.fromEntries(passed), ...data })) : null;
   }
 
-  /** Preserves what an attempt has changed in its input, such as the marks on sent items. */
+  /**
+   * A three-way merge that applies the change from `before` to `after` to the step's `stored`
+   * input. It preserves what an attempt has changed in that input, such as flags on the items that
+   * it has already sent.
+   */
   #merge(before: unknown, after: unknown, stored: unknown, path: string): unknown {
     if (isDeepStrictEqual(before, after) || isDeepStrictEqual(stored, after)) return stored;
     if (isDeepStrictEqual(before, stored)) return after;
@@ -145,7 +171,10 @@ export class SequenceData {
     return stored;
   }
 
-  /** Describes the changes to the waiting step's input, which that step may convert once more. */
+  /**
+   * Builds a note for `check` that lists the automatic changes to the waiting step's input. They
+   * matter if the step's code expects the old values, and would convert them a second time.
+   */
   changedIn(name: string): Incompatibility | null {
     const paths = [...this.#changed].sort().map((path) => `\`${path}\``);
     if (paths.length === 0) return null;
@@ -155,7 +184,10 @@ export class SequenceData {
     return { ...staleData(name, what, remedy), reason: 'migrated_input' };
   }
 
-  /** Describes what the migrations have missed in the waiting part. Both arguments are migrated. */
+  /**
+   * Builds a note for `check` if the waiting part still has data that the migrations have not
+   * converted. `child` and `context` must already be migrated.
+   */
   missedIn(name: string, child: StoredActor, context: unknown): Incompatibility | null {
     const inInputs = 'convert it in `inputs`';
     if (this.#conflict) {
@@ -190,7 +222,10 @@ export class SequenceData {
   }
 }
 
-/** A function that throws gives its error, which equals no stored value. */
+/**
+ * Computes a part's input, or the items of an `each`, from the data. If the part's function throws,
+ * the error is returned, so that the result differs from any stored value.
+ */
 function selected({ select }: Part, data: Data): unknown {
   try {
     return select(data);

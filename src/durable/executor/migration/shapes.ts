@@ -1,6 +1,7 @@
 /**
- * Warns of old shapes that survive a migration. Its `context` function converts only the context,
- * while the inputs of running steps and the waiting events keep what the old version gave them.
+ * Warns about data that still has its old structure after a migration. A migration's `context`
+ * function converts only the context. The inputs of running steps and the payloads of waiting
+ * events stay as the old version created them.
  */
 import { fieldsOf } from '../../../fields.ts';
 import type { StateNode } from '../../../xstate/machines.ts';
@@ -59,7 +60,10 @@ export function changedInput(
   return about(`with an input that cannot be compared, and \`${path}\` has changed its shape`);
 }
 
-/** Computes an input from the context. Null if that is not enough, as when it reads the event. */
+/**
+ * Calls an `invoke`'s input function with the context. Returns null if the function throws or needs
+ * more than the context, such as the event.
+ */
 function inputOf(given: unknown, context: unknown): { readonly input: unknown } | null {
   if (typeof given !== 'function') return { input: given };
   const unknown = {

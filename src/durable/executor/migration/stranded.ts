@@ -1,13 +1,16 @@
-/** Finds entities that can only be moved by a delay or an invocation that will never start. */
+/**
+ * Finds stranded entities. After a migration, such an entity can leave its state only through a
+ * delay or an invocation that will never start.
+ */
 import { isAfter } from '../../../xstate/ids.ts';
 import type { StateNode } from '../../../xstate/machines.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
 import type { Incompatibility } from './incompatibilities.ts';
 
 /**
- * Takes an entity that has no running work after its migration. `nodes` are the active states of
- * all its machines, and `unstarted` is its `not_started` finding. `hasMoved` is true if the
- * migration has changed its state.
+ * Checks whether an entity that has no running work after its migration is stranded. `nodes` are
+ * the active states of all its machines. `unstarted` is the finding that one of their delays or
+ * invocations does not start. `hasMoved` is true if the migration has changed the entity's state.
  */
 export function stranded(
   stored: EntityRecord,
@@ -20,7 +23,8 @@ export function stranded(
     .filter(({ target }) => target?.length)
     .map(({ eventType }) => eventType);
   if (exits.some((type) => !type.startsWith('xstate.'))) return null;
-  // New work takes nothing from an entity that was at rest, as when later orders get archived.
+  // Do not report an entity that was already idle in this state. It loses nothing if new work does
+  // not start, such as a new delay that archives future orders.
   const children = Object.values(stored.root.children ?? {});
   const hadWork =
     stored.delays.length > 0 || children.some(({ snapshot }) => snapshot.status === 'active');

@@ -11,12 +11,16 @@ import { startWork } from '../restore.ts';
 /** The event type of a reopening in the history and in feeds. No machine receives it. */
 export const REOPEN_EVENT = 'chartmesh.reopen';
 
-/** The fields that the executor and inspectors look for in any event. */
+/**
+ * The fields that the executor and XState inspectors read from every event. Such a read does not
+ * mean that the machine uses the event.
+ */
 const PROBED_FIELDS: readonly string[] = ['replyTo', 'toJSON'];
 
 /**
- * The event that once led to the state is not stored. Each use of it throws, or a payment could
- * start with the amount `undefined`.
+ * A stand-in for the event that originally led to the state, which is not stored. It throws when
+ * the machine reads its payload. Otherwise a payment, for example, could start with the amount
+ * `undefined`.
  */
 const LOST_EVENT = new Proxy<EventObject>(
   { type: INIT_EVENT },
@@ -43,7 +47,10 @@ export function reopenedRecord(
   return { ...kept, root: { ...root, output: undefined }, delays: [], effects: [], spent: [] };
 }
 
-/** A finished record of 0.4.0 may list children as active. */
+/**
+ * Marks a child as stopped. Release 0.4.0 may have stored a finished entity with children that are
+ * still marked as active.
+ */
 function stopped(child: StoredChild): StoredChild {
   if (child.snapshot.status !== 'active') return child;
   return { ...child, snapshot: { ...child.snapshot, status: 'stopped' } };
@@ -69,7 +76,11 @@ export function enterStates(root: AnyActorRef, machine: AnyStateMachine): void {
   startWork({ at: [], delays: [], invocations }, tree, host, LOST_EVENT);
 }
 
-/** XState and the executor read this event too, so only its missing fields are refused. */
+/**
+ * Makes the machine take its `always` transitions, by sending it an event without a payload. Throws
+ * if the machine reads a field that this event lacks. Other reads are allowed, because XState and
+ * the executor inspect the event too.
+ */
 function runAlways(root: AnyActorRef): void {
   let field: string | undefined;
   const get = (event: EventObject, name: string | symbol) => {

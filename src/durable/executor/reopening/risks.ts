@@ -1,4 +1,7 @@
-/** What an operator has to accept before an entity is reopened. */
+/**
+ * Lists the risks that an operator must accept before a finished entity is reopened, such as steps
+ * that may run a second time.
+ */
 
 import type { AnyStateMachine } from 'xstate';
 import { fieldsOf, isPlain } from '../../../fields.ts';
@@ -30,7 +33,10 @@ export interface ReopenRisk {
   readonly text: string;
 }
 
-/** `record` and `messages` are those that the reopening would store. */
+/**
+ * Lists the risks of reopening an entity into the target states. `record` and `messages` are what
+ * `reopen` would store.
+ */
 export function risksOf(
   machine: AnyStateMachine,
   { nodes }: Target,
@@ -52,7 +58,8 @@ export function risksOf(
       if (spawned) mayRun(spawned, spawned);
     }
   }
-  // The chart does not show what functions enqueue, but the first write has what they do at once.
+  // The machine's definition does not show which entities `enqueueActions` starts. But those that
+  // it starts immediately appear among the messages of the first write.
   for (const { kind, body } of isSequence ? [] : messages)
     if (readMessage(body).type === 'create') mayStart(kind);
   for (const node of isSequence ? [] : nodes) {
@@ -70,7 +77,10 @@ export function risksOf(
   return [...risks].map(([name, text]) => ({ name, text }));
 }
 
-/** A misspelt field in `changes` would use up the one reopening, so each new field is a risk. */
+/**
+ * Reports each field of `changes` that the context lacks as a risk. It may be misspelt, and the
+ * mistake could not be corrected by repeating the call, because it has used up its `once`.
+ */
 export function newFieldsIn(changes: unknown, stored: unknown, path = 'context'): ReopenRisk[] {
   if (!isPlain(changes) || !isPlain(stored)) return [];
   return Object.entries(changes).flatMap(([field, value]) =>

@@ -1,10 +1,10 @@
 /**
- * One page of a backfill on PostgreSQL. The transaction holds share locks on the page's entities
- * while the node builds their entries. Comparing tags in one statement would need no such locks,
- * but would never succeed for an entity that is written without pause.
+ * Runs one page of a feed's backfill on PostgreSQL. The transaction holds share locks on the page's
+ * entities while the node builds their feed entries. A compare-and-swap on the entities' tags would
+ * need no locks, but would never succeed for an entity that is written continuously.
  *
- * Writes of these entities wait for the locks. So the transaction has short timeouts, by which it
- * gives way in a deadlock, and ends if this process is paused.
+ * Writes of these entities wait for the locks, so the transaction has short timeouts. They make it
+ * the one that fails in a deadlock, and they end it if this process is paused.
  */
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits/durable.ts';
@@ -26,8 +26,10 @@ set local idle_in_transaction_session_timeout = ${BACKFILLS.idleMs}`;
 const AFTER = 'from chartmesh_entity where cluster = $1 and kind = $2 and key > $3';
 
 /**
- * Locks in key order, as writes do. A row that it has waited for is read in its new version. A row
- * that the cleanup has removed meanwhile keeps its place, since an empty page ends the backfill.
+ * Reads and locks a page of records. It locks them in key order, as writes do, to avoid deadlocks.
+ * If it has to wait for a row, it reads that row's new version. A row that the cleanup has deleted
+ * meanwhile is still returned, with a null body, because an empty page would end the backfill too
+ * early.
  */
 const LOCK_PAGE = `
 with page as (

@@ -54,7 +54,10 @@ export function failureOf(error: unknown): StoreError {
   return new StoreError(NAME, reason, outcome, { cause: error });
 }
 
-/** How poolers refuse a client for their limit. PostgreSQL itself has a SQLSTATE for that. */
+/**
+ * Matches the messages with which connection poolers refuse a client because they have too many.
+ * PostgreSQL itself reports that with a SQLSTATE.
+ */
 const POOLER_IS_FULL = /max_client_conn|max client connections|max clients reached/i;
 
 const FEWER_CONNECTIONS =

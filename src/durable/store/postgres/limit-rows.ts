@@ -55,7 +55,7 @@ export class PostgresLimits implements LimitSession {
     if (!this.#isPrepared) await this.#prepare();
     const run = () => this.#connections.run(text, [this.#cluster, ...values], undefined, true);
     const [[tag, body, now] = []] = await run().catch(async (error: unknown) => {
-      // A restored backup may be older than the table.
+      // The table can disappear if a backup from before its creation is restored. Create it again.
       if (!hasState(error, UNDEFINED_TABLE)) throw error;
       await this.#createTable();
       return run();
@@ -63,7 +63,10 @@ export class PostgresLimits implements LimitSession {
     return { tag: numberIn(tag), body: bytesIn(body), now: Number(now) };
   }
 
-  /** Checks for the table first, since a failed statement would be an error in the server's log. */
+  /**
+   * Creates the table if it is missing. Checking first avoids a failed statement, which would
+   * appear as an error in the server's log.
+   */
   async #prepare(): Promise<void> {
     const missing = await this.#connections.run(MISSING_TABLE, []);
     if (missing.length > 0) await this.#createTable();

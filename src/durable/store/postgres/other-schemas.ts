@@ -1,9 +1,15 @@
-/** Detects a changed schema, with which a node would start on empty tables. */
+/**
+ * Warns if a node is about to create empty tables although another PostgreSQL schema has its
+ * cluster's entities. That usually means that the configured schema has changed by mistake.
+ */
 import { StoreError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
 import { type Connections, quoted } from './connections.ts';
 
-/** Bounds the time of a first start in a database that has a schema for each tenant. */
+/**
+ * The maximum number of other schemas to search. It keeps the first start short in a database that
+ * has a schema for each tenant.
+ */
 const MAX_SCHEMAS = 20;
 
 const READABLE_SCHEMAS = `

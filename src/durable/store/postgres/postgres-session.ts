@@ -160,11 +160,16 @@ class Statements implements Omit<StoreSession, 'list'> {
    * `#runSlow` runs them one at a time, so that they occupy at most one connection.
    */
   #slow: Promise<unknown> = Promise.resolve();
-  /** The last queued statement for statistics. See `#inTurn`. */
+  /**
+   * The last promise in the chain of statistics queries, which run one at a time (see `#inTurn`).
+   */
   #counting: Promise<unknown> = Promise.resolve();
   /** Polls also run one at a time, so that slow ones cannot occupy all shared connections. */
   #polling: Promise<unknown> = Promise.resolve();
-  /** The lists of kinds in the leases of the last renewal, by their digests. */
+  /**
+   * A cache of the lists of served kinds that the last renewal found in the leases, keyed by a hash
+   * of each list. The next renewal does not transfer a list that is in this cache.
+   */
   #lists: ReadonlyMap<string, readonly Served[]> = new Map();
   #closing: Promise<void> | null = null;
 
@@ -245,8 +250,9 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   /**
-   * Creates the shards of many kinds in pieces, since one statement would time out and start over.
-   * Returns the few kinds that it leaves to the caller's statement.
+   * Creates the shard rows of many kinds in several statements. A single statement could time out,
+   * and would then have to start over. Returns the few remaining kinds, whose shards the caller's
+   * own statement creates.
    */
   async #createShards(kinds: readonly string[], shards: number): Promise<readonly string[]> {
     const most = Math.ceil(DURABLE.shardsAtOnce / shards);
@@ -586,8 +592,9 @@ class Statements implements Omit<StoreSession, 'list'> {
     this.#inTurn(() => this.#runSlow(text, [this.#cluster, ...values], DURABLE.slowStatementMs));
 
   /**
-   * Lets statistics enter the queue of slow statements one at a time. Metrics count all kinds at
-   * once, and an application's `list` would otherwise wait for all of those statements.
+   * Adds statistics queries to the queue of slow statements one at a time. Collecting metrics
+   * counts all kinds at once, and an application's `list` would otherwise wait behind all of those
+   * queries.
    */
   #inTurn<T>(statement: () => Promise<T>): Promise<T> {
     const next = this.#counting.then(statement);

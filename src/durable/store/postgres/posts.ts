@@ -52,7 +52,10 @@ export function postQueue(
   });
 }
 
-/** A call and its retry can meet in one batch, where both would find their receipt new. */
+/**
+ * Keeps one row for each call. If a post and its retry were in the same batch, both would count as
+ * new, and the message would be inserted twice.
+ */
 function withoutRetries(rows: readonly PostedRow[]): readonly PostedRow[] {
   const byCall = new Map(rows.map((row) => [JSON.stringify([row.kind, row.key, row.callId]), row]));
   return [...byCall.values()];

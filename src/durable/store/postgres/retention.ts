@@ -1,4 +1,7 @@
-/** Reads and writes the rows that remember the retention of each kind. */
+/**
+ * Reads and writes the rows that store each kind's retention settings: how long its finished
+ * entities and its history are kept.
+ */
 import {
   RETENTION_PREFIX,
   type RetentionSwap,
@@ -26,7 +29,10 @@ select json_build_object(
     select json_build_object('life', life, 'beat', beat, 'serves', serves, 'hasEnded', gone)
     from chartmesh_life where cluster = $1))::text`;
 
-/** Is null if the table is missing, as in format 1. */
+/**
+ * Checks whether this role may read `chartmesh_history`. The result is null if the table is
+ * missing, as in storage format 1.
+ */
 const IS_READABLE = `select has_table_privilege(to_regclass('chartmesh_history'), 'select')`;
 const BODY = `select convert_from(body, 'UTF8') from ${setting('/', '$2')}`;
 

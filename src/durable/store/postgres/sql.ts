@@ -54,17 +54,24 @@ export const NODES = `
 select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as age
 from chartmesh_node where cluster = $1 order by age limit ${LISTING.maxNodes}`;
 
-/** The kinds with a mark of `chartmesh move`. As an array, it is read once and not for each row. */
+/**
+ * SQL for the kinds that `chartmesh move` has marked (see `move-marks.ts`). It is an array, so that
+ * the server evaluates it once and not for each row.
+ */
 const MOVED_KINDS = `array(select kind from (${marksSql('$1', 'null')}) m)`;
 
-/** Those of the kinds $2 that lack their last shard $3. A kind gets all its shards at once. */
+/**
+ * Selects the kinds in $2 that have no shard rows yet. Checking for the last shard, $3, is enough,
+ * because all shards of a kind are created together.
+ */
 export const KINDS_WITHOUT_SHARDS = `
 select k from unnest($2::text[]) k
 where (select 1 from chartmesh_shard where cluster = $1 and kind = k and shard = $3::integer) is null`;
 
 /**
- * Builds the insert of the missing shards of some kinds. A lease still lists a kind that its node
- * has stopped. If that kind was moved, new shards at epoch 0 would look like lost commits.
+ * Builds the insert of the missing shard rows of some kinds. It skips kinds that were moved to
+ * another database, which a lease may still list after its node has stopped serving them. New rows
+ * for such a kind would start at epoch 0, which nodes would mistake for lost commits.
  */
 const createShards = (kinds: string, count: string) => `
 insert into chartmesh_shard (cluster, kind, shard)
@@ -84,7 +91,10 @@ with shards as (${createShards('$5', '$6')}
 insert into chartmesh_life as l (cluster, life, name, serves) values ($1, $2::bigint, $3, $4::jsonb)
 on conflict (cluster, life) do update set serves = excluded.serves where not l.gone`;
 
-/** A list of kinds is left out if the caller already has it: $3 are the digests of those lists. */
+/**
+ * Renews the lease $2, and returns all active leases. To save traffic, it omits a lease's list of
+ * kinds if the caller has cached it. $3 contains the hashes of the cached lists.
+ */
 export const RENEW = `
 with mine as (
   update chartmesh_life set beat = beat + 1 where cluster = $1 and life = $2::bigint and not gone

@@ -86,7 +86,10 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
  */
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 
-/** The texts are constants, so that the cache of prepared statements need not hash them again. */
+/**
+ * The variants of the settings query. They are built once, so that the cache of prepared statements
+ * need not hash a new string for each statement.
+ */
 const USUAL = { plain: SETTINGS, prepared: PREPARED_SETTINGS };
 const LZ4 = { plain: `${SETTINGS}, ${USE_LZ4}`, prepared: `${PREPARED_SETTINGS}, ${USE_LZ4}` };
 

@@ -59,7 +59,7 @@ const RESTORE_ID = 'insert into chartmesh_store default values on conflict do no
 const NOT_PERMITTED = ['42501', '3F000'];
 const LOCK_TIMEOUT = '55P03';
 const SYNTAX_ERROR = '42601';
-/** The schema uses `create or replace trigger`. */
+/** The setup script uses `create or replace trigger`, which needs PostgreSQL 14. */
 const MIN_MAJOR_VERSION = 14;
 
 /**

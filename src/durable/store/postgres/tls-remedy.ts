@@ -15,7 +15,10 @@ const UNTRUSTED: ReadonlySet<unknown> = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ]);
 
-/** How PostgreSQL and poolers refuse an unencrypted connection. They share no SQLSTATE for it. */
+/**
+ * Matches the messages with which PostgreSQL and poolers refuse an unencrypted connection. They
+ * have no common SQLSTATE for that.
+ */
 const NEEDS_TLS = /no encryption|SSL off|(SSL|TLS)( connection is)? required/;
 
 /** Returns undefined if TLS is not the cause of the error. */

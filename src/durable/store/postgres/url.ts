@@ -12,7 +12,7 @@ export const URL_ESCAPES = 'with %23, %2F and %3F for #, / and ? in the password
 
 /** The parts of a URL that chartmesh reads itself. `pg` reads the others, such as `sslmode`. */
 export interface PostgresUrl {
-  /** Names the database for people, without a user, a password or parameters. */
+  /** The URL without its user, password and parameters, which is safe to show in messages. */
   readonly label: string;
   /** The parameter `schema`, which Prisma puts into a `DATABASE_URL`. */
   readonly schema: string | undefined;
@@ -20,7 +20,7 @@ export interface PostgresUrl {
   readonly connectTimeoutMs: number | undefined;
   /** True for `channel_binding=require`, which `pg` ignores in a URL. */
   readonly bindsChannel: boolean;
-  /** Describe the parameters that do not have the effect that they have in `psql`. */
+  /** A warning for each parameter of the URL that works differently here than in `psql`. */
   readonly warnings: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** What the statement for a batch (`writes.ts`) and that for one write (`lone-write.ts`) share. */
+/**
+ * The column lists and SQL fragments that are shared by the statement for a batch of writes
+ * (`writes.ts`) and the statement for a single write (`lone-write.ts`).
+ */
 import type { WriteRequest } from '../entity-store.ts';
 import { DEAD_LETTER_RECEIPT_ID } from './letters.ts';
 
@@ -37,7 +40,10 @@ const RECORD: readonly Column[] = [
 /** The columns of `chartmesh_entity` that each write sets. */
 export const RECORD_COLUMNS = RECORD.map(({ name }) => name);
 
-/** Those columns, and the values by which a write finds its row and checks its right to it. */
+/**
+ * All parameters of a write: the record's columns, plus its kind and key, the writer's lease id
+ * (`life`), and the expected compare-and-swap tag (`was`).
+ */
 export const WRITE_COLUMNS: readonly Column[] = [
   { name: 'kind', type: 'text', of: ({ kind }) => kind },
   { name: 'key', type: 'text', of: ({ key }) => key },

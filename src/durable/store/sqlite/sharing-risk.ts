@@ -3,7 +3,10 @@ import type { Connection } from './connection.ts';
 /** Earlier versions can damage a database in WAL mode if a write races with a checkpoint. */
 const SAFE_TO_SHARE = '3.51.3';
 
-/** The warning for several nodes on this connection's file, or undefined if they are safe. */
+/**
+ * Returns the warning to show if several nodes use this connection's file, or undefined if this
+ * version of SQLite is safe for that.
+ */
 export function sharingRiskOf(connection: Connection): string | undefined {
   const [row] = connection.all<{ version: string }>('select sqlite_version() as version');
   const version = row?.version ?? SAFE_TO_SHARE;

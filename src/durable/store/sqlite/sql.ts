@@ -28,7 +28,10 @@ export const NODES = `
 select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as ageMs
 from chartmesh_node where cluster = :cluster order by ageMs limit :limit`;
 
-/** New shards of a kind that was moved would look like lost commits. */
+/**
+ * Creates the missing shard rows of a kind, unless the kind was moved to another database. New rows
+ * would then start at epoch 0, which nodes would mistake for lost commits.
+ */
 export const ADD_SHARDS = `
 insert or ignore into chartmesh_shard (cluster, kind, shard)
 select :cluster, :kind, value from json_each(:shards) where ${isUnmoved(':cluster', ':kind')}`;
@@ -120,7 +123,7 @@ where cluster = :cluster and kind = :kind and shard = :shard and due is not null
   and (due, key) > (:due, :key) and (due, key) < (:lastDue, :lastKey)
 order by due, key limit :limit`;
 
-/** Those of the `:shards` that have an entity which is due before `:before`. */
+/** Selects the shards in `:shards` that have an entity which is due before `:before`. */
 export const DUE_SHARDS = `
 select s.value as shard from json_each(:shards) s where exists (
   select 1 from chartmesh_entity
@@ -229,7 +232,10 @@ with recursive found (state) as (
 )
 select state from found where state is not null`;
 
-/** Counts the entities in one state from the index alone. A `limit` of -1 is none. */
+/**
+ * Counts up to `:limit` entities in one state, reading only the index. A limit of -1 means no
+ * limit.
+ */
 export const COUNT = `
 select count(*) as count, min(since) as since from (
   select since from chartmesh_entity where cluster = :cluster and kind = :kind and state = :state

@@ -1,4 +1,7 @@
-/** Reads and writes the rows that remember the retention of each kind. */
+/**
+ * Reads and writes the rows that store each kind's retention settings: how long its finished
+ * entities and its history are kept.
+ */
 import {
   RETENTION_PREFIX,
   type RetentionRow,
@@ -51,7 +54,10 @@ export function readRetention(statements: Statements, kinds: readonly string[]):
   };
 }
 
-/** Replaces the kind's own row. The caller sets the retention of the history. */
+/**
+ * Replaces the kind's retention row by compare-and-swap. It does not apply `historyMs`, which is
+ * stored in a separate row that the caller must update.
+ */
 export function swapRetention(statements: Statements, { kind, was, body }: RetentionSwap): boolean {
   return statements.run(SWAP, { kind, was, body }) > 0;
 }

@@ -496,7 +496,10 @@ export class SqliteTables implements Tables {
   }
 }
 
-/** Groups neighbours that can share a statement: the first of them, and the numbers of all. */
+/**
+ * Groups consecutive shards for which `isAlike` holds, so that each group can share a statement. A
+ * group consists of its first shard, and the numbers of all its shards.
+ */
 function runsOf<T extends ShardName>(shards: readonly T[], isAlike: (a: T, b: T) => boolean) {
   const runs: [first: T, numbers: number[]][] = [];
   for (const each of shards) {

@@ -17,7 +17,7 @@ export const HELP_TOPICS: readonly HelpTopic[] = [
   {
     title: 'Connecting',
     text: `
---seed and --store override the environment variables, and CHARTMESH_SEEDS overrides
+Options such as --seed override the environment variables, and CHARTMESH_SEEDS overrides
 CHARTMESH_STORE. The store does not hold the cluster's secret, so you need that with --store
 too.
 
@@ -622,7 +622,7 @@ the source are paused in the target too, since the store does not know which of 
     commands: ['adopt'],
     text: `
 Stop the nodes of the store first. Without an ENVIRONMENT, \`adopt\` removes the name of the
-environment from the store, so that any node may use it.
+environment from the store. The next node that starts with an \`environment\` stores its own.
 `,
   },
 ];

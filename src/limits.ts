@@ -103,8 +103,8 @@ export const LIMITS = {
   maxHelloEntries: 8,
   /**
    * View entries that a node sends per half heartbeat interval to peers whose view has a different
-   * digest (at least one full view). In a cluster of eight, all nodes can send at the same time; in
-   * one of a hundred, they take turns.
+   * digest (at least one full view). In that time, a node in a cluster of eight can send its view
+   * to all its peers, and a node in a cluster of a hundred to only one of them.
    */
   maxOfferedEntries: 64,
   /** Entries in one gossip message. */

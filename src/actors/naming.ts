@@ -91,7 +91,8 @@ export class Naming {
     const association = this.#actors.associationTo(ref.nodeId, ref.uid);
     const answer = await ask(name, association, request, options);
     const { endpoints, isGuest } = this.#actors.running();
-    // A guest receives the change from its home node, so wait until that has sent its updates.
+    // A guest (a client that is not a member of the cluster) is not one of those peers. It receives
+    // all names from a single node, its home node, so wait until that node has sent its updates.
     if (isGuest) await endpoints.whenAnnounced();
     return answer;
   }

@@ -21,8 +21,9 @@ export function copyOf(body: object): { readonly event?: object } {
 }
 
 /**
- * Validates the option `merge` on every call, and not only when there are events to merge. @throws
- * AskError
+ * Validates the option `merge` on every call, and not only when there are events to merge.
+ *
+ * @throws AskError
  */
 export function checkMerge(merge: unknown): void {
   if (merge === undefined || typeof merge === 'function') return;

@@ -70,7 +70,10 @@ export interface Diagnosis {
   readonly longLeases?: readonly LongLease[];
   /** Absent if no state was lost. Releases up to 0.5.0 always omit this field. */
   readonly lostStates?: LostStates | undefined;
-  /** The configured seeds that have not answered. Releases up to 0.7.0 omit this field. */
+  /**
+   * The configured seeds at which no node has accepted this one, whether they did not answer or
+   * refused it. Releases up to 0.7.0 omit this field.
+   */
   readonly unreachedSeeds?: readonly UnreachedSeed[];
   /** Present only while the node's start is waiting for `waitForNodes`. */
   readonly waiting?: Waiting | undefined;

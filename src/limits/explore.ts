@@ -1,10 +1,11 @@
 /**
  * The defaults and limits of `explore`, which tests a machine by running it many times with
- * different orders of events and injected faults. Each choice within a run is called a move.
+ * different orders of events and injected faults. A move is one outside event within a run, such as
+ * the response to a step's call.
  */
 export const EXPLORE = {
   /**
-   * The default number of faults injected per run. One fault finds most bugs, and each further one
+   * The default for the most faults in one run. One fault finds most bugs, and each further one
    * multiplies the runs by ten or more.
    */
   faults: 1,

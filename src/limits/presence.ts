@@ -28,8 +28,9 @@ export const PRESENCE = {
    */
   lateMs: 2_000,
   /**
-   * How long a caller stays present after a poll, or after the server has closed its stream, until
-   * its browser must connect again. A hidden tab polls every 15 s.
+   * How long a caller stays present after a poll, or after its stream has ended while the watched
+   * state was unavailable. Its browser must connect again within this time. A hidden tab polls
+   * every 15 s.
    */
   returnMs: 20_000,
   /** How long a stopping node waits for its last reports. */

@@ -13,8 +13,8 @@ export const STEPS = {
    */
   timeoutMs: 60_000,
   /**
-   * For this long after an attempt's default timeout, its call can still succeed, and it keeps its
-   * entity loaded.
+   * A call of a step's function that has exceeded the default timeout can still succeed for this
+   * long, and keeps its entity loaded meanwhile.
    */
   lateMs: 3_600_000,
   /**

@@ -13,8 +13,8 @@ export interface PhiOptions {
    */
   readonly acceptablePauseMs?: number;
   /**
-   * The lower bound for the standard deviation. Without it, very regular heartbeats would make the
-   * detector report a failure after the slightest delay.
+   * The lower bound for the standard deviation. Without it, very regular heartbeats would leave
+   * almost no tolerance beyond `acceptablePauseMs`.
    */
   readonly minStdDevMs?: number;
 }

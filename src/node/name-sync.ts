@@ -33,7 +33,8 @@ export class NameSync extends Part<Parts> {
   wait(done: () => void): () => void {
     const { config, sessions } = this.parts;
     return this.#until(done, () => {
-      // A guest gets all names from its home node, and `createGuest` waits for those.
+      // A guest (a client of the cluster) gets all names from a single node, and `createGuest`
+      // waits for those.
       if (config.isGuest) return true;
       for (const session of sessions.ofNodes) {
         if (!this.#requests.has(session)) this.#request(session, config.joinTimeoutMs);

@@ -34,9 +34,9 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * events has doubled.
    *
    * An initial state that cannot move is refused as `not_storable`. A later one keeps running, and
-   * is lost in its next move. Each node test-encodes a room after its first ten events of each
-   * type, and warns with `CHARTMESH_CANNOT_MOVE`. That reads getters, so they must have no side
-   * effects.
+   * is lost in its next move. After the first ten events of each type on a node, the node
+   * test-encodes their room, and warns with `CHARTMESH_CANNOT_MOVE`. That reads getters, so they
+   * must have no side effects.
    *
    * A reference to a stopped child keeps its last snapshot during a move. If that snapshot is not
    * plain data or does not fit, the reference becomes undefined, with the same warning. In a moved

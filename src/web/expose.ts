@@ -165,8 +165,9 @@ export function exposureOf(exposed: unknown): Exposure | undefined {
 }
 
 /**
- * Refuses unknown names, because a misspelt rule or limit would silently have no effect. @throws
- * InvalidWebOptionError
+ * Refuses unknown names, because a misspelt rule or limit would silently have no effect.
+ *
+ * @throws InvalidWebOptionError
  */
 export function checkNames(given: unknown, known: readonly string[], what: string): void {
   const unknown = Object.keys(fieldsOf(given)).find((name) => !known.includes(name));

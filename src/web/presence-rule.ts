@@ -29,6 +29,7 @@ export function checkTracking(machine: AnyStateMachine): void {
 /**
  * Refuses to expose the events of `trackPresence` to clients, who could otherwise forge presence.
  * This applies even without the rule `present`, because another handler of the kind may have it.
+ *
  * @throws InvalidWebOptionError
  */
 export function checkNotForgeable(machine: AnyStateMachine, events: readonly string[]): void {

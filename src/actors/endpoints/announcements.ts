@@ -1,4 +1,10 @@
-/** Announces the local endpoints to one run of a peer, with one unconfirmed message at a time. */
+/**
+ * Announces this node's endpoints to one run of a peer, with one unconfirmed message at a time.
+ *
+ * An endpoint is a message receiver that is not an actor, such as that of a mesh transport. To
+ * announce it is to send the peer its number, its kind and its notice: the data that it publishes
+ * to all nodes.
+ */
 import { AskError } from '../../errors/actors.ts';
 import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
@@ -13,7 +19,10 @@ const RETRY_MS = 100;
 /** A pseudo-number in `#changed` that requests the list of all endpoints. No endpoint has it. */
 const ALL = SERVICE;
 
-/** The public part of an endpoint. */
+/**
+ * What other nodes are sent about an endpoint (a message receiver that is not an actor): its type,
+ * and the opaque data that it publishes.
+ */
 export interface Announcement {
   readonly kind: string;
   readonly notice: Uint8Array;

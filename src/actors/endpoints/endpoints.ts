@@ -1,7 +1,11 @@
 /**
  * Endpoints receive the messages of the layers above the actors. Each endpoint publishes a notice:
- * opaque bytes that are replicated to all connected nodes. Unlike an actor, an endpoint has no
- * reference. It ends when its owner closes it, or with this run of the node.
+ * opaque bytes that are replicated to all connected nodes. To announce an endpoint is to send its
+ * current notice. Unlike an actor, an endpoint has no reference. It ends when its owner closes it,
+ * or with this run of the node.
+ *
+ * A guest (a client that is not a member of the cluster) receives the endpoints of all nodes from a
+ * single node, its home node.
  */
 
 import { kept } from '../../codec/byte-strings.ts';

@@ -1,6 +1,7 @@
 /**
- * Sends a guest the names, groups and endpoints of all nodes, so that it needs only one link: that
- * to this node, its home node.
+ * Sends a guest (a client that is not a member of the cluster) the names, groups and endpoints of
+ * all nodes. Endpoints are the message receivers that are not actors. The guest thus needs only one
+ * link: that to this node, its home node.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';

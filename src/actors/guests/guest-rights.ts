@@ -1,4 +1,7 @@
-/** The rights of guests on a node. Every guest may read, and send to actors and entities. */
+/**
+ * The rights of guests, the programs that connect to the cluster as clients without being members.
+ * Every guest may read, and send to actors and entities.
+ */
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
 import type { RefusalCheck } from '../association/service.ts';
 import type { ServiceAsks, ServiceSends } from '../association/service-messages.ts';

@@ -1,4 +1,8 @@
-/** Runs on a guest: applies the updates from its home node, and decides which links it needs. */
+/**
+ * Runs on a guest: a program that connects to the cluster as a client, without being a member. One
+ * node, the guest's home node, sends it the names and endpoints (message receivers that are not
+ * actors) of all nodes. This file applies those updates, and decides which links the guest needs.
+ */
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestPlane } from '../../node/session/data-plane.ts';
 import type { Association } from '../association/association.ts';
@@ -41,7 +45,7 @@ export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQue
 export class GuestSide extends NodePart<GuestHost> implements ServicePart, GuestPlane {
   /** The home node, which sends this guest the updates about all nodes. */
   #home: Association | null = null;
-  /** The nodes that the guest's home node has announced, by the key of their run. */
+  /** The nodes that the guest's home node has reported as running, by the key of their run. */
   readonly #announced = new Map<string, Association>();
 
   readonly sends = {

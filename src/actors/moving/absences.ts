@@ -20,7 +20,10 @@ interface Absence {
   /** When to dial again. Infinite during a dial. */
   dialAt: number;
   cancelDial?: (() => void) | undefined;
-  /** Whether the node is linked again, and only its announcements are missing. */
+  /**
+   * Whether the node is linked again, and this node only waits for the data that it publishes, such
+   * as the list of its shards.
+   */
   isBack: boolean;
   /** Whether a dial has failed, or was not allowed. */
   hasFailed: boolean;

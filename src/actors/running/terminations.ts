@@ -46,7 +46,8 @@ export class Terminations {
 
   /**
    * Stops waiting for the `terminate` function that is on the call stack, if any. That function is
-   * calling the node's `stop`, and would deadlock if it awaited the result.
+   * calling the node's `stop`. If it awaited the result, each would wait for the other until the
+   * time limit of the stop.
    */
   forgetCaller(): void {
     if (this.#calling) this.#unfinished.delete(this.#calling);

@@ -1,6 +1,7 @@
 /**
- * The links of a guest. The link to its home node stays open. Every other link is opened for a
- * message, and closed when it is idle.
+ * The links of a guest: a program that connects to the cluster as a client, without being a member.
+ * The link to its home node, which sends it the updates about all nodes, stays open. Every other
+ * link is opened for a message, and closed when it is idle.
  */
 import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';

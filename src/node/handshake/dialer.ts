@@ -17,8 +17,8 @@ import { certificateProblem, greetingProblem, proofProblem, SECRET_REPLACED } fr
 
 /**
  * `join` opens a session. `probe` only authenticates the node that answers. `renew` replaces the
- * session with the same run of the peer, for example after a change of secrets, without any event
- * for users.
+ * session with the same run of the peer, for example after a change of secrets, without a nodeDown
+ * or a nodeUp.
  */
 export type DialPurpose = 'join' | 'probe' | 'renew';
 

@@ -1,4 +1,9 @@
-/** The messages with which two endpoints move shards, and the queue that paces them. */
+/**
+ * The messages with which two endpoints move shards, and the queue that paces them.
+ *
+ * An endpoint is the message receiver of a mesh transport on one node. Its announcement is the list
+ * of the shards that it serves, which it publishes to all nodes.
+ */
 import * as v from 'valibot';
 import type { Association } from '../../../actors/association/association.ts';
 import { type Pause, pauseBefore } from '../../../actors/association/planned.ts';

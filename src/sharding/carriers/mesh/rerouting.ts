@@ -14,7 +14,10 @@ import { isSameTarget, type Target } from './frames.ts';
 import { HeldFrames } from './held-frames.ts';
 import type { Routes } from './routes.ts';
 
-/** The delay before requests go again to an owner that has returned them and is still announced. */
+/**
+ * The delay before requests go again to an owner that has returned them, although the list of
+ * shards that it has published still contains their shard.
+ */
 const RETRY_MS = 100;
 const MAX_RETRIES = MOVES.holdMs / RETRY_MS;
 

@@ -1,3 +1,8 @@
+/**
+ * The routing table of a mesh transport. On each node, the transport has an endpoint, which
+ * receives its messages. Each endpoint announces (publishes to all nodes) the shards that it
+ * serves, and this table maps each shard to those endpoints.
+ */
 import type { Association } from '../../../actors/association/association.ts';
 import type { Endpoint } from '../../../actors/endpoints/endpoints.ts';
 import { SHARDING } from '../../../limits/sharding.ts';

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { importsOf } from './imports.ts';
 
-/** One import from a folder of a part to another folder of the same part. */
+/** One import between two folders within the same part (top-level folder) of `src/`. */
 interface Crossing {
   readonly path: string;
   readonly line: number;
@@ -10,9 +10,9 @@ interface Crossing {
 }
 
 /**
- * Imports between the folders of one part, `src/node/view` and `src/node/session` for example, that
- * are on a cycle of folders. Types count. The part's own folder composes the others, so none of
- * them imports from it.
+ * Reports import cycles between the folders of one part (top-level folder) of `src/`, such as
+ * `src/node/view` and `src/node/session`. Imports of types count too. The files directly in
+ * `src/node` compose its subfolders, so no subfolder may import from them.
  */
 export function circleProblems(files: ReadonlyMap<string, string>): readonly string[] {
   const crossings = [...files].flatMap(([path, text]) => crossingsOf(path, text));
@@ -28,7 +28,7 @@ export function circleProblems(files: ReadonlyMap<string, string>): readonly str
     );
 }
 
-/** Files that import themselves through other files. Types count. */
+/** Reports files that import themselves through other files. Imports of types count too. */
 export function fileCircleProblems(files: ReadonlyMap<string, string>): readonly string[] {
   const targets = new Map(
     [...files].map(([path, text]) => [path, new Set(filesImported(path, text))]),
@@ -59,7 +59,10 @@ function crossingsOf(path: string, text: string): readonly Crossing[] {
   });
 }
 
-/** `src/node` for `src/node/view`; nothing for `src` itself, whose files have rows of their own. */
+/**
+ * Returns the top-level folder, such as `node` for `src/node/view`. Returns null for `src` itself,
+ * whose files are checked by the table in layers.ts.
+ */
 function partOf(folder: string): string | null {
   const [, part] = folder.split('/');
   return part ?? null;

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { partOf } from './layers.ts';
 import { bareCode, lineOf } from './source-text.ts';
 
-/** The formatter wraps code at this width, but no comments. */
+/** The formatter wraps code at this width, but it does not wrap comments. */
 const MAX_COLUMNS = 100;
 
 interface Habit {
@@ -16,7 +16,7 @@ interface Habit {
 
 const CLOCK = 'take it from the Clock that is passed in (ports.ts), so that a virtual clock works';
 const ADAPTERS = ['system', 'transport'];
-/** They are to browser code what `system/` is to a node. */
+/** These files give browser code the real clock and randomness, as `system/` does for a node. */
 const BROWSER_ADAPTERS = ['src/client/platform.ts', 'src/console/browser/parts/platform.ts'];
 
 const HABITS: readonly Habit[] = [
@@ -65,7 +65,7 @@ export interface Finding {
   readonly text: string;
 }
 
-/** What is wrong with the text of one file. */
+/** Finds the forbidden patterns and the overlong comment lines in one file. */
 export function habitProblems(path: string, text: string): readonly Finding[] {
   const bare = bareCode(text);
   const part = BROWSER_ADAPTERS.includes(path) ? 'system' : partOf(path);
@@ -90,7 +90,8 @@ export function habitProblems(path: string, text: string): readonly Finding[] {
 }
 
 /**
- * Calls of the global; a method of that name (`setTimeout(fire, delayMs): Timer`) is not a call.
+ * Finds the calls of the global `setTimeout`. The declaration of a method with that name
+ * (`setTimeout(fire, delayMs): Timer`) does not count.
  */
 function bareTimeouts(bare: string): readonly number[] {
   const calls = bare.matchAll(/(?<![.\w$])setTimeout\s*\(/g);

@@ -1,11 +1,14 @@
 import { bareCode, lineOf } from './source-text.ts';
 
 export interface Import {
-  /** Null when it is not a plain string and so cannot be checked. */
+  /** The imported path. It is null if it is not a string literal, and so cannot be checked. */
   readonly specifier: string | null;
   /** True for `import type`; an inline `{ type X }` still loads the module. */
   readonly typeOnly: boolean;
-  /** The names between the braces, as exported there; null for anything but a plain list. */
+  /**
+   * The names between the braces, as the imported module exports them. It is null unless the import
+   * clause is only a list in braces.
+   */
   readonly names: readonly string[] | null;
   readonly line: number;
 }

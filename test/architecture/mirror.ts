@@ -2,7 +2,10 @@ import { posix } from 'node:path';
 import { importsOf } from './imports.ts';
 import { partOf } from './layers.ts';
 
-/** Folders without a counterpart in `src/`: tests of whole parts, and what tests share. */
+/**
+ * The folders of `test/` without a counterpart in `src/`. They contain tests that span several
+ * modules, or shared helpers and fixtures.
+ */
 const OWN_FOLDERS = [
   ...['architecture', 'campaigns', 'compatibility', 'contract', 'examples', 'manual', 'package'],
   ...['processes', 'seeds', 'simulation', 'support', 'types'],
@@ -45,7 +48,11 @@ function nameOf(path: string): string {
   return posix.basename(path).replace(/(?:\.test)?\.tsx?$/, '');
 }
 
-/** Parts may use the same name for different things: a test of another part imports the source. */
+/**
+ * Whether `test` is the test of `source`, which has the same file name. Different top-level folders
+ * may use one name for different things, so a test in another top-level folder counts only if it
+ * imports the source.
+ */
 function isTestOf(test: string, text: string, source: string): boolean {
   if (!test.endsWith('.test.ts')) return false;
   if (partOf(test.replace(/^test/, 'src')) === partOf(source)) return true;

@@ -1,7 +1,7 @@
 import type { Import } from './imports.ts';
 import { partOf } from './layers.ts';
 
-/** These only examine strings; they open no socket. */
+/** These exports of `node:net` only examine strings, and open no socket. */
 const PURE_NET = ['isIP', 'isIPv4', 'isIPv6', 'BlockList'];
 const PURE = ['membership', 'wire', 'codec'];
 
@@ -45,7 +45,10 @@ function isSocketModule(specifier: string): boolean {
   return ['node:net', 'node:tls', 'net', 'tls'].includes(specifier);
 }
 
-/** node:crypto hashes without a side effect; its random functions are found by name (habits.ts). */
+/**
+ * Whether the import loads a built-in module with side effects. `node:crypto` is allowed for its
+ * hashes, because habits.ts finds its random functions by their names.
+ */
 function isImpureBuiltin({ specifier, typeOnly }: Import): boolean {
   if (specifier === null || typeOnly || !specifier.startsWith('node:')) return false;
   return !['node:buffer', 'node:crypto', 'node:net', 'node:util'].includes(specifier);

@@ -7,9 +7,15 @@ import { bareCode, lineOf } from './source-text.ts';
 const ADVICE =
   'is private to XState: read it in src/xstate/, with the reason and a test in test/xstate/, or use a public function';
 
-/** Names with an underscore, as XState's own code has them; its types leave most of them out. */
+/**
+ * The fields with a leading underscore in XState's JavaScript. Its type declarations omit most of
+ * them.
+ */
 const FIELDS = namesIn(/\._([a-z]\w*)/gi, '.development.esm.js').map((name) => `_${name}`);
-/** TypeScript forbids access to these with dot notation. */
+/**
+ * The members that XState declares as `private`. TypeScript already forbids access to them with dot
+ * notation.
+ */
 const MEMBERS = namesIn(/\bprivate (?:readonly )?([a-z]\w*)/g, '.d.ts');
 
 function namesIn(pattern: RegExp, ending: string): readonly string[] {
@@ -33,12 +39,13 @@ const NAMED = [
   new RegExp(String.raw`(?<=(?:Reflect\.\w+\([^;]*,\s*|\w\[)')(?:${MEMBERS.join('|')})(?=')`, 'g'),
 ];
 
-/** Where a file reads what XState may change without notice. */
+/** Finds where a file reads private members of XState, which may change without notice. */
 export function privateProblems(path: string, text: string): readonly Finding[] {
   if (partOf(path) === 'xstate') return [];
   const bare = bareCode(text);
   const reads = READS.flatMap((pattern) => [...bare.matchAll(pattern)]);
-  // `bare` lacks the contents of strings, and lacks comments entirely, including their quotes.
+  // Searches the original text, because `bare` lacks the contents of strings. A match counts only
+  // if `bare` still has its opening quote, which excludes matches in comments.
   const named = NAMED.flatMap((pattern) => [...text.matchAll(pattern)]).filter(
     ({ index }) => bare[index - 1] === "'",
   );

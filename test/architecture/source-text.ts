@@ -3,12 +3,12 @@
 /** Words after which a slash begins a regular expression, not a division. */
 const BEFORE_REGEX = /(?:^|[=(,:[!&|?{};+\-*%<>~^]|\b(?:return|typeof|case|in|of|void|delete))\s*$/;
 
-/** Code up to the next character that may begin something else. */
+/** Matches code up to the next character that may begin a comment, a literal or a block. */
 const PLAIN = /[^/'"`{}]+/y;
 
 /**
- * The text at its old positions, with comments and the insides of strings, templates and regular
- * expressions turned into spaces. Quotes, line breaks and the code inside `${}` stay.
+ * Replaces comments and the contents of strings, templates and regular expressions with spaces, so
+ * that all other code keeps its position. Quotes, line breaks and the code inside `${}` stay.
  */
 export function bareCode(text: string): string {
   const out: string[] = [];

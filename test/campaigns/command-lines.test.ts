@@ -52,11 +52,14 @@ test.each<readonly [string, readonly string[], string]>([
     ['--seeds', '9..5'],
     'a range like 5..80, from 0 to 1000000000, not "9..5"',
   ],
-])('%s %j is refused with what is wrong and the usage', async (file, args, must) => {
-  const [option = ''] = (args[0] ?? '').split('=');
-  const stderr = `${option} must be ${must}\n${SIM_USAGE}\n`;
-  expect(await run(file, ...args)).toEqual({ code: 2, stdout: '', stderr });
-});
+])(
+  '%s with the arguments %j exits with code 2, and prints the valid values and the usage',
+  async (file, args, must) => {
+    const [option = ''] = (args[0] ?? '').split('=');
+    const stderr = `${option} must be ${must}\n${SIM_USAGE}\n`;
+    expect(await run(file, ...args)).toEqual({ code: 2, stdout: '', stderr });
+  },
+);
 
 test.each([
   [['--cuont', '5'], 'there is no option --cuont'],
@@ -64,12 +67,15 @@ test.each([
   [['--constructor'], 'there is no option --constructor'],
   [['50'], 'nothing is known of the word "50"'],
   [['--record=yes'], '--record takes no value'],
-])('races %j is refused with what is wrong and the usage', async (args, wrong) => {
-  const stderr = `${wrong}\n${RACES_USAGE}\n`;
-  expect(await run('campaigns/races/run.mjs', ...args)).toEqual({ code: 2, stdout: '', stderr });
-});
+])(
+  'the campaign `races` with the arguments %j exits with code 2, and prints the mistake and the usage',
+  async (args, wrong) => {
+    const stderr = `${wrong}\n${RACES_USAGE}\n`;
+    expect(await run('campaigns/races/run.mjs', ...args)).toEqual({ code: 2, stdout: '', stderr });
+  },
+);
 
-test('--help shows the usage, and what each option must be', async () => {
+test('--help shows the usage and the valid values of each option', async () => {
   const stdout = [
     RACES_USAGE,
     '  --count: a whole number from 1 to 1000000000',
@@ -87,14 +93,17 @@ test.each([
   ['campaigns/tls/join.mjs', '--count', 'abc', 'campaign -- tls-join'],
   ['campaigns/endurance/virtual.mjs', '--hours', 'abc', 'campaign -- endurance-virtual'],
   ['campaigns/hostile/load.mjs', '--seconds', 'abc', 'campaign -- hostile-load'],
-])('%s with %s %s runs nothing', async (file, option, value, name) => {
-  const { code, stdout, stderr } = await run(file, option, value);
-  expect([code, stdout]).toEqual([2, '']);
-  const [wrong = '', usage = '', ...rest] = stderr.split('\n');
-  expect(wrong).toMatch(new RegExp(`^${option} must be .*, not "${value}"$`));
-  expect(usage).toMatch(new RegExp(`^usage: npm run ${name} \\[--`));
-  expect(rest).toEqual(['']);
-});
+])(
+  '%s with the invalid option %s %s runs nothing, and prints the valid values and the usage',
+  async (file, option, value, name) => {
+    const { code, stdout, stderr } = await run(file, option, value);
+    expect([code, stdout]).toEqual([2, '']);
+    const [wrong = '', usage = '', ...rest] = stderr.split('\n');
+    expect(wrong).toMatch(new RegExp(`^${option} must be .*, not "${value}"$`));
+    expect(usage).toMatch(new RegExp(`^usage: npm run ${name} \\[--`));
+    expect(rest).toEqual(['']);
+  },
+);
 
 const PROGRAMS = new Set(
   Object.values(COMMANDS)
@@ -102,11 +111,11 @@ const PROGRAMS = new Set(
     .flatMap((line) => /(?:campaigns|bench)\/\S+\.mjs|scripts\/sim\S*/.exec(line) ?? []),
 );
 
-test('the commands name their programs', () => {
+test('the table of npm commands names more than 14 program files, which the next test checks', () => {
   expect(PROGRAMS.size).toBeGreaterThan(14);
 });
 
-test.each([...PROGRAMS])('%s checks its options', async (file) => {
+test.each([...PROGRAMS])('%s refuses an unknown option with exit code 2', async (file) => {
   const { code, stdout, stderr } = await run(file, '--no-such-option');
   expect([code, stdout, stderr.split('\n')[0]]).toEqual([
     2,
@@ -130,7 +139,10 @@ test.each([
   [['sim', 'constructor'], 'nothing is known of the name "constructor"\nusage: npm run sim -- '],
   [['sim', '--count', '0'], `not "0"\n${SIM_USAGE}\n`],
   [['sim', 'large', '--cuont'], 'there is no option --cuont\nusage: npm run sim -- large [--seed'],
-])('the npm script %j runs nothing, and says what it can run', async (args, says) => {
-  const refusal = { code: 2, stdout: '', stderr: expect.stringContaining(says) };
-  expect(await run('scripts/run.mjs', ...args)).toEqual(refusal);
-});
+])(
+  'the npm script with the missing or wrong arguments %j runs nothing, and prints its usage',
+  async (args, says) => {
+    const refusal = { code: 2, stdout: '', stderr: expect.stringContaining(says) };
+    expect(await run('scripts/run.mjs', ...args)).toEqual(refusal);
+  },
+);

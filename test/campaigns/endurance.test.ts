@@ -10,6 +10,6 @@ test('20,000 asks leak nothing, neither at the caller nor at the receiver', asyn
   await expectGoals('endurance/asks.mjs', ['--count', '20000', '--every', '10000']);
 });
 
-test('a few virtual hours with faults leave nodes that hold no more than before', async () => {
+test('after three virtual hours with faults, the nodes retain no more resources than before', async () => {
   await expectGoals('endurance/virtual.mjs', ['--seeds', '1..1', '--hours', '3']);
 });

@@ -1,6 +1,7 @@
 // @module-tag full
 /**
- * Short forms of the hostile campaigns that measure no time. `npm run campaign` runs them in full.
+ * Short versions of those campaigns with hostile input that do not measure time. `npm run campaign`
+ * runs them in full.
  */
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';
@@ -10,6 +11,6 @@ const SEED = process.env.HOSTILE_SEED ?? '1';
 test.each([
   ['nothing that was recorded opens a session', 'replay'],
   ['codec and handshake hold for inputs of every kind', 'codec'],
-])('%s', async (_, name) => {
+])('a short campaign with hostile input meets its goals: %s', async (_, name) => {
   await expectGoals(`hostile/${name}.mjs`, ['--short', '--seed', SEED]);
 });

@@ -10,16 +10,22 @@ import { describeUnless } from '../support/describe-unless.ts';
 import { Program } from '../support/program.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
-/** Times since a child was spawned, while its shell, Node.js, the package and its node start. */
+/**
+ * Delays after the spawning of a child. They fall into the stages of its start: its shell, Node.js,
+ * the loading of the package, and the start of its node.
+ */
 const MOMENTS_MS = [0, 20, 60, 150, 400];
 
-/** With all nodes connected at the last moment. */
+/** Adds a delay after which all nodes of the demo are connected. */
 const DEMO_MOMENTS_MS = [...MOMENTS_MS, 2_000];
 
-/** About half as many, for the programs that start most slowly. */
+/** Fewer delays, for the programs that start most slowly. */
 const FEW_MOMENTS_MS = [0, 60, 400];
 
-/** It watches for ten minutes, so it does not end by itself while this test waits. */
+/**
+ * The arguments of an inner Vitest run. Its test watches a cluster for ten minutes, so it does not
+ * end by itself while this test waits.
+ */
 const TEST_RUN = [
   'node_modules/vitest/vitest.mjs',
   'run',
@@ -41,7 +47,10 @@ interface Process {
   readonly command: string;
 }
 
-/** Living processes that have the variable in their environment, which every child inherits. */
+/**
+ * Lists the running processes whose environment contains `mark`, a variable that every child
+ * inherits.
+ */
 function marked(mark: string): readonly Process[] {
   const pids = readdirSync('/proc').map(Number).filter(Boolean);
   return pids.flatMap((pid) => {
@@ -67,7 +76,7 @@ async function start(args: readonly string[], text: string) {
   });
   const find = () => marked(mark).find(({ command }) => command.includes(text));
   await expect.poll(find, { timeout: 90_000, interval: 20 }).toBeDefined();
-  /** The child once its shell has become the program. */
+  /** Finds the child after its shell has replaced itself with the program. */
   const loaded = () =>
     marked(mark).find(({ command }) => command.includes(text) && !command.startsWith('/bin/sh'));
   return { program, loaded, left: () => marked(mark).map(({ command }) => command) };
@@ -75,14 +84,17 @@ async function start(args: readonly string[], text: string) {
 
 const problem = process.platform === 'linux' ? null : 'reads /proc of Linux';
 
-describeUnless(problem, 'nothing is left when', () => {
+describeUnless(problem, 'no orphaned process remains when', () => {
   describe.each(PROGRAMS)('%s', (_, args, child, momentsMs) => {
-    test.each(momentsMs)('is killed %i ms after its first child began', async (afterMs) => {
-      const { program, left } = await start(args, child);
-      await pause(afterMs);
-      program.child.kill('SIGKILL');
-      await expect.poll(left).toEqual([]);
-    });
+    test.each(momentsMs)(
+      'is killed %i ms after its first child process started',
+      async (afterMs) => {
+        const { program, left } = await start(args, child);
+        await pause(afterMs);
+        program.child.kill('SIGKILL');
+        await expect.poll(left).toEqual([]);
+      },
+    );
   });
 
   test('a child is stopped, as by a debugger, while its parent is killed', async () => {

@@ -8,7 +8,7 @@ import { simulate } from '../simulation/run.ts';
 
 const SEEDS = Array.from({ length: 12 }, (_, index) => 101 + index);
 
-// The step `simulation` of the gate has other seeds of the same kind.
+// The step `simulation` of the CI gate runs the same kind of scenario with other seeds.
 describe('a small cluster under all kinds of faults', { tags: 'full' }, () => {
   it.each(SEEDS)('keeps its invariants with the seed %i', async (seed) => {
     const { breach, virtualMs } = await simulate(planOf(seed, { nodes: 4 }));
@@ -17,8 +17,8 @@ describe('a small cluster under all kinds of faults', { tags: 'full' }, () => {
   });
 });
 
-describe('what simulations have found', () => {
-  it.each(REGRESSIONS)('$what (seed $seed)', async (regression) => {
+describe('a scenario in which the simulation once found a bug', () => {
+  it.each(REGRESSIONS)('violates no invariant: $what (seed $seed)', async (regression) => {
     expect((await simulate(planOfRegression(regression))).breach).toBeNull();
   });
 });

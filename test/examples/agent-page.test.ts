@@ -49,7 +49,10 @@ async function openPage(port: number): Promise<Page> {
   return page;
 }
 
-/** A provider whose answers the test writes. Each call says which instance has made it. */
+/**
+ * A fake model provider, whose responses the test writes. Each call records the port of the app
+ * instance that made it.
+ */
 async function provider() {
   const calls: { from: number; response: ServerResponse }[] = [];
   const port = await freePort();
@@ -107,84 +110,92 @@ async function say(page: Page, text: string) {
 describeAgent('the agent example', () => {
   describePostgres('on PostgreSQL', () => {
     describeBrowser('in Chromium', () => {
-      test('keeps the text through reloads, kill -9 of the owner, and a stop', LONG, async () => {
-        const [app, model] = [await agent(), await provider()];
-        const services = sourceOf('examples/agent/services.ts');
-        app.write('services.ts', replaced(services, 'mockModel(demo)', model.model));
-        const [a, b] = [await app.startInstance(), await app.startInstance()];
-        const front = await balancer(a.port);
-        const page = await openPage(front.port);
+      test(
+        'keeps a streamed answer across page reloads, kill -9 of the process that generates it, and a click on Stop',
+        LONG,
+        async () => {
+          const [app, model] = [await agent(), await provider()];
+          const services = sourceOf('examples/agent/services.ts');
+          app.write('services.ts', replaced(services, 'mockModel(demo)', model.model));
+          const [a, b] = [await app.startInstance(), await app.startInstance()];
+          const front = await balancer(a.port);
+          const page = await openPage(front.port);
 
-        await say(page, 'Tell a story');
-        const first = await model.call(0);
-        const [owner, other] = first.from === a.port ? [a, b] : [b, a];
-        first.response.write('Once upon');
-        await expectShown(page, 'Tell a story', 'Once upon');
-        front.switchTo(other.port);
-        await page.reload();
-        await expectShown(page, 'Tell a story', 'Once upon');
-        first.response.write(' a time');
-        await expectShown(page, 'Tell a story', 'Once upon a time');
-        front.switchTo(owner.port);
-        first.response.write(', there was');
-        await expectShown(page, 'Tell a story', 'Once upon a time, there was');
+          await say(page, 'Tell a story');
+          const first = await model.call(0);
+          const [owner, other] = first.from === a.port ? [a, b] : [b, a];
+          first.response.write('Once upon');
+          await expectShown(page, 'Tell a story', 'Once upon');
+          front.switchTo(other.port);
+          await page.reload();
+          await expectShown(page, 'Tell a story', 'Once upon');
+          first.response.write(' a time');
+          await expectShown(page, 'Tell a story', 'Once upon a time');
+          front.switchTo(owner.port);
+          first.response.write(', there was');
+          await expectShown(page, 'Tell a story', 'Once upon a time, there was');
 
-        owner.program.child.kill('SIGKILL');
-        await owner.program.exit();
-        front.switchTo(other.port);
-        const second = await model.call(1);
-        expect(second.from).toBe(other.port);
-        second.response.write('Long ago');
-        await expectShown(page, 'Tell a story', 'Long ago');
-        await say(page, 'Another');
-        await expectShown(page, 'Tell a story', 'Long ago', 'Another');
-        second.response.end(', a "<b>" met a 🐉.\nThe end.');
-        const story = ['Tell a story', 'Long ago, a "<b>" met a 🐉.\nThe end.', 'Another'];
-        await expectShown(page, ...story);
+          owner.program.child.kill('SIGKILL');
+          await owner.program.exit();
+          front.switchTo(other.port);
+          const second = await model.call(1);
+          expect(second.from).toBe(other.port);
+          second.response.write('Long ago');
+          await expectShown(page, 'Tell a story', 'Long ago');
+          await say(page, 'Another');
+          await expectShown(page, 'Tell a story', 'Long ago', 'Another');
+          second.response.end(', a "<b>" met a 🐉.\nThe end.');
+          const story = ['Tell a story', 'Long ago, a "<b>" met a 🐉.\nThe end.', 'Another'];
+          await expectShown(page, ...story);
 
-        const third = await model.call(2);
-        third.response.write('Far away');
-        await expectShown(page, ...story, 'Far away');
-        const aborted = once(third.response, 'close');
-        await button(page, 'Stop').click();
-        await aborted;
-        await untilIdle(page);
-        await page.reload();
-        await expectShown(page, ...story, 'Far away');
-        expect(model.calls).toHaveLength(3);
-      });
+          const third = await model.call(2);
+          third.response.write('Far away');
+          await expectShown(page, ...story, 'Far away');
+          const aborted = once(third.response, 'close');
+          await button(page, 'Stop').click();
+          await aborted;
+          await untilIdle(page);
+          await page.reload();
+          await expectShown(page, ...story, 'Far away');
+          expect(model.calls).toHaveLength(3);
+        },
+      );
 
-      test('shows parallel tools, and asks for an approval after a reload', LONG, async () => {
-        const app = await agent();
-        const { port, program } = await app.startInstance();
-        const page = await openPage(port);
+      test(
+        'shows the results of parallel tool calls, and still asks for a pending approval after a reload',
+        LONG,
+        async () => {
+          const app = await agent();
+          const { port, program } = await app.startInstance();
+          const page = await openPage(port);
 
-        await say(page, 'Where is my parcel?');
-        const searched = [
-          ...['Where is my parcel?', 'Let me search your orders and our manuals.'],
-          ...['The orders have 2 matches.', 'The manuals have 2 matches.'],
-          'Here is the outcome. The orders have 2 matches. The manuals have 2 matches.',
-        ];
-        await expectShown(page, ...searched);
-        await untilIdle(page);
-        await say(page, 'A refund, please');
-        const offered = [...searched, 'A refund, please', 'I can refund 20 EUR, if you approve.'];
-        await button(page, 'Approve').waitFor();
-        await page.reload();
-        await expectShown(page, ...offered);
-        await button(page, 'Approve').waitFor();
-        expect(program.stdout).not.toContain('refund');
-        await button(page, 'Approve').click();
-        const refunded = '20 EUR were refunded.';
-        await expectShown(page, ...offered, refunded, `Here is the outcome. ${refunded}`);
-        expect(program.stdout.match(/refund of 20 EUR/g)).toHaveLength(1);
+          await say(page, 'Where is my parcel?');
+          const searched = [
+            ...['Where is my parcel?', 'Let me search your orders and our manuals.'],
+            ...['The orders have 2 matches.', 'The manuals have 2 matches.'],
+            'Here is the outcome. The orders have 2 matches. The manuals have 2 matches.',
+          ];
+          await expectShown(page, ...searched);
+          await untilIdle(page);
+          await say(page, 'A refund, please');
+          const offered = [...searched, 'A refund, please', 'I can refund 20 EUR, if you approve.'];
+          await button(page, 'Approve').waitFor();
+          await page.reload();
+          await expectShown(page, ...offered);
+          await button(page, 'Approve').waitFor();
+          expect(program.stdout).not.toContain('refund');
+          await button(page, 'Approve').click();
+          const refunded = '20 EUR were refunded.';
+          await expectShown(page, ...offered, refunded, `Here is the outcome. ${refunded}`);
+          expect(program.stdout.match(/refund of 20 EUR/g)).toHaveLength(1);
 
-        const saves = await app.run('--input-type=module', '--eval', FIRST_WRITE_WINS);
-        expect(JSON.parse(saves.stdout)).toEqual(['a\0', 'a\0']);
-        program.child.kill('SIGTERM');
-        expect(await program.exit(), program.log).toBe(0);
-        expect(program.stderr).toBe('');
-      });
+          const saves = await app.run('--input-type=module', '--eval', FIRST_WRITE_WINS);
+          expect(JSON.parse(saves.stdout)).toEqual(['a\0', 'a\0']);
+          program.child.kill('SIGTERM');
+          expect(await program.exit(), program.log).toBe(0);
+          expect(program.stderr).toBe('');
+        },
+      );
     });
   });
 });

@@ -7,7 +7,7 @@ import { describeUnless } from '../support/describe-unless.ts';
 export const EXAMPLE = join(ROOT, 'examples/agent');
 export const PACKAGE_FILE = 'examples/agent/package.json';
 
-/** The first test installs the AI SDK. */
+/** A long timeout, because the first test installs the AI SDK. */
 export const LONG = { timeout: 600_000 };
 
 export function copyExample(folder: string): void {

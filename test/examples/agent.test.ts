@@ -1,4 +1,4 @@
-/** The recipe, the types and the own tests of examples/agent. */
+/** Checks that examples/agent matches its recipe, compiles, and passes its own tests. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -19,7 +19,7 @@ async function run(...args: readonly string[]): Promise<Program> {
   return program;
 }
 
-test('the recipe shows parts of the example', () => {
+test('each code block of docs/recipes/agent.md is an excerpt of a file in examples/agent', () => {
   for (const block of everyBlockOf('docs/recipes/agent.md', 'ts')) {
     const [, file = '', code = ''] = /^\/\/ (\S+)\n(.+)$/s.exec(block) ?? [];
     expect(unindented(readFileSync(join(EXAMPLE, file), 'utf8'))).toContain(unindented(code));

@@ -24,10 +24,11 @@ describeUnless(
   kubernetesProblem(release) ?? namespaceProblem(),
   'docs/guides/kubernetes.md',
   () => {
-    test('builds an image that takes orders, and Kubernetes accepts the manifests', {
+    test('its commands build an image that serves orders, and Kubernetes accepts the manifests', {
       timeout: 2 * COMMANDS_LIMIT_MS,
     }, async () => {
-      // `npm pack` builds, and other tests start nodes from the dist/ of the checkout.
+      // Works in a copy of the sources, because `npm pack` rebuilds dist/, from which other tests
+      // start nodes.
       const clone = cloneOfSources();
       const state = mkdtempSync(join(tmpdir(), 'chartmesh-kubernetes-'));
       onTestFinished(() => {
@@ -58,7 +59,7 @@ describeUnless(
       const database = await PostgresServer.start();
       onTestFinished(() => database.stop());
       const sockets = database.options.host;
-      // The user of the image does not own this folder.
+      // The container runs as a user who does not own this folder, but must reach the socket in it.
       chmodSync(sockets, 0o711);
       const env = [
         'POD_NAME=shop-1',

@@ -29,7 +29,10 @@ function hasKubectl(): boolean {
   }
 }
 
-/** `--local`: no server is asked. */
+/**
+ * Applies a kubectl command to the YAML, and returns the resulting objects. With `--local`, kubectl
+ * contacts no server.
+ */
 const asJson = (yaml: string, ...change: readonly string[]) =>
   kubectl([...change, '--local', '--filename', '-', '--output', 'json'], yaml)
     .split(/\n(?=\{)/)
@@ -64,7 +67,7 @@ describeUnless(problem, 'the manifests for Kubernetes', () => {
     ]);
   });
 
-  test('take their secrets from the one that docs/guides/kubernetes.md creates', () => {
+  test('read their secrets from the Kubernetes secret that docs/guides/kubernetes.md creates', () => {
     const page = readFileSync(new URL('../../docs/guides/kubernetes.md', import.meta.url), 'utf8');
     const [, name] = /kubectl create secret generic (\S+)/.exec(page) ?? [];
     const keys = [...page.matchAll(/--from-literal=([\w-]+)/g)].map(([, key]) => ({ name, key }));
@@ -75,7 +78,7 @@ describeUnless(problem, 'the manifests for Kubernetes', () => {
     expect(taken).toEqual(keys);
   });
 
-  test('give a pod enough time to leave, and no service account token', () => {
+  test('give a stopping pod enough time to drain and leave the cluster, and mount no service account token', () => {
     const deployment = asJson(rendered(), 'label', 'seen=yes').at(-1);
     const { spec } = deployment.spec.template;
     const drainMs = Number(/DRAIN_MS = ([\d_]+)/.exec(PROGRAM)?.[1]?.replace('_', ''));
@@ -84,7 +87,7 @@ describeUnless(problem, 'the manifests for Kubernetes', () => {
     expect(spec.automountServiceAccountToken).toBe(false);
     const [{ env }] = spec.containers;
     const [, names = ''] = /const \{(.*)\} = process\.env/.exec(PROGRAM) ?? [];
-    // The program also accepts the secret under the name that earlier manifests have.
+    // The program also accepts the secret as CLUSTER_SECRET, the name that older manifests use.
     const given = [...env.map(({ name }: { name: string }) => name), 'CLUSTER_SECRET'];
     expect(given.sort()).toEqual(names.trim().split(', '));
   });

@@ -19,7 +19,7 @@ import { measure } from '../support/timing.ts';
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const PATIENT = { timeout: 240_000 };
 
-test('the guide shows the files of the example', () => {
+test('the code blocks of docs/cluster/rooms.md equal the files of examples/rooms', () => {
   for (const block of [
     blockOf('docs/cluster/rooms.md', '// room.ts'),
     blockOf('docs/cluster/rooms.md', '// api.ts'),
@@ -30,7 +30,7 @@ test('the guide shows the files of the example', () => {
   }
 });
 
-test('its test in a simulation passes', PATIENT, async () => {
+test('the simulation test of examples/rooms passes', PATIENT, async () => {
   const args = ['--import', 'tsx', 'examples/rooms/room.test.ts'];
   const child = spawn(process.execPath, args, { cwd: ROOT, stdio: 'pipe' });
   let output = '';
@@ -44,15 +44,18 @@ test.each([
   [{ type: 'vote', by: 'bob', card: 8 }, ['vote']],
   [{ type: 'reveal' }, ['vote']],
   [{ type: 'next' }, ['vote', 'reveal']],
-] as const)('a late %j does not count in the next round, after %j', (click, steps) => {
-  const table = createActor(machine, { clock: new SimulatedClock() }).start();
-  const play = (type: 'vote' | 'reveal' | 'next', round: number) =>
-    table.send({ type, round, by: 'ann', card: 5 } as never);
-  for (const type of ['vote', 'reveal', 'next'] as const) play(type, 1);
-  for (const type of steps) play(type, 2);
-  const takes = (round: number) => table.getSnapshot().can({ ...click, round });
-  expect([takes(1), takes(2)]).toEqual([false, true]);
-});
+] as const)(
+  'the event %j is refused if it names the previous round, and accepted for the current round, which has had the events %j',
+  (click, steps) => {
+    const table = createActor(machine, { clock: new SimulatedClock() }).start();
+    const play = (type: 'vote' | 'reveal' | 'next', round: number) =>
+      table.send({ type, round, by: 'ann', card: 5 } as never);
+    for (const type of ['vote', 'reveal', 'next'] as const) play(type, 1);
+    for (const type of steps) play(type, 2);
+    const takes = (round: number) => table.getSnapshot().can({ ...click, round });
+    expect([takes(1), takes(2)]).toEqual([false, true]);
+  },
+);
 
 async function startExample() {
   const ports = await Promise.all(Array.from({ length: 7 }, () => freePort()));
@@ -80,7 +83,10 @@ async function startExample() {
   return example;
 }
 
-/** A player's network. Chromium's offline mode can neither cut a stream nor lose only answers. */
+/**
+ * A TCP proxy that acts as a player's network. Chromium's offline mode can neither cut an open
+ * stream nor drop only the responses.
+ */
 async function networkTo(target: string) {
   const sockets = new Set<Socket>();
   let state: 'up' | 'losingAnswers' | 'down' = 'up';
@@ -153,7 +159,7 @@ describeBrowser('planning poker', () => {
   }
 
   test(
-    'players meet through the lobby, and each screen passes axe on a phone',
+    'players meet through the lobby, and each screen passes the accessibility checks of axe at the size of a phone',
     PATIENT,
     async () => {
       const ann = await open(example.url);
@@ -175,70 +181,77 @@ describeBrowser('planning poker', () => {
   );
 
   describeNginx('behind nginx', () => {
-    test('four play through a deploy and a lost network, until a tab closes', PATIENT, async () => {
-      const servers = example.ports
-        .slice(1, 4)
-        .map((port) => `server 127.0.0.1:${port} max_fails=0;`);
-      const url = await startNginx(`
+    test(
+      'four players keep playing during a deploy and a network outage, and only closing a tab shows a player as offline',
+      PATIENT,
+      async () => {
+        const servers = example.ports
+          .slice(1, 4)
+          .map((port) => `server 127.0.0.1:${port} max_fails=0;`);
+        const url = await startNginx(`
         upstream poker { ${servers.join(' ')} }
         server { listen 80; location / { proxy_pass http://poker; } }`);
-      const network = await networkTo(url);
-      const seat = (base: string, user: string) => open(`${base}/?table=deploy&user=${user}`);
-      const players = await Promise.all([
-        seat(url, 'ann'),
-        seat(url, 'bob'),
-        seat(network.url, 'cy'),
-        seat(network.url, 'di'),
-      ]);
-      const [ann, bob, cy, di] = players;
-      // A second tab uses the example's own balancer.
-      const pages = [...players, await seat(example.url, 'ann')];
-      const onAll = <T>(act: (page: Page) => Promise<T>) => Promise.all(pages.map(act));
-      const settled = () =>
-        onAll((page) => page.locator('[role=status]:empty').waitFor({ state: 'attached' }));
-      await onAll((page) => sees(page, '4 online'));
-      await onAll((page) => page.evaluate(RECORD));
+        const network = await networkTo(url);
+        const seat = (base: string, user: string) => open(`${base}/?table=deploy&user=${user}`);
+        const players = await Promise.all([
+          seat(url, 'ann'),
+          seat(url, 'bob'),
+          seat(network.url, 'cy'),
+          seat(network.url, 'di'),
+        ]);
+        const [ann, bob, cy, di] = players;
+        // A second tab uses the example's own balancer.
+        const pages = [...players, await seat(example.url, 'ann')];
+        const onAll = <T>(act: (page: Page) => Promise<T>) => Promise.all(pages.map(act));
+        const settled = () =>
+          onAll((page) => page.locator('[role=status]:empty').waitFor({ state: 'attached' }));
+        await onAll((page) => sees(page, '4 online'));
+        await onAll((page) => page.evaluate(RECORD));
 
-      // A click that ran twice would take its card back, or fail in the next state.
-      let round = 1;
-      async function finishRound(): Promise<void> {
-        await Promise.all([click(ann, '2'), click(bob, '3')]);
-        await onAll((page) => expectCards(page, 'ann: 2, bob: 3, cy: 5, di: 8'));
-        await click(ann, 'Next round');
-        round += 1;
-        await onAll((page) => sees(page, `Round ${round}`));
-      }
+        // If a click ran twice, it would withdraw its vote or fail in the next state, and the round
+        // would not finish.
+        let round = 1;
+        async function finishRound(): Promise<void> {
+          await Promise.all([click(ann, '2'), click(bob, '3')]);
+          await onAll((page) => expectCards(page, 'ann: 2, bob: 3, cy: 5, di: 8'));
+          await click(ann, 'Next round');
+          round += 1;
+          await onAll((page) => sees(page, `Round ${round}`));
+        }
 
-      example.child.stdin?.write('deploy\n');
-      while (!example.output.includes('deployed') && round < 1_000) {
-        await Promise.all([click(cy, '5'), click(di, '8'), finishRound()]);
-      }
-      expect(example.output.match(/ended \(0\)/g)).toHaveLength(3);
-      await settled();
+        example.child.stdin?.write('deploy\n');
+        while (!example.output.includes('deployed') && round < 1_000) {
+          await Promise.all([click(cy, '5'), click(di, '8'), finishRound()]);
+        }
+        expect(example.output.match(/ended \(0\)/g)).toHaveLength(3);
+        await settled();
 
-      network.set('losingAnswers');
-      await click(cy, '5');
-      await sees(ann, '1 of 4 voted');
-      network.set('down');
-      const failed = di.waitForEvent('requestfailed', (request) => request.url().endsWith('/ask'));
-      await di.locator('button:text-is("8")').dispatchEvent('click');
-      await failed;
-      network.set('up');
-      await settled();
-      await finishRound();
+        network.set('losingAnswers');
+        await click(cy, '5');
+        await sees(ann, '1 of 4 voted');
+        network.set('down');
+        const failed = di.waitForEvent('requestfailed', (request) =>
+          request.url().endsWith('/ask'),
+        );
+        await di.locator('button:text-is("8")').dispatchEvent('click');
+        await failed;
+        network.set('up');
+        await settled();
+        await finishRound();
 
-      await Promise.all([click(ann, '1'), click(cy, '1'), click(di, '1')]);
-      await sees(ann, '3 of 4 voted');
-      expect(await bob.evaluate('[...shown]')).toEqual(['ann,bob,cy,di']);
-      const closedAt = performance.now();
-      await bob.close();
-      await sees(ann, '3 online');
-      measure('presence: other pages notice a closed tab', performance.now() - closedAt);
-      for (const page of pages.filter((each) => each !== bob)) {
-        await expectCards(page, 'ann: 1, cy: 1, di: 1');
-        expect(await page.evaluate('[...shown]')).toEqual(['ann,bob,cy,di', 'ann,cy,di']);
-      }
-      expect(example.output).not.toContain('CHARTMESH_');
-    });
+        await Promise.all([click(ann, '1'), click(cy, '1'), click(di, '1')]);
+        await sees(ann, '3 of 4 voted');
+        expect(await bob.evaluate('[...shown]')).toEqual(['ann,bob,cy,di']);
+        const closedAt = performance.now();
+        await bob.close();
+        await sees(ann, '3 online');
+        measure('presence: other pages notice a closed tab', performance.now() - closedAt);
+        for (const page of pages.filter((each) => each !== bob)) {
+          await expectCards(page, 'ann: 1, cy: 1, di: 1');
+          expect(await page.evaluate('[...shown]')).toEqual(['ann,bob,cy,di', 'ann,cy,di']);
+        }
+        expect(example.output).not.toContain('CHARTMESH_');
+      },
+    );
   });
 });

@@ -45,7 +45,7 @@ async function startServices(env: Record<string, string> = {}) {
   return { child, closed, output, printed, get };
 }
 
-test('the guide shows the files of the example', () => {
+test('the code blocks of docs/cluster/services.md equal the files of examples/services', () => {
   const blocks = [
     blockOf('docs/cluster/services.md', '// node.ts'),
     blockOf('docs/cluster/services.md', '// inventory.ts'),
@@ -102,8 +102,11 @@ test('a deploy of every service under load fails no request', { timeout: 480_000
   expect([await closed, output.stderr]).toEqual([[0, null], '']);
 });
 
-test('@statelyai/inspect gets one tree for each node', { timeout: 300_000 }, async () => {
-  // The package's own server listens on all interfaces, so this one receives in its place.
+test('@statelyai/inspect receives one tree of actors for each node', {
+  timeout: 300_000,
+}, async () => {
+  // The server of @statelyai/inspect listens on all interfaces, so this loopback server replaces
+  // it.
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => server.close());
   await once(server, 'listening');
@@ -135,6 +138,7 @@ test('@statelyai/inspect gets one tree for each node', { timeout: 300_000 }, asy
       ...['inventory', 'peer:gateway-1', 'peer:inventory-2', 'peer:pricing-1', 'peer:pricing-2'],
       ...['seed:', 'seed:', 'seed:', 'seed:'],
     ]);
-  // Five nodes with four peers and four seeds each, and two machines: no dials.
+  // Five nodes, each with four peer actors and four seed actors, and two machines of the services.
+  // The actors of connection attempts are not reported.
   await expect.poll(() => actors.length).toBe(47);
 });

@@ -21,7 +21,7 @@ async function picture(page: Page, name: string): Promise<void> {
 }
 
 describeBrowser('the page of the shop', () => {
-  test('orders in one tab, counts down in both, and pays in the other', async () => {
+  test('an order placed in one tab shows its countdown in both tabs, and can be paid in the other', async () => {
     const env = { ...process.env, PORT: '0', CLUSTER_PORT: `${await freePort()}` };
     const args = ['--import', 'tsx', 'examples/shop/main.ts', newFile()];
     const shop = new Program(args, { cwd: ROOT, env });

@@ -1,4 +1,4 @@
-/** The program of the README as it is written, between processes that are killed. */
+/** Runs the shop of the README as it is written, in two processes of which one is killed. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -10,7 +10,7 @@ import { Program } from '../support/program.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 
 function newShop() {
-  // Inside the checkout, so that 'chartmesh' is this package.
+  // The folder is inside the checkout, so that the import 'chartmesh' resolves to this package.
   mkdirSync(join(ROOT, '.tmp'), { recursive: true });
   const cwd = mkdtempSync(join(ROOT, '.tmp/shop-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));

@@ -27,7 +27,9 @@ function run(args: readonly string[], env: object = {}, command = process.execPa
   return program;
 }
 
-/** Inside the checkout, so that 'chartmesh' is this package. */
+/**
+ * Creates a folder inside the checkout, so that the import 'chartmesh' resolves to this package.
+ */
 function newFolder(): string {
   mkdirSync(join(ROOT, '.tmp'), { recursive: true });
   const folder = mkdtempSync(join(ROOT, '.tmp/ticket-shop-'));
@@ -96,7 +98,7 @@ test('the shop starts on SQLite, sells seats as its README says, and stops', asy
   expect(shop.stderr).toBe('');
 });
 
-test('`npm run shop` has a console with a blocked sample order, which a retry frees', async () => {
+test('the console of `npm run shop` shows a sample order that is blocked by a halted shipment, and retrying the shipment unblocks it', async () => {
   const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const args = ['--import', ...scripts.shop.split(' '), join(newFolder(), 'shop.db')];
   const shop = run(args, { PORT: '0', CLUSTER_PORT: `${await freePort()}` });
@@ -115,7 +117,10 @@ test('`npm run shop` has a console with a blocked sample order, which a retry fr
 
 describePostgres('the shop on two processes', () => {
   const ROUNDS = ['a', 'b', 'c', 'd'];
-  /** Of each round: nine plain orders, two whose first charge fails, and one that is refunded. */
+  /**
+   * The orders of one round: nine plain ones, two whose first charge fails, and one that is
+   * refunded.
+   */
   const ordersOf = (round: string) =>
     [1, 2, 3, 4, 5, 6, 7, 8, 9, '1-declined', '2-declined', 'refunded'].map((n) => `${round}-${n}`);
   const PAID = ROUNDS.flatMap(ordersOf).sort();
@@ -200,7 +205,10 @@ describePostgres('the shop on two processes', () => {
       await wish(order, 'refund');
       await reaches(order, 'refunded');
     };
-    /** Half of the charges are on their way through the shop when the signal comes. */
+    /**
+     * Pays the orders of a round, and replaces one shop process. When the signal arrives, the
+     * provider has just answered half of the charges, and still withholds the other answers.
+     */
     const payAndReplace = async (
       round: string,
       at: number,
@@ -241,7 +249,8 @@ describePostgres('the shop on two processes', () => {
     expect(ordersWith(false)).toEqual(PAID.filter(isDeclined));
     expect(new Set(charges.map(({ cents }) => cents))).toEqual(new Set([5_100]));
     expect(charges.some(({ calls }) => calls > 1)).toBe(true);
-    // The programme leaves at once, and is not refunded. The recording takes a day.
+    // Of the two extras, the programme book ships immediately and so is not refunded. The recording
+    // ships only after a day.
     expect([...provider.refunds].sort()).toEqual(PAID.filter(isRefunded).map((id) => [id, 4_200]));
     await expect
       .poll(() => [...provider.parcels].sort())

@@ -21,7 +21,7 @@ const PATIENT = { timeout: 120_000, interval: 250 };
 const THUMBNAILS = 'entity:thumbnails';
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 
-test('the guide shows the files of the example', () => {
+test('the code blocks of docs/entities/workers.md equal the files of examples/workers', () => {
   for (const block of everyBlockOf('docs/entities/workers.md', 'ts')) {
     const [line = ''] = block.split('\n');
     expect(block).toBe(`${line}\n${read(`examples/workers/${line.slice(3)}`)}`);
@@ -67,7 +67,9 @@ async function openPage() {
 }
 
 describeSqlite('the example', () => {
-  test('counts its jobs while all workers stop and return', { timeout: 480_000 }, async () => {
+  test('counts its waiting jobs while all workers are stopped, and finishes them when the workers return', {
+    timeout: 480_000,
+  }, async () => {
     const { file, printed, overview, type } = await started();
     const states = async () =>
       (await overview())?.machines
@@ -111,7 +113,9 @@ describeSqlite('the example', () => {
   });
 
   describeBrowser('in Chromium', () => {
-    test('Retry all after an outage bills each photo once', { timeout: 480_000 }, async () => {
+    test('after "Retry all" resumes the jobs that failed in an outage, the provider has billed each photo once', {
+      timeout: 480_000,
+    }, async () => {
       const { file, port, printed, overview, type } = await started();
       const { page, picture, button } = await openPage();
       const failed = (count: number) =>
@@ -168,7 +172,7 @@ describeSqlite('the example', () => {
       expect(stdout.match(/resize: \S+ has no JPEG header/g)).toHaveLength(3);
     });
 
-    test('aborted albums never call the provider again, and Run now finishes another', {
+    test('the jobs of two aborted albums never call the provider again, and "Run now" finishes the delayed jobs of another album', {
       timeout: 480_000,
     }, async () => {
       const { file, port, printed, overview, type } = await started();
@@ -184,7 +188,8 @@ describeSqlite('the example', () => {
       };
       const reaches = (expected: object) => expect.poll(counts, PATIENT).toMatchObject(expected);
 
-      // Albums 2 and 3 are harmful, and album 4 is not. Three photos of each are corrupt.
+      // Albums 2 and 3 will be aborted, and album 4 must finish. Three photos of each album are
+      // corrupt.
       await reaches({ done: 197, failed: 3 });
       for (const line of ['throttle', 'import', 'import', 'import']) type(line);
       await reaches({ resize: 591, delayed: 591, failed: 12 });
@@ -232,7 +237,8 @@ describeSqlite('the example', () => {
       await page.getByText('Attempt 1 failed: Error: 429 from the image provider').waitFor();
       await page.getByText(/^at resize \(.*media\.ts:\d+/).waitFor();
       await picture('trace');
-      // This would also reach every job of the other albums that had kept its backoff.
+      // "Run all now" would also run any job of the aborted albums that was still waiting for a
+      // retry.
       await open('entities/thumbnails?status=delayed');
       await button('Run all now').click();
       await button('Run 196 entities').waitFor();

@@ -1,4 +1,7 @@
-/** The built package in minified bundles, in other builds of one program, and loaded twice. */
+/**
+ * Tests the built package in a minified bundle, in a program that is built with different tools,
+ * and in a process that loads two copies of it.
+ */
 import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
@@ -58,7 +61,7 @@ test('every error class keeps its name in a minified bundle', async () => {
   ]);
 });
 
-test('a machine, its kind and errors work across two copies', async () => {
+test('a machine, a kind and error classes from a second copy of the package work with a cluster of the first copy', async () => {
   const main = `
     import { createCluster } from 'chartmesh';
     import { entities, memoryStore } from 'chartmesh/durable';
@@ -106,7 +109,7 @@ test('a machine, its kind and errors work across two copies', async () => {
   expect(await run(folder, 'main.js')).toEqual(['100', '100', 'true true false']);
 });
 
-test('mixing two copies where one is required fails at once, and names the setting to change', async () => {
+test('calls that cannot mix two copies of the package fail immediately, and their errors name the bundler setting to change', async () => {
   const main = `
     import { Cluster } from 'chartmesh';
     import { defineKind, entities, memoryStore } from 'chartmesh/durable';
@@ -146,7 +149,9 @@ test('mixing two copies where one is required fails at once, and names the setti
   ]);
 });
 
-test('pending inline actions survive tsc, tsx and a minifier', { tags: 'full' }, async () => {
+test('inline actions interrupted by a crash run after a restart with another build of the program (tsc, tsx or minified)', {
+  tags: 'full',
+}, async () => {
   const mail = `
     export const mailer = { send: (text: string) => console.log(text) };
     export function charge(order: string): void {

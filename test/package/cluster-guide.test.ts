@@ -74,7 +74,8 @@ describeUnless(problem, 'a new user of the cluster', () => {
     await expect
       .poll(() => readFileSync(join(folder, 'opened'), 'utf8'))
       .toBe('http://localhost:8080\n');
-    // The page warns of both: all interfaces, and the content of another site.
+    // The inspector's server listens on all interfaces, and embeds another site. The manual warns
+    // of both.
     expect(await terminal.fetch('http://10.0.0.1:8080')).toContain('https://stately.ai/');
     const browser = terminal.start('node browser.js');
     await browser.until(/^loaded$/m);

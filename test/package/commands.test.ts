@@ -27,7 +27,7 @@ beforeAll(() => {
 }, COMMANDS_LIMIT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Its browser only records the address. */
+/** Writes the files, and returns a terminal whose fake browser only records the address to open. */
 function project(files: Readonly<Record<string, string>>) {
   for (const [name, text] of Object.entries({ ...files, opened: '' })) {
     writeFileSync(join(folder, name), text);
@@ -39,7 +39,7 @@ function project(files: Readonly<Record<string, string>>) {
 }
 
 describeNats('keyed requests over NATS', () => {
-  test('installs the client that its program lacks', async () => {
+  test('the program fails with MissingPackageError, and works after the `npm install` command of the page', async () => {
     const server = await NatsServer.start();
     onTestFinished(() => server.kill());
     const program = blockOf('docs/cluster/keyed-requests.md', '// nats.ts').replace(
@@ -57,7 +57,7 @@ describeNats('keyed requests over NATS', () => {
 });
 
 describeUnless(namespaceProblem(), 'with the addresses and ports of the page', () => {
-  test('docs/production/console.md serves the page of a cluster, and opens a browser', async () => {
+  test('the command of docs/production/console.md serves the console of a cluster, and opens a browser', async () => {
     const { terminal, opened } = project({ 'seed.mjs': SEED });
     terminal.goOffline('10.0.0.1');
     const seed = terminal.start('node seed.mjs');

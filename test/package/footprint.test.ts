@@ -8,7 +8,10 @@ import { createCluster } from '../../src/index.ts';
 import { freePort } from '../support/free-port.ts';
 
 const ENTRY = fileURLToPath(new URL('../../dist/index.js', import.meta.url));
-/** CommonJS files of other packages. */
+/**
+ * A program that imports the package, runs `work`, and prints the CommonJS files and native addons
+ * that were loaded.
+ */
 const listLoaded = (work: string) => `
   import { createRequire } from 'node:module';
   const { Cluster } = await import(process.argv[1]);
@@ -16,7 +19,7 @@ const listLoaded = (work: string) => `
   console.log(Object.keys(createRequire(import.meta.url).cache).join('\\n'));
 `;
 
-/** The lines of a program that imports the package. */
+/** Runs a program that imports the package, and returns the lines that it prints. */
 function linesOf(program: string, ...flags: string[]): string[] {
   const args = [...flags, '--input-type=module', '-e', program, ENTRY];
   return execFileSync(process.execPath, args, { encoding: 'utf8' }).trim().split('\n');
@@ -30,7 +33,8 @@ test('a node loads no native addon', async () => {
   expect(loaded.filter((path) => path.endsWith('.node'))).toEqual([]);
 });
 
-// The files of a dependency are at a different path in each installation.
+// A source map cannot point into a dependency, whose files are at a different path in each
+// installation.
 test('source maps name only files of the package', () => {
   const folder = join(ENTRY, '../chunks');
   const sources = readdirSync(folder)
@@ -50,7 +54,7 @@ test('the code imports its libraries by their public names, so that their update
   expect(names.filter((name) => /^#|internal/.test(name ?? ''))).toEqual([]);
 });
 
-test('a stack trace names the functions of the package, and with source maps its sources', () => {
+test('a stack trace names the functions of the package, and with `--enable-source-maps` also its TypeScript files', () => {
   const program = `
     const { Cluster } = await import(process.argv[1]);
     await Cluster.start({}).catch((error) => console.log(error.stack));
@@ -60,7 +64,7 @@ test('a stack trace names the functions of the package, and with source maps its
   expect(mapped.join()).toMatch(/at parseConfig \(\S+config\.ts:\d+:\d+\)/);
 });
 
-test('the observables of the build are those of rxjs, and the same at each access', () => {
+test('the observables of the built package are instances of the RxJS `Observable`, and each getter always returns the same object', () => {
   const program = `
     const { Cluster } = await import(process.argv[1]);
     const { Observable } = await import('rxjs');
@@ -75,7 +79,7 @@ test('the observables of the build are those of rxjs, and the same at each acces
   expect(linesOf(program)).toEqual(['9']);
 });
 
-test('its observables are those of the rxjs that a service imports', () => {
+test("the observables of a cluster are instances of the application's own RxJS `Observable`, and accept its `Subject`", () => {
   const cluster = createCluster();
   expect(cluster.nodes$).toBeInstanceOf(Observable);
   expect(cluster.nodeUp$).toBeInstanceOf(Observable);

@@ -26,83 +26,101 @@ async function get(port: number, path = '/'): Promise<string> {
 }
 
 describePostgres('the guide', () => {
-  test('for NestJS compiles, finishes a charge on SIGTERM, and passes Jest', LONG, async () => {
-    const app = await frameworkProject(tarball.path, 'commonjs');
-    app.writeBlocks(
-      ...everyBlockOf('docs/guides/nestjs.md', 'ts'),
-      ...everyBlockOf('docs/guides/nestjs.md', 'js'),
-    );
-    const compilerOptions = {
-      ...{ module: 'commonjs', target: 'es2023', outDir: 'dist', strict: true, skipLibCheck: true },
-      ...{ experimentalDecorators: true, emitDecoratorMetadata: true, esModuleInterop: true },
-      types: ['node', 'jest'],
-    };
-    app.write('tsconfig.json', JSON.stringify({ compilerOptions, include: ['src'] }));
-    app.write(
-      'src/bank.ts',
-      `export class Bank {
+  test(
+    'for NestJS has code that compiles, finishes a running charge on SIGTERM, and passes its Jest test',
+    LONG,
+    async () => {
+      const app = await frameworkProject(tarball.path, 'commonjs');
+      app.writeBlocks(
+        ...everyBlockOf('docs/guides/nestjs.md', 'ts'),
+        ...everyBlockOf('docs/guides/nestjs.md', 'js'),
+      );
+      const compilerOptions = {
+        ...{
+          module: 'commonjs',
+          target: 'es2023',
+          outDir: 'dist',
+          strict: true,
+          skipLibCheck: true,
+        },
+        ...{ experimentalDecorators: true, emitDecoratorMetadata: true, esModuleInterop: true },
+        types: ['node', 'jest'],
+      };
+      app.write('tsconfig.json', JSON.stringify({ compilerOptions, include: ['src'] }));
+      app.write(
+        'src/bank.ts',
+        `export class Bank {
         async charge(cents: number, _key: string) {
           const signalled = new Promise((resolve) => process.once('SIGTERM', resolve));
           console.log('charging', cents);
           await signalled;
         }
       }`,
-    );
-    app.write(
-      'src/main.ts',
-      `import { NestFactory } from '@nestjs/core';
+      );
+      app.write(
+        'src/main.ts',
+        `import { NestFactory } from '@nestjs/core';
       import { Orders, OrdersModule } from './orders.module';
       void NestFactory.create(OrdersModule, { logger: false }).then(async (app) => {
         await app.enableShutdownHooks().listen(0, '127.0.0.1');
         const order = await app.get(Orders).all.create('o-17', { cents: 900 });
         console.log('state', (await order.snapshot())?.value);
       });`,
-    );
-    await app.run('node_modules/typescript/bin/tsc');
-    const first = app.start(['dist/main.js']);
-    await Promise.all([first.until(/charging 900/), first.until(/state charging/)]);
-    first.child.kill('SIGTERM');
-    await first.exit();
-    const second = app.start(['dist/main.js']);
-    expect((await second.until(/state (\w+)/))[1]).toBe('paid');
-    second.dispose();
-    const jest = await app.run('node_modules/jest/bin/jest.js', '--cacheDirectory=.jest');
-    expect(jest.stderr).toContain('1 passed, 1 total');
-  });
+      );
+      await app.run('node_modules/typescript/bin/tsc');
+      const first = app.start(['dist/main.js']);
+      await Promise.all([first.until(/charging 900/), first.until(/state charging/)]);
+      first.child.kill('SIGTERM');
+      await first.exit();
+      const second = app.start(['dist/main.js']);
+      expect((await second.until(/state (\w+)/))[1]).toBe('paid');
+      second.dispose();
+      const jest = await app.run('node_modules/jest/bin/jest.js', '--cacheDirectory=.jest');
+      expect(jest.stderr).toContain('1 passed, 1 total');
+    },
+  );
 
-  test('for Vite runs the new machine after each save', LONG, async () => {
-    const [app, port] = [await frameworkProject(tarball.path), await freePort()];
-    app.writeBlocks(...everyBlockOf('docs/guides/vite.md', 'js'));
-    app.write('order.js', ORDER);
-    const flags = ['--host', '127.0.0.1', '--port', `${port}`];
-    await app.start(['node_modules/vite/bin/vite.js', ...flags]).until(/ready in/);
-    expect(await get(port, '/price')).toBe('100');
-    for (const price of ['200', '300']) {
-      app.write('order.js', ORDER.replace('100', price));
-      await expect.poll(() => get(port, '/price')).toBe(price);
-    }
-  });
+  test(
+    'for Vite has a dev server that runs the changed machine after each save',
+    LONG,
+    async () => {
+      const [app, port] = [await frameworkProject(tarball.path), await freePort()];
+      app.writeBlocks(...everyBlockOf('docs/guides/vite.md', 'js'));
+      app.write('order.js', ORDER);
+      const flags = ['--host', '127.0.0.1', '--port', `${port}`];
+      await app.start(['node_modules/vite/bin/vite.js', ...flags]).until(/ready in/);
+      expect(await get(port, '/price')).toBe('100');
+      for (const price of ['200', '300']) {
+        app.write('order.js', ORDER.replace('100', price));
+        await expect.poll(() => get(port, '/price')).toBe(price);
+      }
+    },
+  );
 
-  test('for bundling makes one file that continues stored entities', LONG, async () => {
-    const app = await frameworkProject(tarball.path);
-    app.writeBlocks(blockOf('docs/guides/bundling.md', 'esbuild'));
-    app.write('order.js', ORDER);
-    app.write(
-      'server.js',
-      `import { Cluster } from 'chartmesh';
+  test(
+    'for bundling produces a single file that continues the entities which the unbundled program stored',
+    LONG,
+    async () => {
+      const app = await frameworkProject(tarball.path);
+      app.writeBlocks(blockOf('docs/guides/bundling.md', 'esbuild'));
+      app.write('order.js', ORDER);
+      app.write(
+        'server.js',
+        `import { Cluster } from 'chartmesh';
       import { entities, postgresStore } from 'chartmesh/durable';
       import { orderKind } from './order.js';
       await Cluster.start({ store: postgresStore(process.env.DATABASE_URL) });
       console.log(await entities(Cluster, orderKind).get('o-17').ask({ type: 'add' }));
       await Cluster.stop();`,
-    );
-    expect((await app.run('server.js')).stdout).toBe('1\n');
-    await app.run('build.js');
-    const elsewhere = emptyProject();
-    copyFileSync(join(app.folder, 'dist/server.mjs'), join(elsewhere, 'server.mjs'));
-    const bundle = app.start(['server.mjs'], elsewhere);
-    expect([await bundle.exit(), bundle.stdout], bundle.log).toEqual([0, '2\n']);
-  });
+      );
+      expect((await app.run('server.js')).stdout).toBe('1\n');
+      await app.run('build.js');
+      const elsewhere = emptyProject();
+      copyFileSync(join(app.folder, 'dist/server.mjs'), join(elsewhere, 'server.mjs'));
+      const bundle = app.start(['server.mjs'], elsewhere);
+      expect([await bundle.exit(), bundle.stdout], bundle.log).toEqual([0, '2\n']);
+    },
+  );
 
   /** Runs the server in pm2. `reload` calls `request` until each process has been replaced. */
   async function startPm2(server: string, config = blockOf('docs/guides/pm2.md', 'exec_mode')) {
@@ -144,23 +162,28 @@ describePostgres('the guide', () => {
     const { port, reload } = await startPm2(
       server.replace(/40\d\d/g, (at) => `${Number(at) + offset}`),
     );
-    // The first reload moves the nodes to higher ports, and the second moves them back.
+    // The first reload moves the nodes to higher ports, because the old processes still hold
+    // theirs. The second moves them back.
     for (const _ of [1, 2]) {
       await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
       await expect.poll(() => get(port)).toBe('peers: 1');
     }
   });
 
-  test('for pm2 starts and reloads processes that wait for each other', LONG, async () => {
-    const offset = (await freePort()) - 4001;
-    const server = blockOf('docs/guides/pm2.md', 'lastPort')
-      .replace(/40\d\d/g, (at) => `${Number(at) + offset}`)
-      .replace('stopOnSignals', 'waitForNodes: 2, stopOnSignals');
-    const config = blockOf('docs/guides/pm2.md', 'exec_mode').replace('wait_ready: true,', '');
-    const { port, reload } = await startPm2(server, config);
-    await expect.poll(() => get(port).catch(String)).toBe('peers: 1');
-    await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
-  });
+  test(
+    'for pm2 starts and reloads processes that wait for each other with `waitForNodes: 2`',
+    LONG,
+    async () => {
+      const offset = (await freePort()) - 4001;
+      const server = blockOf('docs/guides/pm2.md', 'lastPort')
+        .replace(/40\d\d/g, (at) => `${Number(at) + offset}`)
+        .replace('stopOnSignals', 'waitForNodes: 2, stopOnSignals');
+      const config = blockOf('docs/guides/pm2.md', 'exec_mode').replace('wait_ready: true,', '');
+      const { port, reload } = await startPm2(server, config);
+      await expect.poll(() => get(port).catch(String)).toBe('peers: 1');
+      await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
+    },
+  );
 
   test('for pm2 answers every request to an entity during a reload', LONG, async () => {
     const { port, reload } = await startPm2(blockOf('docs/guides/pm2.md', 'postgresStore'));
@@ -169,7 +192,7 @@ describePostgres('the guide', () => {
   });
 
   describeBrowser('for Vue and Svelte', () => {
-    test('shows a click in one page in the other', LONG, async () => {
+    test('a click in the Vue page updates the Svelte page, and vice versa', LONG, async () => {
       const [app, port] = [await frameworkProject(tarball.path), await freePort()];
       app.writeBlocks(
         blockOf('docs/guides/vue-and-svelte.md', '// client.js'),
@@ -245,36 +268,39 @@ describePostgres('the transaction adapters', () => {
       @@map("payments")
     }`;
 
-  test('compile, and post if and when the transaction commits', LONG, async () => {
-    const app = await frameworkProject(tarball.path);
-    app.write('schema.prisma', SCHEMA);
-    // `generate` does not run the schema engine, but would download it unless one is named.
-    app.env.PRISMA_SCHEMA_ENGINE_BINARY = '/bin/true';
-    app.env.HOME = app.folder;
-    await app.run('node_modules/prisma/build/index.js', 'generate', '--no-hints');
-    const drizzle = blockOf('docs/guides/transactions.md', 'drizzle-orm');
-    const cases = [
-      [
-        'const prisma = new PrismaClient({ adapter: new PrismaPg(pool) })',
-        blockOf('docs/guides/transactions.md', 'With Prisma 7'),
-      ],
-      ['const sql = postgres(options)', blockOf('docs/guides/transactions.md', 'fromPostgresJs')],
-      ['const db = drizzleOnPg(pool)', drizzle],
-      ['const db = drizzleOnPostgresJs(postgres(options))', drizzle],
-      [
-        'const db = new Kysely<{ payments: typeof payment }>({ dialect: new PostgresDialect({ pool }) })',
-        blockOf('docs/guides/transactions.md', 'kysely'),
-      ],
-    ] as const;
-    const IMPORT = /^import .*$/gm;
-    const imports = new Set(cases.flatMap(([, block]) => block.match(IMPORT) ?? []));
-    const functions = cases.map(
-      ([setup, block]) => `async () => { ${setup}; ${block.replace(IMPORT, '')} }`,
-    );
-    app.write('order.ts', ORDER);
-    app.write(
-      'main.ts',
-      `${[...imports].join('\n')}
+  test(
+    'for Prisma 7, Postgres.js, Drizzle and Kysely compile, and deliver a post only if its transaction commits',
+    LONG,
+    async () => {
+      const app = await frameworkProject(tarball.path);
+      app.write('schema.prisma', SCHEMA);
+      // `generate` does not run the schema engine, but would download it unless one is named.
+      app.env.PRISMA_SCHEMA_ENGINE_BINARY = '/bin/true';
+      app.env.HOME = app.folder;
+      await app.run('node_modules/prisma/build/index.js', 'generate', '--no-hints');
+      const drizzle = blockOf('docs/guides/transactions.md', 'drizzle-orm');
+      const cases = [
+        [
+          'const prisma = new PrismaClient({ adapter: new PrismaPg(pool) })',
+          blockOf('docs/guides/transactions.md', 'With Prisma 7'),
+        ],
+        ['const sql = postgres(options)', blockOf('docs/guides/transactions.md', 'fromPostgresJs')],
+        ['const db = drizzleOnPg(pool)', drizzle],
+        ['const db = drizzleOnPostgresJs(postgres(options))', drizzle],
+        [
+          'const db = new Kysely<{ payments: typeof payment }>({ dialect: new PostgresDialect({ pool }) })',
+          blockOf('docs/guides/transactions.md', 'kysely'),
+        ],
+      ] as const;
+      const IMPORT = /^import .*$/gm;
+      const imports = new Set(cases.flatMap(([, block]) => block.match(IMPORT) ?? []));
+      const functions = cases.map(
+        ([setup, block]) => `async () => { ${setup}; ${block.replace(IMPORT, '')} }`,
+      );
+      app.write('order.ts', ORDER);
+      app.write(
+        'main.ts',
+        `${[...imports].join('\n')}
       import { PrismaPg } from '@prisma/adapter-pg';
       import { Cluster } from 'chartmesh';
       import { entities, postgresStore } from 'chartmesh/durable';
@@ -304,11 +330,12 @@ describePostgres('the transaction adapters', () => {
         console.log(second, (await orders.get(payment.order).snapshot())?.context.items);
       }
       process.exit();`,
-    );
-    const flags = '--strict --skipLibCheck --module nodenext --target es2023 --types node';
-    await app.run('node_modules/typescript/bin/tsc', 'main.ts', ...flags.split(' '));
-    expect((await app.run('main.js')).stdout).toBe('failed 1\n'.repeat(5));
-  });
+      );
+      const flags = '--strict --skipLibCheck --module nodenext --target es2023 --types node';
+      await app.run('node_modules/typescript/bin/tsc', 'main.ts', ...flags.split(' '));
+      expect((await app.run('main.js')).stdout).toBe('failed 1\n'.repeat(5));
+    },
+  );
 
   test('compile with Prisma 8, and post only in a transaction that commits', LONG, async () => {
     const app = await frameworkProject(

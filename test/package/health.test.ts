@@ -65,7 +65,9 @@ const ANSWERS = [
   [200, 'the service'],
 ];
 
-test('Express and Fastify answer load balancers', { timeout: INSTALL_TIMEOUT_MS }, async () => {
+test('`healthHandler` serves /livez and /readyz in Express and Fastify, and leaves other routes alone', {
+  timeout: INSTALL_TIMEOUT_MS,
+}, async () => {
   const tarball = packedTarball();
   const folder = emptyProject();
   npm.add(folder, [tarball.path, ...PACKAGES]);

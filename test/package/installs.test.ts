@@ -11,7 +11,10 @@ import { packedTarball, ROOT, type Tarball } from './packed.ts';
 import { cloneOfSources } from './sources.ts';
 import { expectNodesMeet } from './two-nodes.ts';
 
-/** A git dependency is built with all development dependencies. */
+/**
+ * A long timeout, because installing from a git URL builds the package with all its development
+ * dependencies.
+ */
 const INSTALL_TIMEOUT_MS = 300_000;
 
 let tarball: Tarball;
@@ -31,12 +34,14 @@ const managers: readonly (readonly [string, Manager])[] = [
   ["yarn with plug'n'play", yarn('pnp')],
 ];
 
-test('npm installs the tarball, and two nodes meet', { timeout: INSTALL_TIMEOUT_MS }, async () => {
+test('npm installs the tarball, and two nodes of the installed package connect', {
+  timeout: INSTALL_TIMEOUT_MS,
+}, async () => {
   await expectInstalls(npm, tarball.path);
 });
 
 test.each(managers)(
-  '%s installs the tarball, and two nodes meet',
+  '%s installs the tarball, and two nodes of the installed package connect',
   {
     tags: 'full',
     timeout: INSTALL_TIMEOUT_MS,
@@ -47,7 +52,7 @@ test.each(managers)(
   },
 );
 
-test('npm builds the package of a git URL, and two nodes meet', {
+test('npm installs and builds the package from a git URL, and two nodes of it connect', {
   tags: 'full',
   timeout: INSTALL_TIMEOUT_MS,
 }, async () => {
@@ -56,7 +61,7 @@ test('npm builds the package of a git URL, and two nodes meet', {
   await expectNodesMeet(folder);
 });
 
-test('pnpm does, too, once the project allows it', {
+test('pnpm installs and builds the package from a git URL if `allowBuilds` permits it, and two nodes of it connect', {
   tags: 'full',
   timeout: INSTALL_TIMEOUT_MS,
 }, async () => {
@@ -78,7 +83,8 @@ test('the first commands of the README work in a fresh clone', {
   onTestFinished(() => rmSync(fresh, { recursive: true, force: true }));
   expect((await new Terminal(fresh).run(demo)).stdout).toMatch(/^Shown in /m);
 
-  // All tests once more would take minutes, and .ci/run has the same commands.
+  // Running all tests again would take minutes, so this only checks that .ci/run contains the same
+  // commands.
   const steps = readFileSync(join(ROOT, '.ci/run'), 'utf8')
     .split('\n')
     .map((line) => line.trim());
@@ -86,7 +92,7 @@ test('the first commands of the README work in a fresh clone', {
   expect(steps.filter((step) => commands.includes(step))).toEqual(commands);
 });
 
-test('an install of the checkout without its development dependencies succeeds', () => {
+test('the `prepare` script succeeds without building if the development dependencies are not installed', () => {
   const { status, stderr } = spawnSync(process.execPath, ['scripts/prepare.mjs'], {
     cwd: clone,
     encoding: 'utf8',

@@ -96,7 +96,7 @@ test('a machine with `reply` bundles for a browser, and runs without any part of
   expect([warnings, globals]).toEqual([[], expect.objectContaining({ count: 1 })]);
 });
 
-test('so does a machine with a step, a schedule and other entities', async () => {
+test('a machine with `step`, `cron` and `askEntity` bundles for a browser, and runs without any part of Node.js', async () => {
   const { outputFiles, warnings } = buildSync({
     stdin: { contents: NIGHTLY, resolveDir: consumer.folder },
     bundle: true,
@@ -111,12 +111,12 @@ test('so does a machine with a step, a schedule and other entities', async () =>
   expect([warnings, state]).toEqual([[], 'sent']);
 });
 
-test('the same machine answers as an actor and as an entity', () => {
+test('a machine with `reply` answers asks both as an actor and as an entity', () => {
   consumer.write('service.mjs', SERVICE);
   expect(consumer.node('service.mjs')).toMatchObject({ status: 0, stdout: 'true 1 1 2\n' });
 });
 
-test('its types need no types of Node.js', () => {
+test('the types of `chartmesh/machine` compile without the types of Node.js', () => {
   consumer.write('typed.ts', TYPED);
   const compilerOptions = {
     module: 'nodenext',

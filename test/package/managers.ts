@@ -4,14 +4,20 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './packed.ts';
 
-/** Kept between runs. Not among the checkout's dependencies, which need only one manager. */
+/**
+ * The folder in which the package managers are installed, which is kept between runs. They are not
+ * dependencies of the checkout, because development needs only npm.
+ */
 const FOLDER = join(ROOT, '.tmp/package-managers');
 const VERSIONS = { pnpm: '12.30.1', yarn: '1.22.22', '@yarnpkg/cli-dist': '4.18.1' };
 
-/** As `yarn node` sets them. */
+/** The options with which `yarn node` starts Node.js for Plug'n'Play. */
 const PNP_OPTIONS = ['--require', './.pnp.cjs', '--experimental-loader', './.pnp.loader.mjs'];
 
-/** Without what the test runner and an outer `npm run` set for the programs that they start. */
+/**
+ * The environment without the variables that the test runner and an outer `npm run` set for their
+ * child processes.
+ */
 const { NODE_ENV: _, NODE_OPTIONS: __, INIT_CWD: ___, ...ENV } = process.env;
 
 export interface Manager {
@@ -19,7 +25,7 @@ export interface Manager {
   add(folder: string, packages: readonly string[]): void;
   /** Files that a project needs beside its package.json. */
   readonly files: Readonly<Record<string, string>>;
-  /** What `node` needs before the name of a program. */
+  /** The options that `node` needs to run a program of such a project. */
   readonly nodeOptions: readonly string[];
 }
 
@@ -27,7 +33,10 @@ export function installManagers(): void {
   installIn(FOLDER, VERSIONS);
 }
 
-/** Installs the lowest peers that package.json promises to run with. Returns their folder. */
+/**
+ * Installs the lowest versions of the peer dependencies that package.json supports, and returns
+ * their `node_modules` folder.
+ */
 export function installLowestPeers(): string {
   const { peerDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const lowest = (name: string) => peerDependencies[name].replace('^', '');
@@ -71,7 +80,7 @@ export const yarnClassic: Manager = {
 export function yarn(linker: 'node-modules' | 'pnp'): Manager {
   return {
     add: (folder, packages) => {
-      // It reads no .npmrc, and needs a name for a package that is given as a file.
+      // Modern Yarn ignores .npmrc, and needs a name for a package that is given as a file.
       const named = packages.map((each) =>
         each.startsWith('/') ? `chartmesh@file:${each}` : each,
       );

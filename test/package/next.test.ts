@@ -20,7 +20,10 @@ const NEXT = 'node_modules/next/dist/bin/next';
 /** The first test installs Next.js. */
 const LONG = { timeout: 900_000 };
 
-/** `next dev` asks the registry for its latest version, and no setting disables that. */
+/**
+ * A preloaded script that blocks `fetch` to other hosts. `next dev` asks the registry for its
+ * latest version, and no setting disables that.
+ */
 const OFFLINE = `
   const { fetch } = globalThis;
   globalThis.fetch = (target, options) =>
@@ -105,7 +108,7 @@ async function isListening(port: number): Promise<boolean> {
   return connected.catch(() => false).finally(() => socket.destroy());
 }
 
-test('the guide shows the files of the example', () => {
+test('the code blocks of docs/guides/next.md equal the files of examples/next', () => {
   const blocks = [
     ...everyBlockOf('docs/guides/next.md', 'ts'),
     ...everyBlockOf('docs/guides/next.md', 'tsx'),
@@ -118,7 +121,7 @@ test('the guide shows the files of the example', () => {
 
 describePostgres('the Next.js example', () => {
   describeBrowser('in Chromium', () => {
-    test('runs the new machine after each save', LONG, async () => {
+    test('runs the changed machine after each save under `next dev`', LONG, async () => {
       const app = await shop();
       const next = app.start([NEXT, 'dev', '-H', '127.0.0.1']);
       // `next dev` serves from a child process, which it ends on SIGTERM.
@@ -136,61 +139,67 @@ describePostgres('the Next.js example', () => {
       }
     });
 
-    test.each(['start', 'standalone'])('builds, serves and shuts down: %s', LONG, async (mode) => {
-      const app = await shop();
-      const isStandalone = mode === 'standalone';
-      if (isStandalone) app.configure("output: 'standalone',");
-      // A build that started the node would fail without the URL.
-      const { DATABASE_URL } = app.env;
-      Object.assign(app.env, { DATABASE_URL: '', NEXT_MANUAL_SIG_HANDLE: '1' });
-      await app.run(NEXT, 'build');
-      Object.assign(app.env, { DATABASE_URL });
-      const image = join(emptyProject(), 'image');
-      if (isStandalone) {
-        renameSync(join(app.folder, '.next/standalone'), image);
-        renameSync(join(app.folder, '.next/static'), join(image, '.next/static'));
-      }
-      const start = async () => {
-        const next = isStandalone
-          ? app.start(['server.js'], image)
-          : app.start([NEXT, 'start', '-H', '127.0.0.1']);
-        await next.until(/Ready/);
-        return next;
-      };
+    test.each(['start', 'standalone'])(
+      'builds, serves orders, and finishes running charges on SIGTERM, in the mode %s',
+      LONG,
+      async (mode) => {
+        const app = await shop();
+        const isStandalone = mode === 'standalone';
+        if (isStandalone) app.configure("output: 'standalone',");
+        // The database URL is empty during the build, so the build fails if it wrongly starts the
+        // node.
+        const { DATABASE_URL } = app.env;
+        Object.assign(app.env, { DATABASE_URL: '', NEXT_MANUAL_SIG_HANDLE: '1' });
+        await app.run(NEXT, 'build');
+        Object.assign(app.env, { DATABASE_URL });
+        const image = join(emptyProject(), 'image');
+        if (isStandalone) {
+          renameSync(join(app.folder, '.next/standalone'), image);
+          renameSync(join(app.folder, '.next/static'), join(image, '.next/static'));
+        }
+        const start = async () => {
+          const next = isStandalone
+            ? app.start(['server.js'], image)
+            : app.start([NEXT, 'start', '-H', '127.0.0.1']);
+          await next.until(/Ready/);
+          return next;
+        };
 
-      const next = await start();
-      await expect.poll(async () => (await fetch(`${app.url}/readyz`)).status).toBe(200);
-      const [clicked, requested] = [await app.newOrder(), await app.newOrder()];
-      await click(clicked, 'add');
-      await expect.poll(() => heading(clicked)).toBe('1000 cents, open');
-      expect(await htmlOf(clicked.url())).toContain('<h1>1000 cents, open</h1>');
-      await click(clicked, 'pay');
-      await expect.poll(() => app.charges.length).toBe(1);
-      const paying = fetch(`${app.url}/api${new URL(requested.url()).pathname}/pay`, {
-        method: 'POST',
-      });
-      await expect.poll(() => heading(requested)).toBe('500 cents, charging');
-      await expect.poll(() => app.charges.length).toBe(2);
+        const next = await start();
+        await expect.poll(async () => (await fetch(`${app.url}/readyz`)).status).toBe(200);
+        const [clicked, requested] = [await app.newOrder(), await app.newOrder()];
+        await click(clicked, 'add');
+        await expect.poll(() => heading(clicked)).toBe('1000 cents, open');
+        expect(await htmlOf(clicked.url())).toContain('<h1>1000 cents, open</h1>');
+        await click(clicked, 'pay');
+        await expect.poll(() => app.charges.length).toBe(1);
+        const paying = fetch(`${app.url}/api${new URL(requested.url()).pathname}/pay`, {
+          method: 'POST',
+        });
+        await expect.poll(() => heading(requested)).toBe('500 cents, charging');
+        await expect.poll(() => app.charges.length).toBe(2);
 
-      next.child.kill('SIGTERM');
-      await expect.poll(() => isListening(app.port)).toBe(false);
-      app.charges[1]?.end();
-      expect(await (await paying).json()).toEqual({ cents: 500 });
-      app.charges[0]?.end();
-      expect(await next.exit(), next.log).toBe(0);
+        next.child.kill('SIGTERM');
+        await expect.poll(() => isListening(app.port)).toBe(false);
+        app.charges[1]?.end();
+        expect(await (await paying).json()).toEqual({ cents: 500 });
+        app.charges[0]?.end();
+        expect(await next.exit(), next.log).toBe(0);
 
-      await start();
-      await expect.poll(() => heading(clicked)).toBe('1000 cents, paid');
-      expect(app.charges).toHaveLength(2);
+        await start();
+        await expect.poll(() => heading(clicked)).toBe('1000 cents, paid');
+        expect(app.charges).toHaveLength(2);
 
-      const fresh = await app.newOrder();
-      await fresh.goto(fresh.url().replace('/orders/', '/ops/entities/orders/'));
-      await click(fresh, 'Send event');
-      await fresh.getByLabel('Event type').fill('add');
-      await fresh.keyboard.press('Enter');
-      await fresh.getByRole('region', { name: 'Context' }).getByText('1000').waitFor();
-      // The example does not install the optional package that draws.
-      await fresh.getByText('Drawing needs the package elkjs').waitFor();
-    });
+        const fresh = await app.newOrder();
+        await fresh.goto(fresh.url().replace('/orders/', '/ops/entities/orders/'));
+        await click(fresh, 'Send event');
+        await fresh.getByLabel('Event type').fill('add');
+        await fresh.keyboard.press('Enter');
+        await fresh.getByRole('region', { name: 'Context' }).getByText('1000').waitFor();
+        // The example does not install elkjs, the optional package with which the console draws
+        // charts.
+        await fresh.getByText('Drawing needs the package elkjs').waitFor();
+      },
+    );
   });
 });

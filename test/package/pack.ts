@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { ROOT } from './packed.ts';
 
 export function setup(): (() => void) | undefined {
-  // Another project of this run has packed it.
+  // Another Vitest project of this run has already packed the build.
   if (process.env.CHARTMESH_TARBALL !== undefined) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-pack-'));
   // `prepack` would build again, while other tests start nodes from the build.

@@ -32,7 +32,10 @@ export function packedTarball(): Tarball {
   };
 }
 
-/** The folder of a package that needs no dependencies for a test. It is kept between runs. */
+/**
+ * Downloads and unpacks an npm package without its dependencies, and returns its folder. The folder
+ * is kept between runs.
+ */
 export function unpacked(name: string, version: string): string {
   const cwd = join(ROOT, `.tmp/${name}-${version}`);
   const done = join(cwd, 'unpacked');
@@ -54,19 +57,19 @@ export interface Run {
 export interface Consumer {
   readonly folder: string;
   write(file: string, text: string): void;
-  /** Runs one of its files with plain node, and with these options if any. */
+  /** Runs a file of the project with plain Node.js and the given options. */
   node(file: string, ...options: readonly string[]): Run;
-  /** Makes one file of it and all that it imports, except these packages. */
+  /** Bundles `file` and its imports into the file `into`, except for the `external` packages. */
   bundle(file: string, into: string, external: readonly string[]): void;
-  /** Compiles it; returns one line per diagnostic. */
+  /** Compiles the project, and returns one line for each error. */
   tsc(compiler?: string): readonly string[];
   remove(): void;
 }
 
 /**
- * A user's project with the package installed: unpacked, not linked, because a link would let the
- * package find this repository's node_modules and hide a dependency it does not declare. `peers`:
- * the folder with its xstate and rxjs.
+ * Creates a user's project with the package installed. The package is unpacked, not linked, because
+ * a link would let it find this repository's node_modules and hide a dependency that it does not
+ * declare. `peers` is the folder from which the project gets xstate and rxjs.
  */
 export function installConsumer(
   tarball: string,

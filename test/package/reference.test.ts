@@ -38,7 +38,8 @@ test('the reference has a heading for each exported value and type, as it is spe
   for (const [path, { types }] of Object.entries(exports)) {
     if (types === undefined) continue;
     const written = exportsIn(types.replace(/^\.\/dist(.*)\.d\.ts$/, 'src$1.ts'));
-    // Types exist only in the source. The values show that no form of export was overlooked there.
+    // Exported types can be found only by scanning the source. Comparing with the values exported
+    // at run time shows that the scan misses no form of export.
     const values = Object.keys(await import(path.replace('.', 'chartmesh')));
     expect(
       values.filter((name) => !written.includes(name)),
@@ -67,7 +68,7 @@ test.each([
   ['metrics', '\n| `chartmesh.feed.lag` | `s` | `entity`, `feed` | '],
   ['commands', '\n| `--once ID` | '],
   ['configuration', `fewer than ${FIXED.weakSecretBytes} bytes`],
-])('the page %s has %j', (name, text) => {
+])('the reference page %s contains %j', (name, text) => {
   expect(page(name).replace(/(?<=[a-z])\n(?=\w)/g, ' ')).toContain(text);
 });
 
@@ -76,7 +77,7 @@ test('the reference has each command', () => {
   expect(missing).toEqual([]);
 });
 
-test('the reference hides internals, and has the text of each hint', () => {
+test('the reference omits internal members, and shows the text of each error hint instead of the name of its constant', () => {
   expect(allPages().match(/^#### (?:\\_send|lend)\(|hasInstance/gm)).toBeNull();
   expect(page('stores')).not.toContain('#### open(');
   expect(allPages()).not.toContain('The public surface');
@@ -132,7 +133,7 @@ function exportsIn(file: string): string[] {
   return [...forwarded, ...listed, ...[...declared].map(([, name = '']) => name)];
 }
 
-/** From the message for an option that does not exist. */
+/** Returns the options of `start`, as listed in the error message for an unknown option. */
 async function knownOptions(): Promise<string[]> {
   const config = { nodeName: 'a', 'an option that nothing resembles': 1 };
   const error = await createCluster()

@@ -11,7 +11,7 @@ import { Program } from '../support/program.ts';
 import { type Consumer, installConsumer, packedTarball, ROOT, type Tarball } from './packed.ts';
 import { expectNodesMeet } from './two-nodes.ts';
 
-/** `.ci/run` installs both here. Neither may download anything, or send telemetry. */
+/** `.ci/run` installs Bun and Deno here. Neither may download anything, or send telemetry. */
 const FOLDER = join(ROOT, '.tmp/runtimes/node_modules');
 const env = { ...process.env, DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
 const RUNTIMES = [
@@ -83,7 +83,9 @@ for (const { name, command, flags } of RUNTIMES) {
     onTestFinished(() => program.dispose());
     return program;
   };
-  /** The line of the echoing node after its start. */
+  /**
+   * Starts the echo node on this runtime, and returns its first line: "ready ..." or "failed ...".
+   */
   const nodeThere = async (config: object, ...target: readonly string[]) => {
     const program = run('echo.mjs', JSON.stringify(config), ...target);
     const [line] = await program.until(/^(?:ready|failed) .*(?=\n)/m);
@@ -112,13 +114,16 @@ for (const { name, command, flags } of RUNTIMES) {
         `^failed INVALID_CLUSTER_CONFIG: ${text} does not work on ${name} \\d[\\d.]+: .*; stopped$`,
       );
 
-    test('two nodes meet', async () => {
+    test('two nodes connect', async () => {
       await expectNodesMeet(consumer.folder, flags, { command, env });
     });
 
-    test.each([name, 'Node.js'])('a node answers Node.js after %s has dialled', async (dialler) => {
-      await expectEchoes({ clusterSecret }, dialler);
-    });
+    test.each([name, 'Node.js'])(
+      'a node answers the asks of a node on Node.js, over a connection that %s has opened',
+      async (dialler) => {
+        await expectEchoes({ clusterSecret }, dialler);
+      },
+    );
 
     test('an entity in SQLite outlives its process', async () => {
       for (const count of ['1\n', '2\n']) {
@@ -127,20 +132,23 @@ for (const { name, command, flags } of RUNTIMES) {
       }
     });
 
-    test('`tls: true` is refused by name', async () => {
+    test('`start` refuses `tls: true` with an error that names the runtime', async () => {
       expect(await nodeThere({ tls: true, clusterSecret })).toMatch(refusal('tls(: true)?'));
     });
 
     if (name === 'Deno') {
-      test('certificates are refused by name', async () => {
+      test('`start` refuses TLS certificates with an error that names the runtime', async () => {
         expect(await nodeThere({ tls })).toMatch(refusal('tls'));
       });
       return;
     }
 
-    test.each([name, 'Node.js'])('certificates work after %s has dialled', async (dialler) => {
-      await expectEchoes({ tls }, dialler);
-    });
+    test.each([name, 'Node.js'])(
+      'TLS with certificates works with a node on Node.js, over a connection that %s has opened',
+      async (dialler) => {
+        await expectEchoes({ tls }, dialler);
+      },
+    );
 
     const foreign = new CertificateAuthority('foreign').issue('node', 'IP:127.0.0.1');
     test.each([

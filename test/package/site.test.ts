@@ -15,7 +15,7 @@ const LIMIT_MS = 900_000;
 const WIDTHS = [390, 768, 1_280, 1_440, 1_512, 1_920];
 /** From this width on, the sidebar stands beside the page. */
 const WITH_SIDEBAR = 960;
-/** The theme's 272px, without its padding on both sides. */
+/** The theme's sidebar width of 272px, minus its padding on both sides. */
 const MIN_SIDEBAR_CONTENT = 200;
 
 /** What is cut off at the present width of the window. */
@@ -35,11 +35,11 @@ async function clippedIn(page: Page, width: number): Promise<string[]> {
   return clipped.map((what) => `${page.url()} at ${width}px: ${what}`);
 }
 
-test('the map of the manual has every page', () => {
+test('docs/README.md lists every page of the manual', () => {
   expect(omittedPages(), 'list the page in docs/README.md').toEqual([]);
 });
 
-test('a link to a missing page, anchor or image is dead', () => {
+test('`deadLinks` reports links to a missing page, anchor or image', () => {
   const links = ['b/', 'b/#here', 'b/#gone', 'c.html', 'https://example.com/c.html'];
   const folder = folderWith({
     'a.html': `${links.map((link) => `<a href="${link}">`).join('')}<img src="/d.png">`,
@@ -49,7 +49,7 @@ test('a link to a missing page, anchor or image is dead', () => {
 });
 
 describeBrowser('the site', () => {
-  test('opens with the product, has its sidebar, search and diagrams, and asks no other host', {
+  test('shows its home page, sidebar, search and diagrams, and makes no request to another host', {
     timeout: LIMIT_MS,
   }, async () => {
     // Vite would take the mode of its build from Vitest's NODE_ENV.
@@ -73,7 +73,7 @@ describeBrowser('the site', () => {
     await expect
       .poll(() => paths.evaluateAll((links) => links.map((link) => link.getAttribute('href'))))
       .toEqual(['./cluster/services.html', './start/tutorial.html', './recipes/agent.html']);
-    // The chart and the console.
+    // The two images of the home page: the chart and the screenshot of the console.
     const loaded = `[...document.querySelectorAll('section img')].map((each) => each.naturalWidth > 0)`;
     await expect.poll(() => page.evaluate(loaded)).toEqual([true, true]);
 

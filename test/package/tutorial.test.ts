@@ -50,10 +50,14 @@ const SOURCES = {
   },
 };
 
-describeUnless(problem, 'the first steps of a user', () => {
+describeUnless(problem, 'the tutorial and the first programs of the manual', () => {
   const timeout = 600_000;
-  test('from the tarball', { timeout }, () => followFrom(SOURCES.tarball));
-  test('from a git URL', { timeout, tags: 'full' }, () => followFrom(SOURCES.gitUrl));
+  test('work as written after installing from the tarball', { timeout }, () =>
+    followFrom(SOURCES.tarball),
+  );
+  test('work as written after installing from a git URL', { timeout, tags: 'full' }, () =>
+    followFrom(SOURCES.gitUrl),
+  );
 
   async function followFrom(source: () => string) {
     const folder = emptyProject();

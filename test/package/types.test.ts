@@ -29,13 +29,16 @@ function compile(moduleResolution: string, names: readonly string[], compiler?: 
   return consumer.tsc(compiler);
 }
 
-test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry', (resolution) => {
-  expect(entries).toContain('./sharding/testing');
-  // Proves that the compiler checked: it finds the one mistake, and only that.
-  expect(compile(resolution, [...entries, './missing'])).toEqual([
-    expect.stringContaining("TS2307: Cannot find module 'chartmesh/missing'"),
-  ]);
-});
+test.each(['node16', 'nodenext', 'bundler'])(
+  'the compiler finds the types of each entry point with `moduleResolution: %s`',
+  (resolution) => {
+    expect(entries).toContain('./sharding/testing');
+    // Proves that the compiler checked: it finds the one mistake, and only that.
+    expect(compile(resolution, [...entries, './missing'])).toEqual([
+      expect.stringContaining("TS2307: Cannot find module 'chartmesh/missing'"),
+    ]);
+  },
+);
 
 test('each entry point exports the names that the page on installing lists for it', () => {
   const rows = tableRows(readFileSync(join(ROOT, 'docs/start/installing.md'), 'utf8'));
@@ -56,15 +59,21 @@ test('a CommonJS project with TypeScript 5 finds the types of each entry', () =>
   ]);
 });
 
-test('TypeScript 7 refuses the marked lines of test/types, and no others', () => {
+test('TypeScript 7 reports errors in test/types exactly on the lines marked with @ts-expect-error', () => {
   expectMarkedLinesRefused();
 });
 
-test('TypeScript 5.9 refuses the same lines', { tags: 'full', timeout: 600_000 }, () => {
+test('TypeScript 5.9 reports errors in test/types exactly on the lines marked with @ts-expect-error', {
+  tags: 'full',
+  timeout: 600_000,
+}, () => {
   expectMarkedLinesRefused(join(unpacked('typescript', '5.9.3'), 'bin/tsc'));
 });
 
-/** Each file is a program of its own, since one may add to the interface `Kinds`. */
+/**
+ * Compiles each file of test/types separately, because a file may augment the global interface
+ * `Kinds`.
+ */
 function expectMarkedLinesRefused(compiler?: string): void {
   const folder = join(ROOT, 'test/types');
   const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));

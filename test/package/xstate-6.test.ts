@@ -77,34 +77,37 @@ afterAll(() => {
   withBoth?.remove();
 });
 
-describe('in place of XState 5', () => {
+describe('with XState 6 installed instead of XState 5', () => {
   const ENTRIES = ['', '/machine', '/durable', '/sharding', '/testing', '/web', '/console'];
 
   test.each([
     ['import', 'main.mjs', 'await import'],
     ['require', 'main.cjs', 'require'],
-  ])('%s of each entry that uses XState names the cause', (_, file, load) => {
-    // Each entry gets a process, since a module that has failed once is not evaluated again.
-    for (const entry of ENTRIES) {
-      const report = 'console.log(error.code, String(error))';
-      withSix.write(file, `try { ${load}('chartmesh${entry}'); } catch (error) { ${report}; }`);
-      expect(withSix.node(file).stdout, entry).toBe(`UNSUPPORTED_XSTATE ${INSTALLED}\n`);
-    }
-  });
+  ])(
+    '`%s` of each entry point that uses XState throws an error that names the unsupported version',
+    (_, file, load) => {
+      // Each entry gets a process, since a module that has failed once is not evaluated again.
+      for (const entry of ENTRIES) {
+        const report = 'console.log(error.code, String(error))';
+        withSix.write(file, `try { ${load}('chartmesh${entry}'); } catch (error) { ${report}; }`);
+        expect(withSix.node(file).stdout, entry).toBe(`UNSUPPORTED_XSTATE ${INSTALLED}\n`);
+      }
+    },
+  );
 
-  test('so does the command', () => {
+  test('the command-line program fails with an error that names the unsupported version', () => {
     const { status, stderr } = withSix.node('node_modules/chartmesh/dist/cli/main.js');
     expect([status, stderr]).toEqual([1, expect.stringContaining(INSTALLED)]);
   });
 
-  test('tree shaking keeps the check', () => {
+  test('a tree-shaken bundle still reports the unsupported version', () => {
     withSix.write('step.mjs', "import { step } from 'chartmesh/machine'; step(async () => 1);");
     withSix.bundle('step.mjs', 'bundle.mjs', []);
     expect(withSix.node('bundle.mjs').stderr).toContain(INSTALLED);
   });
 });
 
-test('the check does not make a bundle keep all of XState 5', () => {
+test('the check of the XState version does not pull all of XState 5 into a bundle', () => {
   const contents = "export { step } from 'chartmesh/machine';";
   const { outputFiles, warnings } = buildSync({
     stdin: { contents, resolveDir: withBoth.folder },
@@ -119,7 +122,7 @@ test('the check does not make a bundle keep all of XState 5', () => {
   expect([warnings, functions]).toEqual([[], ['fromPromise']]);
 });
 
-test('beside XState 5, each function that takes logic or an actor refuses that of XState 6', () => {
+test('with both versions installed, each function that takes a machine, actor logic or an actor refuses one from XState 6', () => {
   withBoth.write('beside.mjs', BESIDE);
   const { stdout, stderr } = withBoth.node('beside.mjs');
   expect(stderr).toBe('');

@@ -1,4 +1,4 @@
-/** Checks that connected nodes converge on the same view. */
+/** Checks that connected nodes converge on the same membership view. */
 import { areTroubled, type Scene } from './scene.ts';
 import type { Watch } from './watch.ts';
 
@@ -12,7 +12,7 @@ export class Agreement {
     this.#scene = scene;
   }
 
-  /** D14: two connected nodes do not keep different views. */
+  /** Checks rule D14: two connected nodes do not keep different membership views. */
   look(): void {
     const { members } = this.#scene;
     const watches = members.flatMap(({ index }) => this.#scene.watchOf(index) ?? []);
@@ -35,7 +35,8 @@ export class Agreement {
     if (watch.tap.digestSinceMs > sinceMs || other.tap.digestSinceMs > sinceMs) return false;
     const [word, back] = [wordOf(watch, other), wordOf(other, watch)];
     if (!word?.isUp || !back?.isUp || word.upAtMs > sinceMs || back.upAtMs > sinceMs) return false;
-    // Data that was lost in transit is retransmitted late.
+    // A recent fault between the two nodes explains the difference, because lost data is
+    // retransmitted late.
     const [a, b] = [watch.member.index, other.member.index];
     return !areTroubled(this.#scene, a, b, sinceMs - 3.3 * plan.silenceLimitMs, now());
   }

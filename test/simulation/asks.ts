@@ -4,7 +4,10 @@ import type { Scene } from './scene.ts';
 import { node } from './troubles.ts';
 import type { Watch } from './watch.ts';
 
-/** The resolution of the one timer that serves all timeouts, plus a poll. */
+/**
+ * How late a timeout may be noticed: the resolution of the single timer that serves all timeouts,
+ * plus one poll.
+ */
 const SLACK_MS = 11;
 
 export interface OpenAsk {

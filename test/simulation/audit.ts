@@ -13,8 +13,8 @@ const LEAVE_TIMEOUT_MS = 2_000;
 /** A teardown ends in the tick in which the node reports that it has stopped. */
 const STOPPED_SLACK_MS = 1;
 /**
- * Timer budgets: for the charts, handshakes, pings and housekeeping of one peer; and for the node
- * itself.
+ * The most timers that a node may have pending: this many for the state machines, handshakes, pings
+ * and housekeeping of each peer, plus `TIMERS` for the node itself.
  */
 const TIMERS_PER_PEER = 12;
 const TIMERS = 40;
@@ -30,7 +30,10 @@ export class Audit {
     this.#verdicts = new Verdicts(scene);
   }
 
-  /** Runs after an event in the node, if it has reported something or a deadline has passed. */
+  /**
+   * Checks the invariants of a node. It runs after an event, if the node has reported something or
+   * a deadline has passed.
+   */
   look(watch: Watch): void {
     const now = this.#scene.now();
     watch.isDirty = false;
@@ -109,7 +112,8 @@ export class Audit {
     soon(watch, overdueMs);
     if (this.#verdicts.isBlind(watch, word)) this.#note(watch, 'D9', `does not doubt ${word.id}`);
     if (word.heldUntilMs === null) return;
-    // A starting node emits no `nodeUp` until it is running, even if the hold has ended.
+    // A starting node emits no `nodeUp` until it is running, even if the delay of flap damping has
+    // ended.
     const dueMs = Math.max(word.heldUntilMs, watch.statusAtMs);
     const lateMs = dueMs + 1 + this.#frozenMs(watch, word.upAtMs);
     if (now > lateMs) this.#note(watch, 'D13', `${word.id} is held back for too long`);

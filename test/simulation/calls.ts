@@ -4,9 +4,9 @@ import type { Action } from './step.ts';
 import { node } from './troubles.ts';
 import type { Watch } from './watch.ts';
 
-/** The end of a tick, and a poll. */
+/** How late a call may settle: it may take until the end of the tick, and one poll. */
 const SLACK_MS = 1;
-/** Enough turns of the microtask queue for the longest chain of promises in the facade. */
+/** Enough rounds of the microtask queue for the longest chain of promises in the public API. */
 const TURNS = 16;
 
 interface Open {

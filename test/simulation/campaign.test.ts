@@ -1,4 +1,7 @@
-/** A sample of the campaign; `test/campaigns/sim.test.ts` runs more of it, and `npm run sim` all. */
+/**
+ * A few seeds of the simulation campaign. `test/campaigns/sim.test.ts` runs more, and `npm run sim`
+ * runs all.
+ */
 import { expect, it } from 'vitest';
 import { gather } from './gathering.ts';
 import { planOf } from './plan.ts';
@@ -11,7 +14,7 @@ it('a small cluster keeps its invariants under random faults', { tags: 'slow' },
 });
 
 it.for([1, 2, 3, 4])(
-  'nodes with waitForNodes keep their rules in scenario %i',
+  'simulated nodes with `waitForNodes` violate no invariant in the scenario of seed %i',
   { tags: 'slow' },
   async (seed) => {
     const { breach, virtualMs } = await gather(seed);

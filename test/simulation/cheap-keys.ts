@@ -2,8 +2,8 @@ import type { Keys, Random } from '../../src/ports.ts';
 import { systemKeys } from '../../src/system/keys.ts';
 
 /**
- * Key exchange without elliptic curves, for runs without a secret: both ends derive the same 32
- * bytes, and so could any observer.
+ * A fast, insecure key exchange without elliptic curves, for runs without a secret. Both ends
+ * derive the same 32 bytes, but any observer could derive them too.
  */
 export function cheapKeys(random: Random): Keys {
   return {

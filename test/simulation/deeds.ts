@@ -1,4 +1,7 @@
-/** Executes the steps of the plan, and records each fault so that it can excuse failures. */
+/**
+ * Executes the steps of the plan. Each injected fault is recorded, so that the checks can accept
+ * the failures that it explains.
+ */
 import type { Member } from './member.ts';
 import type { Action, Direction } from './step.ts';
 import { node, pair, STORE, wayToStore } from './troubles.ts';
@@ -73,7 +76,10 @@ export class Deeds {
     }
   }
 
-  /** Also applies faults to new links: a clogged path stays clogged when it is dialled again. */
+  /**
+   * Creates the listener that passes the network activity of a node to the checks. It also applies
+   * faults to new links, so that a clogged path stays clogged when it is dialled again.
+   */
   listenerFor(member: Member): TapListener {
     return {
       resolving: (host) => {
@@ -194,7 +200,7 @@ export class Deeds {
         return store.restart({ downMs: action.downMs });
       case 'store date':
         sim.clock.jumpWall(action.byMs);
-        // The machines of nodes have clocks of their own.
+        // Only the store's clock is meant to jump, so the jump is undone on the hosts of the nodes.
         return sim.jumpWall(
           members.map(({ name }) => name),
           -action.byMs,
@@ -232,7 +238,7 @@ export class Deeds {
     this.#world.forget(member);
   }
 
-  /** The node moves only if no machine has the address. */
+  /** Restarts the node at another address, unless a host already has that address. */
   #move(member: Member, address: string): void {
     const isTaken = this.#world.members.some(({ node: other }) => other.address === address);
     if (isTaken) return this.#world.start(member);
@@ -242,7 +248,10 @@ export class Deeds {
     this.#world.climate.moved();
   }
 
-  /** The process keeps running, or stays frozen. A machine that is off keeps its address. */
+  /**
+   * Changes the address of a host while its process keeps running, or stays frozen. A host that is
+   * off keeps its address.
+   */
   #readdress(member: Member, address: string): void {
     const { sim, troubles, members, climate } = this.#world;
     const isTaken = members.some(({ node: other }) => other.address === address);
@@ -263,7 +272,8 @@ export class Deeds {
     if (!member.node.isFrozen) return;
     this.#world.troubles.end(node(member.index), 'frozen', this.#world.now());
     this.#world.sim.thaw(member.name);
-    // Its pending operations may have finished long ago.
+    // Operations of the thawed node may have finished long ago, so their promises need a chance to
+    // settle.
     this.#world.traffic.stir();
     this.#world.shards.stir();
   }
@@ -280,7 +290,8 @@ export class Deeds {
       troubles.end(pair(...path), `clog ${path}`, this.#world.now());
       const still = [...this.#clogs.values()].filter(([other]) => other === from);
       const hosts = still.map(([, other]) => this.#addressOf(other));
-      // Unclog the links whatever address they were clogged under.
+      // Unclog every link that no remaining clog covers, because the peer's address may have
+      // changed since the link was clogged.
       for (const link of members[from]?.tap?.links ?? []) {
         if (!hosts.includes(link.remote.host)) link.unclog();
       }

@@ -1,4 +1,7 @@
-/** The actors of one process report their messages here, and wait on its timers. */
+/**
+ * The simulated actors of one process report the messages that they receive here, and get their
+ * timers from here.
+ */
 
 import type { ReplyTo } from '../../src/actors/association/reply-to.ts';
 import type { Ref } from '../../src/actors/refs/ref.ts';
@@ -56,7 +59,10 @@ export class Desk implements Clerk {
     });
   }
 
-  /** After the loss of a node: counts the handlers of its asks that were not cancelled. */
+  /**
+   * Counts the handlers that still work on asks from a lost node, although they should have been
+   * cancelled.
+   */
   forgottenBy(nodeId: NodeId): number {
     const isForgotten = ({ replyTo }: Wait) => replyTo?.from === nodeId && !replyTo.isDone;
     return [...this.#waits].filter(isForgotten).length;

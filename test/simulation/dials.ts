@@ -1,4 +1,7 @@
-/** Checks dials: only to known nodes, not too many at once, and again after a loss. */
+/**
+ * Checks a node's connection attempts (dials): it dials only known nodes, limits concurrent dials,
+ * and redials a lost peer.
+ */
 import { FIXED, LISTING } from '../../src/limits.ts';
 import type { NodeDownReason } from '../../src/membership/node-info.ts';
 import type { ListedNode, SocketAddress } from '../../src/ports.ts';
@@ -19,14 +22,17 @@ const READING_MS = 5_000;
 interface Dialled {
   readonly atMs: number;
   readonly address: string;
-  /** Ids that may answer at the address; null: any. */
+  /** The ids of the nodes that may answer at the address, or null if any node may. */
   readonly ids: readonly string[] | null;
 }
 
 export class Dials {
   readonly #scene: Scene;
   readonly #dialled = new WeakMap<Watch, Dialled[]>();
-  /** Addresses that users of a node have asked for, and until when each may be dialled. */
+  /**
+   * The addresses that the application on a node has asked to reach, and until when each may be
+   * dialled.
+   */
   readonly #asked = new Map<string, number>();
   /** By host: the time of the last read of the store that listed a live node there. */
   readonly #listedAtMs = new Map<string, number>();
@@ -35,13 +41,13 @@ export class Dials {
     this.#scene = scene;
   }
 
-  /** A user of the node asks for an address. */
+  /** Records that the application on node `own` has asked to reach an address. */
   asked(own: number, address: string, untilMs: number): void {
     const key = `${own} ${address}`;
     this.#asked.set(key, Math.max(untilMs, this.#asked.get(key) ?? 0));
   }
 
-  /** Whether a user of the node has recently asked for that host. */
+  /** Whether the application on node `own` has recently asked to reach that host. */
   isAsked(own: number, host: string): boolean {
     const untilMs = this.#asked.get(`${own} ${host}`);
     return untilMs !== undefined && this.#scene.now() <= untilMs;
@@ -54,7 +60,10 @@ export class Dials {
     }
   }
 
-  /** I11: a chart that outlives its peer would resolve its host forever, without dialling it. */
+  /**
+   * I11: a node resolves only the hosts of peers that it knows or wants. A peer's state machine
+   * that outlived its peer would resolve the host forever, without dialling it.
+   */
   resolving(watch: Watch, host: string): void {
     const { index } = watch.member;
     if (watch.status !== 'running' || this.#isWanted(index, host)) return;
@@ -98,7 +107,10 @@ export class Dials {
     if (!isRight) this.#note(watch, 'I1', `met ${id}, whom it did not dial`);
   }
 
-  /** D10: after a healthy session the first dial comes within the base delay. */
+  /**
+   * D10: after the loss of a session that was healthy, the first redial comes within
+   * `reconnectBaseDelayMs`.
+   */
   lost(watch: Watch, word: Word, reason: NodeDownReason): void {
     const { plan } = this.#scene;
     const now = this.#scene.now();
@@ -116,8 +128,8 @@ export class Dials {
     if (word.redialByMs === null || now <= word.redialByMs) return false;
     const sinceMs = word.redialByMs - this.#scene.plan.reconnectBaseDelayMs - 10_000;
     word.redialByMs = null;
-    // Excused if the peer was disconnected or forgotten, or the node was frozen or had no dial
-    // slot.
+    // A missing dial is acceptable if the peer was disconnected on purpose or forgotten, or if the
+    // node was frozen or had no free dial slot.
     const { index } = watch.member;
     if (this.#scene.troubles.touched(node(index), sinceMs, now)) return false;
     const hung = this.#scene.troubles.within(pair(index, word.index), 'hung', sinceMs, now);
@@ -130,8 +142,8 @@ export class Dials {
     const { plan, troubles } = this.#scene;
     const now = this.#scene.now();
     const { dialledAtMs } = word;
-    // The dial itself, the wait for a slot, and the backoff. An unanswered dial gives up its slot
-    // soon; an answered one may be slow.
+    // The longest gap between two dials consists of the dial itself, the wait for a slot, and the
+    // backoff. An unanswered dial gives up its slot soon; an answered one may be slow.
     const queueMs = (3 * plan.nodes * FIXED.maxDialTurnMs) / plan.limits.maxDials;
     const mostMs = plan.reconnectMaxDelayMs + 2 * CONNECT_MS + queueMs;
     if (dialledAtMs === null || now <= dialledAtMs + mostMs) return false;
@@ -144,9 +156,9 @@ export class Dials {
   }
 
   /**
-   * I9: concurrent dials are limited, apart from the first round of seeds. There are three kinds:
-   * for calls, from gossip, and retries. Older dials may stay open while the next ones begin, but
-   * there is only one for each node.
+   * I9: concurrent dials are limited, apart from the first round of seeds. The limit applies to
+   * each of three kinds: dials for API calls, dials to nodes learned from gossip, and retries.
+   * Older dials may stay open while the next ones begin, but there is only one for each node.
    */
   #countOpen(watch: Watch, host: string): void {
     const { plan } = this.#scene;
@@ -175,7 +187,10 @@ export class Dials {
     return this.#isSeed(own, host) || this.isAsked(own, host) || this.#isListed(own, host);
   }
 
-  /** A node relies on its last read of the store, which is stale if the next read has failed. */
+  /**
+   * Whether the store has recently listed a live node on that host. An older listing counts too if
+   * a fault may have kept the node from reading the store again.
+   */
   #isListed(own: number, host: string): boolean {
     const atMs = this.#listedAtMs.get(host);
     if (atMs === undefined) return false;

@@ -1,4 +1,4 @@
-/** Draws from a seeded stream. */
+/** Helpers that draw values from a seeded random generator. */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 
 export function between(random: SeededRandom, min: number, max: number): number {

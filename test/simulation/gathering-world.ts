@@ -76,7 +76,10 @@ export class GatheringWorld {
     if (!holds) this.breach ??= { rule, atMs: this.sim.clock.now(), who: 'gathering', what };
   }
 
-  /** The dials that each other node makes to this one on average, in the next period. */
+  /**
+   * Runs the simulation for `periodMs`, and returns how often each other node has dialled `name` on
+   * average.
+   */
   dialsTo(name: string, periodMs: number): number {
     this.#dials.length = 0;
     this.sim.run(periodMs);
@@ -115,7 +118,10 @@ export class GatheringWorld {
     });
   }
 
-  /** Declares every kind of work before the start, or as early as its API allows. */
+  /**
+   * Sets up rooms, entities, a singleton and keyed handlers as early as each API allows, and checks
+   * that none gets work while the node still waits for other nodes.
+   */
   #application({ name, cluster, clock }: SimulatedNode): Application {
     let hasRun = false;
     cluster.onStatusChange((status) => {

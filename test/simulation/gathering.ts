@@ -7,7 +7,10 @@ import { GatheringWorld, SEED } from './gathering-world.ts';
 import type { Outcome } from './run.ts';
 
 const MINUTE_MS = 60_000;
-/** A sweep of the heartbeat loop, a handshake and the exchange of names. */
+/**
+ * The time that joining may take: one pass of the heartbeat loop, a handshake and the exchange of
+ * registered names.
+ */
 const JOIN_MS = 1_000;
 
 const SCENARIOS = [restartSeed, deployWithoutSeed, loseSeed, rejectingSeed];
@@ -39,7 +42,10 @@ export async function gather(
   };
 }
 
-/** Only here could a waiting node get entities, because no other node holds a lease yet. */
+/**
+ * Starts the seed alone. Only in this situation could a waiting node wrongly get entities, because
+ * no other node holds a lease yet.
+ */
 async function startSeedFirst({ applications, sim }: GatheringWorld): Promise<void> {
   sim.start(SEED);
   await sim.advance(100);
@@ -146,7 +152,10 @@ async function expectQuickReturn(world: GatheringWorld, name: string, peers: num
   world.expect(isBack, 'W4', `${name} was not found soon after its restart`);
 }
 
-/** The usual backoff has grown to a minute on average, so it allows only a few dials. */
+/**
+ * Expects only a few dials to the node, because the normal reconnect backoff has grown to a minute
+ * on average by then.
+ */
 function expectBackoff(world: GatheringWorld, name: string, when: string): void {
   const dials = world.dialsTo(name, 30_000);
   world.expect(dials <= 10, 'W4', `${name} got ${dials} dials in 30 s ${when}`);

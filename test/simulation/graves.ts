@@ -11,7 +11,10 @@ import type { Watch } from './watch.ts';
 
 /** Allows for handshakes in progress, and for ticks. */
 const SLACK_MS = 10_000;
-/** Gossip from a peer that is about to doubt a node restarts the receiver's retention time. */
+/**
+ * How many retention periods a dead node may survive as second-hand information. Gossip from a peer
+ * that does not suspect the node yet restarts the receiver's retention period.
+ */
 const HEARSAYS = 2;
 
 export class Graves {
@@ -31,7 +34,10 @@ export class Graves {
     if (!this.#diedAtMs.has(id)) this.#diedAtMs.set(id, this.#scene.now());
   }
 
-  /** No node lists one that should be forgotten, or that was dead before the node started. */
+  /**
+   * Checks that no node lists a peer that it should have forgotten, or that died long before the
+   * node started.
+   */
   look(): void {
     const old = [...this.#diedAtMs].filter(([id]) => this.#sinceNoticedMs(id) > 0);
     if (old.length === 0) return;
@@ -41,7 +47,10 @@ export class Graves {
     }
   }
 
-  /** Whether all nodes must have forgotten it, except those that have it as a seed. */
+  /**
+   * Whether node `own` must have forgotten the dead node `id` by now. It need not forget one of its
+   * seeds.
+   */
   isForgotten(own: number, id: string): boolean {
     const { limits, seeds } = this.#scene.plan;
     if (seeds[own]?.includes(indexOf(id))) return false;
@@ -74,7 +83,10 @@ export class Graves {
     }
   }
 
-  /** For how long all nodes have known that it is dead; negative while some may not. */
+  /**
+   * For how long all nodes must have known that node `id` is dead. It is negative while some may
+   * not know yet.
+   */
   #sinceNoticedMs(id: string): number {
     const diedAtMs = this.#diedAtMs.get(id);
     if (diedAtMs === undefined) return Number.NEGATIVE_INFINITY;

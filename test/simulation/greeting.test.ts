@@ -4,12 +4,13 @@ import { A, B, C, virtualWorld } from '../api/virtual-nodes.ts';
 
 const SEED = '10.0.0.9';
 
-// The smaller of two ids opens the exchange, which must work whichever node is behind.
+// The node with the smaller id starts the exchange of membership views, which must work whichever
+// of the two has the outdated view.
 it.each([
   { behind: A, other: B },
   { behind: B, other: A },
 ])(
-  '$behind, back from a partition, learns at once which node has joined at $other',
+  '$behind, which reconnects to $other after a partition, learns of a newly joined node before the first heartbeat',
   { tags: 'slow' },
   async (roles) => {
     const world = virtualWorld();
@@ -20,7 +21,8 @@ it.each([
       world.node(C),
     ];
     const quick = { reconnectBaseDelayMs: 100, reconnectMaxDelayMs: 200 };
-    // A greeting carries only a digest, unless it is an introduction by a seed.
+    // With `maxHelloEntries: 1`, a greeting carries only a digest of the view, unless a seed
+    // introduces a joining node.
     const config = { ...quick, limits: { maxHelloEntries: 1 }, seeds: [`${SEED}:4369`] };
     await world.start(seed, { host: SEED });
     await world.start(behind, { host: roles.behind, ...config });

@@ -82,7 +82,7 @@ export class WatchedActors extends Actors {
   }
 }
 
-/** Messages of a node to itself use no session. */
+/** Observes the messages of a node to itself, which do not pass through a session. */
 function watchOwn(own: Association, life: Life, listener: LifeListener): void {
   const receive = own.receive.bind(own);
   own.receive = (body) => {

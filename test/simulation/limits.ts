@@ -1,4 +1,4 @@
-/** The limits of the nodes of one seed. */
+/** Chooses the `limits` option of the simulated nodes for each seed. */
 import { LIMITS } from '../../src/limits.ts';
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { pick, whole } from './draw.ts';
@@ -41,14 +41,14 @@ export function limitsOf(random: SeededRandom, seed: number, isFast: boolean): P
   };
 }
 
-/** Whether a node dies permanently. */
+/** Whether a node dies permanently in the run of this seed. */
 export function isMourning(seed: number, isFast: boolean): boolean {
   return seed % 10 === 7 && !isFast;
 }
 
 /**
- * Seeds with gossip limits that are small for their cluster. Excludes the seeds that have found a
- * bug so far.
+ * Whether this seed has gossip limits that are small for its cluster. The selection leaves out the
+ * seeds that had found a bug before it was made.
  */
 function isTerse(seed: number): boolean {
   return [2, 4, 5].includes(seed % 7);
@@ -68,8 +68,8 @@ function actorLimitsOf(random: SeededRandom) {
 }
 
 /**
- * Retention is either short, so that all nodes forget the dead before the run ends, or long, so
- * that tombstones reach nodes that start after all others know of the death.
+ * Retention is either short, so that all nodes forget a dead node before the run ends, or long, so
+ * that its tombstone reaches nodes that start after all others know of the death.
  */
 function memoryOf(seed: number) {
   const retentionMs = seed % 20 === 7 ? 600_000 : 30_000;

@@ -1,4 +1,8 @@
-/** Rules of failure detection, each in a cluster that would break a guarantee without it. */
+/**
+ * Tests the rules of failure detection, each in a situation that would break a guarantee without
+ * the rule. T is the heartbeat timeout, and a witness is a third node that still reaches a silent
+ * peer.
+ */
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ClusterConfig } from '../../src/api/config/config.ts';
 import type { ClusterEvent } from '../../src/inspect/events.ts';
@@ -79,7 +83,8 @@ describe('a bridge partition: two nodes lose each other, a third reaches both', 
       nodeId: idOf('b', B),
       witnesses: [idOf('c', C)],
     });
-    // The witness changes what the verdict after T blames, not when it comes.
+    // The timeout still fires after T. The witness only makes it count as a fault of the link
+    // instead of the node.
     expect(fault?.atMs).toBeGreaterThanOrEqual(cutAt + T - 1_001);
     expect(fault?.atMs).toBeLessThanOrEqual(cutAt + 1.1 * T);
     expect(ofC.since(cutAt)).toEqual([]);
@@ -88,7 +93,7 @@ describe('a bridge partition: two nodes lose each other, a third reaches both', 
     expect(a.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([idOf('c', C)]);
   });
 
-  it('keeps the other node alive in the view for as long as a witness reaches it', {
+  it('does not make either node be declared dead while a third node reaches it, and the two reconnect after it heals', {
     tags: 'slow',
   }, async () => {
     const { world, ofA, ofB, ofC } = await three({ limits: { hearsayRetentionMs: 30_000 } });
@@ -101,7 +106,7 @@ describe('a bridge partition: two nodes lose each other, a third reaches both', 
     expect(ofA.since(healedAt)).toEqual([`up ${idOf('b', B)}`]);
   });
 
-  it('is not assumed for a node that no peer reaches', async () => {
+  it('is not reported as a link fault if no other node reaches the silent node either', async () => {
     const { world, a, ofA } = await three();
     world.network.vanish(B);
     await world.advance(2 * T);
@@ -132,7 +137,7 @@ describe('a one-way partition', () => {
 });
 
 describe('a one-way partition that becomes a full one', () => {
-  it('still ends on both sides at the same time', async () => {
+  it('makes both sides report the other as down within one heartbeat interval after the timeout', async () => {
     const { world, ofA, ofB } = await three();
     const cutAt = world.clock.now();
     world.network.cutOneWay(A, B);
@@ -179,45 +184,51 @@ describe('a link that is stalled by packet loss', () => {
   it.each([
     { deaf: A, other: B },
     { deaf: B, other: A },
-  ])('to $deaf is replaced by a new one before the peer is declared dead', async (ends) => {
-    const world = virtualWorld();
-    const network = jamming(world.network.host(ends.deaf));
-    const [deaf, other] = [world.node(ends.deaf, { network }), world.node(ends.other)];
-    const nodes = [deaf, other];
-    const diaries = nodes.map((node) => new Diary(node));
-    await world.start(other, { host: ends.other });
-    await world.start(deaf, { host: ends.deaf, seeds: [`${ends.other}:4369`] });
-    stop = () => stopAll(world, nodes);
-    await world.advance(5_000);
-    network.jam();
-    await world.advance(3 * T);
-    for (const diary of diaries) expect(diary.of('node.down')).toEqual([]);
-    expect(diaries[0]?.of('peer.suspect')).toHaveLength(1);
-    expect(diaries[0]?.of('peer.fresh')).toHaveLength(1);
-  });
+  ])(
+    'in the direction to $deaf is replaced by a new link before the peer is declared dead',
+    async (ends) => {
+      const world = virtualWorld();
+      const network = jamming(world.network.host(ends.deaf));
+      const [deaf, other] = [world.node(ends.deaf, { network }), world.node(ends.other)];
+      const nodes = [deaf, other];
+      const diaries = nodes.map((node) => new Diary(node));
+      await world.start(other, { host: ends.other });
+      await world.start(deaf, { host: ends.deaf, seeds: [`${ends.other}:4369`] });
+      stop = () => stopAll(world, nodes);
+      await world.advance(5_000);
+      network.jam();
+      await world.advance(3 * T);
+      for (const diary of diaries) expect(diary.of('node.down')).toEqual([]);
+      expect(diaries[0]?.of('peer.suspect')).toHaveLength(1);
+      expect(diaries[0]?.of('peer.fresh')).toHaveLength(1);
+    },
+  );
 });
 
 describe('a process that is late with one heartbeat', () => {
   it.each([
     { lateMs: 150, closed: [] },
     { lateMs: 230, closed: ['replaced'] },
-  ])('by $lateMs ms stays up, and closes the sessions $closed', async ({ lateMs, closed }) => {
-    const { world, b, ofA, ofB, ofC } = await three();
-    await world.advance(999 - ((b.clock.now() - b.clock.machineStartedAt) % 1_000));
-    const frozenAt = world.clock.now();
-    b.clock.freeze();
-    await world.advance(1 + lateMs);
-    b.clock.thaw();
-    await world.advance(2 * T);
-    for (const diary of [ofA, ofB]) {
-      expect(diary.of('session.closed').map(({ event }) => event.cause)).toEqual(closed);
-    }
-    for (const diary of [ofA, ofB, ofC]) expect(diary.since(frozenAt)).toEqual([]);
-  });
+  ])(
+    'by $lateMs ms is not reported as down, and the causes of closed sessions are $closed',
+    async ({ lateMs, closed }) => {
+      const { world, b, ofA, ofB, ofC } = await three();
+      await world.advance(999 - ((b.clock.now() - b.clock.machineStartedAt) % 1_000));
+      const frozenAt = world.clock.now();
+      b.clock.freeze();
+      await world.advance(1 + lateMs);
+      b.clock.thaw();
+      await world.advance(2 * T);
+      for (const diary of [ofA, ofB]) {
+        expect(diary.of('session.closed').map(({ event }) => event.cause)).toEqual(closed);
+      }
+      for (const diary of [ofA, ofB, ofC]) expect(diary.since(frozenAt)).toEqual([]);
+    },
+  );
 });
 
-describe('an observer that is itself unhealthy', () => {
-  it('does not blame the next silence on others', async () => {
+describe('a node whose own process freezes repeatedly', () => {
+  it('does not report a peer as down that is then silent for 1.5 times the heartbeat timeout', async () => {
     const { world, a, ofA } = await three();
     for (let time = 0; time < 10; time += 1) {
       a.clock.freeze();
@@ -255,7 +266,7 @@ describe('an observer that is itself unhealthy', () => {
     expect(ofA.of('health.changed').at(-1)?.event.score).toBe(8);
   });
 
-  it('regains its health score after a while', async () => {
+  it('returns to the health score 0 a few seconds after a freeze', async () => {
     const { world, a, ofA } = await three();
     a.clock.freeze();
     await world.advance(500);
@@ -281,7 +292,8 @@ describe('a flapping node', () => {
 
   it('is announced with a growing delay, and only if it stays up', { tags: 'slow' }, async () => {
     const { world, a, ofA, told } = await flapping();
-    // Three ups are normal; none of the later ones lasted.
+    // Flap damping allows three connections, including the initial one. None of the later ones
+    // outlasted its delay.
     expect(told().filter((what) => what.startsWith('up'))).toHaveLength(2);
     expect(ofA.of('node.held').map(({ event }) => event.holdMs)).toEqual([
       1_000, 2_000, 4_000, 8_000,
@@ -299,8 +311,10 @@ describe('a flapping node', () => {
   });
 });
 
-describe('phi accrual', () => {
-  it('waits for mean, pause and deviations instead of T', { tags: 'slow' }, async () => {
+describe('with `phiAccrual: true`, a node', () => {
+  it('declares a silent peer down after the mean heartbeat interval, the acceptable pause and some deviations, not after the fixed timeout', {
+    tags: 'slow',
+  }, async () => {
     const { world, ofA } = await three({ phiAccrual: true });
     await world.advance(300_000);
     const lostAt = world.clock.now();
@@ -309,7 +323,8 @@ describe('phi accrual', () => {
     const [, ...later] = ofA.since(lostAt);
     expect(later).toEqual([]);
     const silentFor = (ofA.told.at(-1)?.atMs ?? 0) - lostAt;
-    // 1,000 + 3,000 + 5.2 x 100, counted from a heartbeat up to a second earlier.
+    // The limit is the mean (1,000 ms), the acceptable pause (3,000 ms) and 5.2 deviations of 100
+    // ms. It counts from the last heartbeat, which came up to a second before the loss.
     expect(silentFor).toBeGreaterThan(3_500);
     expect(silentFor).toBeLessThanOrEqual(4_640);
   });

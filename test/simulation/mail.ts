@@ -17,7 +17,7 @@ export interface Target {
   readonly role: RoleName;
   /** The input that the actor was started with. */
   readonly label: number;
-  /** Its end was confirmed to a caller, so no message may arrive any more. */
+  /** Whether a caller was told that the actor has stopped, after which no message may reach it. */
   isEnded: boolean;
 }
 
@@ -28,11 +28,13 @@ interface Road {
   sent: number;
   /** The sequence number of the latest message that has arrived. */
   seen: number;
-  /** The messages sent after that one, in order. */
+  /** The messages sent after the latest one that has arrived, in order. */
   underWay: Letter[];
 }
 
-/** `sure`: an ask that must be answered in time unless there is a fault. */
+/**
+ * How a message is sent. `sure` is an ask that must be answered in time unless there is a fault.
+ */
 export type LetterKind = 'send' | 'ask' | 'sure';
 
 export interface Letter {
@@ -55,7 +57,7 @@ export class Mail {
     this.#scene = scene;
   }
 
-  /** Messages so far. */
+  /** The number of messages sent so far. */
   get count(): number {
     return this.#letters.length;
   }
@@ -76,7 +78,10 @@ export class Mail {
     return letter;
   }
 
-  /** A message has reached an actor; `label` is the actor's own, if it has one. */
+  /**
+   * Checks a message that has reached an actor. `label` identifies the receiving actor, if that
+   * actor knows its label.
+   */
   arrived(life: Life, label: number | null, number: number): void {
     const letter = this.#letters[number];
     if (!letter) return this.#note(life, 'I7', 'gets a message that nobody has sent');
@@ -129,7 +134,10 @@ export class Mail {
     return road;
   }
 
-  /** Messages that were sent before this one can no longer arrive. */
+  /**
+   * Records the arrival of a message. Earlier messages of the same sender to the same actor can no
+   * longer arrive, so this checks that a fault explains their loss.
+   */
   #passed(letter: Letter): void {
     const { road, sequence } = letter;
     road.seen = sequence;
@@ -142,8 +150,8 @@ export class Mail {
   }
 
   /**
-   * At-most-once delivery does not excuse a lost message if no link ended, or if a link was
-   * replaced without any fault.
+   * Whether the message was lost without a valid cause. At-most-once delivery does not allow a loss
+   * if no link has ended, or if a link was replaced without any fault.
    */
   #isMissed(letter: Letter): boolean {
     const { fate, kind, sentAtMs } = letter;

@@ -1,4 +1,7 @@
-/** One machine of the simulation, and what is done to its node across process restarts. */
+/**
+ * One host of the simulation, with the state and the injected faults that outlast restarts of its
+ * process.
+ */
 import type { ClusterPorts } from '../../src/api/config/cluster-ports.ts';
 import type { Faults, Resolver } from '../../src/ports.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
@@ -87,7 +90,7 @@ export class Member {
     };
     this.actors = new WatchedActors(this.index, lives);
     const { tap: network, actors } = this;
-    // As in production, kinds have no store but that of `start`.
+    // As in production, kinds get no default store other than the one passed to `start`.
     return { keys, resolver, network, actors, faults: this.#faults(), storeOfKinds: undefined };
   }
 

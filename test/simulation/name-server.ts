@@ -1,4 +1,7 @@
-/** Names that resolve to any node or to none: a load balancer, and a silent DNS server. */
+/**
+ * Simulates special host names: one that resolves to any node, like a load balancer, and some for
+ * which the DNS server never answers.
+ */
 import { isIP } from 'node:net';
 import type { Clock, Resolver } from '../../src/ports.ts';
 import { Lookups } from '../../src/system/lookups.ts';
@@ -8,15 +11,15 @@ import { NodeClock } from '../../src/testing/clock/node-clock.ts';
 export const ANY_NODE = 'any';
 export const MUTE_NAMES: readonly string[] = ['mute1', 'mute2', 'mute3', 'mute4'];
 
-/** The threads for lookups of a Node.js process. */
+/** The number of threads on which a Node.js process runs DNS lookups. */
 const THREADS = 2;
 /** The system resolver tries twice, and waits for 5 s each time. */
 const LOOKUP_MS = 10_000;
 const ASK_MS = 4_000;
 
 /**
- * Answers for all names except `MUTE_NAMES`. The process looks names up by the rules of a real
- * process. Calls `starved` when hanging lookups hold all threads.
+ * A resolver that answers for all names except `MUTE_NAMES`. It schedules lookups with the same
+ * code as a real process, and calls `starved` when hanging lookups occupy all threads.
  */
 export function halfMuteServer(names: Resolver, own: Clock, starved: () => void): Resolver {
   const clock = clockOfProcess(own);

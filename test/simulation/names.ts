@@ -19,12 +19,15 @@ export class Names {
     return this.#given;
   }
 
-  /** A registration has resolved; its caller finds the name, unless it has gone meanwhile. */
+  /** Counts a successful registration. */
   registered(): void {
     this.#given += 1;
   }
 
-  /** Current inconsistencies of names, which may be transient. All nodes are connected. */
+  /**
+   * Describes each name whose holder is disputed or has stopped, which may be a transient state.
+   * Call it only when all nodes are connected.
+   */
   unsettled(): ReadonlyMap<string, string> {
     const wrong = NAMES.flatMap((name) => {
       const what = this.#wrong(name);

@@ -1,4 +1,7 @@
-/** What users and intruders do. */
+/**
+ * Faults of the simulation that consist of API calls by the application, or of tampering by an
+ * attacker.
+ */
 import { between, chance, pick, whole } from './draw.ts';
 import { type Malice, some } from './nemesis.ts';
 import type { Fault, Step } from './step.ts';
@@ -47,7 +50,10 @@ export const hangUp: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** In three rounds, as the manual says: accept the new one, sign with it, drop the old one. */
+/**
+ * Rotates the cluster secret in the three rounds of the manual: accept the new secret, sign with
+ * it, and drop the old one. Then it rotates back.
+ */
 export const rotateSecrets: Malice = (random, { secret, limits }, atMs): Fault => {
   if (secret === null) return [];
   const fresh = `a secret of ${whole(random, 1, 3)}, as long as it should be`;

@@ -1,4 +1,7 @@
-/** Only freezes, timed to test whether a node declares a silent peer dead too early. */
+/**
+ * Faults that only freeze processes. They are timed to test whether a node declares a silent peer
+ * dead too early. T is the heartbeat timeout.
+ */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { shuffled } from './draw.ts';
 import { type Malice, some, type Target } from './nemesis.ts';
@@ -35,7 +38,10 @@ const blink: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** Alternates both faults, once the starts of the nodes no longer excuse a verdict. */
+/**
+ * Alternates the two faults above. They begin late, because the checks accept a wrong declaration
+ * of death shortly after a node has started.
+ */
 export function doubts(
   random: SeededRandom,
   target: Target,

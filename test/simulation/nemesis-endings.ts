@@ -4,7 +4,10 @@ import { between, whole } from './draw.ts';
 import { type Malice, some, type Target } from './nemesis.ts';
 import type { Direction, Fault, Step } from './step.ts';
 
-/** One node flaps, and a node that is delaying its nodeUp is stopped. */
+/**
+ * One node crashes and restarts repeatedly. Another node is stopped while flap damping delays its
+ * `nodeUp` for the first.
+ */
 export const hush: Malice = (random, target, atMs): Fault => {
   const [flapping = 0, node = 1] = some(random, target, 2);
   const steps: Step[] = [];
@@ -61,8 +64,8 @@ export interface Burial {
 }
 
 /**
- * A new run that most nodes know only by gossip dies together with the only node that has met it,
- * so no node is left that could notice.
+ * A restarted node, which most nodes know only from gossip, dies together with the only node that
+ * has connected to it. So no node is left that could notice its death directly.
  */
 export function burial(random: SeededRandom, target: Target, atMs: number): Burial {
   const { nodes, silenceLimitMs, intervalMs } = target;

@@ -89,7 +89,7 @@ export const swizzle: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** A middlebox that has lost its table: some links are reset. */
+/** Some links of one node are reset, as by a firewall or NAT that has lost its connection table. */
 export const resetLinks: Malice = (random, target, atMs): Fault => {
   const [center = 0, ...others] = some(random, target, whole(random, 2, target.nodes));
   return others.map((other) => ({ type: 'reset', path: [center, other], atMs }));

@@ -1,4 +1,7 @@
-/** What happens to processes and machines. */
+/**
+ * Faults of the simulation that affect processes and hosts, such as crashes, freezes and new
+ * addresses.
+ */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { between, chance, pick, shuffled, whole } from './draw.ts';
 import type { Malice, Target } from './nemesis.ts';
@@ -9,7 +12,10 @@ const SPARE_ADDRESSES = ['10.0.1.1', '10.0.1.2', '10.0.1.3'] as const;
 
 const anyNode = (random: SeededRandom, { nodes }: Target) => whole(random, 0, nodes - 1);
 
-/** Shorter than T, about T, or long enough to be noticed by all. */
+/**
+ * Draws the duration of a fault: shorter than the heartbeat timeout, about as long, or long enough
+ * for all nodes to notice.
+ */
 function spell(random: SeededRandom, { silenceLimitMs }: Target): number {
   return between(random, 0, pick(random, [0.1, 1, 3]) * silenceLimitMs);
 }
@@ -66,7 +72,10 @@ export const readdress: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** A machine is back before it was missed, and no packet for its previous run reaches it. */
+/**
+ * A host loses power and restarts before its peers notice. Packets on the links of its previous run
+ * never reach it, so the peers get no reset.
+ */
 export const blackout: Malice = (random, target, atMs): Fault => {
   const node = anyNode(random, target);
   const others = Array.from({ length: target.nodes }, (_, other) => other).filter(
@@ -158,7 +167,8 @@ export const stutter: Malice = (random, target, atMs): Fault => {
     steps.push({ type: 'thaw', node, atMs: nowMs });
     nowMs += between(random, 0.05, 0.5) * target.intervalMs;
   }
-  // A peer that falls silent now must not be blamed so soon.
+  // Sometimes a peer falls silent right afterwards. The node, which knows that it was unhealthy,
+  // must then wait longer before it declares the peer dead.
   return chance(random, 0.5) ? [...steps, ...silenced(random, target, node, nowMs)] : steps;
 };
 

@@ -33,14 +33,18 @@ export const treacle: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** What one node writes to another stays in its own process; the other may also be unhealthy. */
+/**
+ * The data that one node writes to another stays queued in the sender's process. Sometimes the
+ * receiver also freezes repeatedly.
+ */
 export const clog: Malice = (random, target, atMs): Fault => {
   const [from = 0, to = 1] = some(random, target, 2);
   const { intervalMs, silenceLimitMs } = target;
   const endMs = atMs + between(random, 0.5, 4) * silenceLimitMs;
   const steps: Step[] = [];
   if (chance(random, 0.6)) {
-    // An unhealthy node does not blame the silent one at once, and keeps sending heartbeats.
+    // A receiver that keeps freezing waits longer before it declares the silent sender dead, and
+    // meanwhile keeps sending heartbeats.
     for (let nowMs = atMs - 4 * intervalMs; nowMs < endMs; nowMs += 0.75 * intervalMs) {
       steps.push({ type: 'freeze', node: to, atMs: Math.max(0, nowMs) });
       steps.push({ type: 'thaw', node: to, atMs: Math.max(0, nowMs + 0.45 * intervalMs) });

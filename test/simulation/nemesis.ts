@@ -22,7 +22,7 @@ import type { Fault } from './step.ts';
 export { blackout, readdress } from './nemesis-nodes.ts';
 export type { Fault } from './step.ts';
 
-/** What the nemesis knows of the cluster. */
+/** The settings of the cluster that the generators of faults need. */
 export interface Target {
   readonly nodes: number;
   readonly intervalMs: number;

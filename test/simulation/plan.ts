@@ -1,4 +1,7 @@
-/** What one seed means: a cluster's configuration and everything that will go wrong with it. */
+/**
+ * Derives from a seed the plan of one simulation run: the configuration of the cluster and all its
+ * faults.
+ */
 import { DURABLE } from '../../src/limits/durable.ts';
 import { LIMITS } from '../../src/limits.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
@@ -14,7 +17,7 @@ import { type ShardsPlan, shardsPlanOf } from './shards-plan.ts';
 import { type TrafficPlan, trafficOf } from './traffic-plan.ts';
 
 export interface PlanOptions {
-  /** Default: 3 to 9, as the seed says. */
+  /** Default: 3 to 9, drawn from the seed. */
   readonly nodes?: number | undefined;
 }
 
@@ -25,15 +28,17 @@ export interface Plan {
   readonly absent?: readonly number[];
   readonly intervalMs: number;
   readonly threshold: number;
-  /** T, or the limit that phi accrual can learn, if that is longer. */
+  /**
+   * The heartbeat timeout, or the longest timeout that phi accrual can learn, if that is longer.
+   */
   readonly silenceLimitMs: number;
-  /** Null: T alone decides. */
+  /** The settings of phi accrual. If null, only the fixed heartbeat timeout applies. */
   readonly rhythm: Rhythm | null;
   readonly latencyMs: { readonly min: number; readonly max: number };
   readonly reconnectBaseDelayMs: number;
   readonly reconnectMaxDelayMs: number;
   readonly flapDamping: boolean;
-  /** Null: no authentication, and a cheap key exchange. */
+  /** The cluster secret. If null, nodes do not authenticate, and use a fast fake key exchange. */
   readonly secret: string | null;
   readonly limits: PlanLimits;
   /** Whether the view digests in heartbeats are checked throughout the run. */
@@ -51,11 +56,11 @@ export interface Plan {
   /** When each node is started for the first time. */
   readonly joinsMs: readonly number[];
   readonly faults: readonly Fault[];
-  /** Null: no messages between actors. */
+  /** The messages between actors, or null for none. */
   readonly traffic: TrafficPlan | null;
-  /** Null: no shards and no keyed requests. */
+  /** The shards and keyed requests, or null for none. */
   readonly shards: ShardsPlan | null;
-  /** Null, or left out: nobody serves entities. */
+  /** The load on entities. If it is null or left out, no node serves entities. */
   readonly entities?: EntitiesPlan | null;
   /** The time at which all faults are undone, and after which none begins. */
   readonly calmMs: number;
@@ -64,25 +69,35 @@ export interface Plan {
 /** Faults are drawn for ten virtual minutes, or for one with ten heartbeats a second. */
 const VIRTUAL_MS = 600_000;
 const FAST_VIRTUAL_MS = 60_000;
-/** Entities make a minute cost several times as much. */
+/**
+ * Runs with entities are shorter, because each of their virtual minutes takes several times as much
+ * CPU time.
+ */
 const SERVING_VIRTUAL_MS = 300_000;
 /**
- * Only the faults of the first minutes are applied. A thousand seeds take half the time, and each
- * begins as it would with all of its faults.
+ * Of the faults that are drawn, only those of the first minutes are applied. This halves the time
+ * for a thousand seeds, and each run still begins exactly as it would with all its faults.
  */
 const FAULTS_MS = 170_000;
 const SERVING_FAULTS_MS = 80_000;
 /**
- * Clusters above this size converge more slowly, so fast-heartbeat runs get longer in proportion.
+ * The largest cluster that a seed draws. Larger ones converge more slowly, so their runs with fast
+ * heartbeats get longer in proportion.
  */
 const MOST_DRAWN = 9;
 
-/** Overhead besides waiting: a dial in progress that is lost (5 s), hellos and the like. */
+/**
+ * The time that convergence takes besides backoffs: a dial in progress that is lost (5 s), and the
+ * handshakes.
+ */
 const HANDSHAKES_MS = 8_000;
 /** Time until an unanswered dial gives its slot to the next. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
-/** With a load-balanced seed, hardly any pair of nodes misses each other this often. */
+/**
+ * The rounds of dials to allow for a seed behind a load balancer. Hardly any pair of nodes fails to
+ * meet in this many.
+ */
 const SEARCHES = 8;
 
 /** The longest time for a node to hand over its entities and then say goodbye to its peers. */
@@ -120,7 +135,7 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
     limits: limitsOf(random, seed, isFast),
     isDecoded: seed % 4 === 0 || seed % 20 === 3,
     isStreamed: chance(random, 0.25),
-    // Without names, nodes could not find a seed with another address.
+    // Without host names, nodes could not find a seed whose address has changed.
     hasNames: chance(random, 0.5) || isReaddressed(seed),
     isBalanced,
     hasMuteNames: seed % 10 === 5 && !isServing,
@@ -129,8 +144,8 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
       if (isServing) return [];
       return isBalanced ? Array.from({ length: nodes }, (_, seed) => seed) : drawn;
     }),
-    // Balanced nodes start almost together, or the first would form a cluster that the rest just
-    // join.
+    // Nodes behind a load-balanced seed start almost together. Otherwise the first ones would form
+    // a cluster that the rest simply join.
     joinsMs: joinsOf(random, nodes, isBalanced ? 0 : silenceLimitMs),
     traffic: trafficOf(random.fork('traffic'), isFast),
     shards: shardsPlanOf(random.fork('shards'), seed, isFast),
@@ -143,7 +158,8 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
   const apartMs = isBalanced ? convergenceMs(shape) : 0;
   const sinceMs = Math.max(...shape.joinsMs) + apartMs + between(random, 0, 2 * silenceLimitMs);
   const hasDead = isMourning(seed, isFast);
-  // The dead are forgotten late, and a rhythm is learned slowly.
+  // Some runs keep their full length, because it takes long to forget a dead node, and for phi
+  // accrual to learn the heartbeat intervals.
   const isWhole = hasDead || rhythm !== null;
   const faultsMs = isServing ? SERVING_FAULTS_MS : FAULTS_MS;
   const calmMs = isWhole ? drawnMs : Math.min(drawnMs, sinceMs + faultsMs);
@@ -197,7 +213,10 @@ export function meshedMs(plan: Shape): number {
   return limits.maxDials < LIMITS.maxDials || plan.isBalanced ? convergenceMs(plan) : plainMs;
 }
 
-/** How long it may take until their views also agree. */
+/**
+ * How long it may take until nodes that can reach each other are connected, and their membership
+ * views agree.
+ */
 export function convergenceMs(plan: Shape): number {
   const { reconnectMaxDelayMs, silenceLimitMs, nodes, limits } = plan;
   // Former addresses are dialled too, as long as their tombstones are kept.
@@ -211,7 +230,10 @@ type Shape = Pick<
   'reconnectMaxDelayMs' | 'silenceLimitMs' | 'nodes' | 'limits' | 'isBalanced'
 >;
 
-/** One in four of the seeds with entities. */
+/**
+ * Whether entities get asks that only a later event answers. This holds for one in four of the
+ * seeds with entities.
+ */
 function isKeeping(seed: number): boolean {
   return isServed(seed) && seed % 4 === 2;
 }
@@ -220,7 +242,10 @@ function isServed(seed: number): boolean {
   return hasEntities(seed, seed % 50 === 7);
 }
 
-/** Whether nothing but pauses happens. After other faults, nearly every verdict has an excuse. */
+/**
+ * Whether the only faults of this seed are process freezes. After other faults, the checks have to
+ * accept nearly every declaration of death.
+ */
 function isDoubtful(seed: number): boolean {
   return seed % 50 === 40;
 }

@@ -12,8 +12,8 @@ export interface Wish {
   /** How long its handler takes. */
   readonly workMs: number;
   /**
-   * `heeds`: the handler ends when its signal is aborted; `asks`: it makes a nested request;
-   * `fails`: it throws.
+   * How the handler behaves. With `heeds`, it ends when its signal is aborted. With `asks`, it
+   * makes a nested request. With `fails`, it throws.
    */
   readonly twist: 'none' | 'heeds' | 'asks' | 'fails';
 }
@@ -85,7 +85,7 @@ export class Requests {
     if (delivered === 'no') request.fate = 'refused';
   }
 
-  /** A notify failed; `number` is all that is known of it. */
+  /** Records the failure of a `notify`, which is identified only by its `number`. */
   notifyFailed(life: Life, number: number, error: unknown): void {
     const request = this.#requests[number];
     if (request?.isNotify && request.from.index === life.index) return this.failed(request, error);

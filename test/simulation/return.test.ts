@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createSimulation } from '../../src/testing/index.ts';
 
-it('a node that lost power rejoins 11 peers within a second round of dials', {
+it('a node that lost power and restarts at a new address reconnects to all 11 peers within 3 virtual seconds', {
   tags: 'slow',
 }, async () => {
   const names = Array.from({ length: 12 }, (_, index) => `n${index + 1}`);
@@ -16,7 +16,7 @@ it('a node that lost power rejoins 11 peers within a second round of dials', {
   sim.start();
   await sim.waitForConvergence();
   await sim.advance(30_000);
-  // The others get no reset: each probes its old session, for up to a second.
+  // The other nodes receive no TCP reset, so each first probes its old session, for up to a second.
   sim.kill('n5', { power: false });
   await sim.advance(300);
   const killedAt = sim.clock.now();

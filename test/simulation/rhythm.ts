@@ -3,11 +3,17 @@ import type { PhiSettings } from '../../src/membership/phi.ts';
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { pick } from './draw.ts';
 
-/** Standard deviations by phi, from tables, so as not to rely on the code under test. */
+/**
+ * The number of standard deviations for each threshold of phi. The values come from tables, so as
+ * not to rely on the code under test.
+ */
 const DEVIATIONS = { 2: 2.33, 8: 5.23 } as const;
 const TOLERANCE = 0.01;
 
-/** Heartbeats of a new link: the first one may follow the greeting at once. */
+/**
+ * Bounds on the mean and the deviation of regular heartbeats, in heartbeat intervals. They are
+ * wide, because the first heartbeat of a new link may follow the greeting immediately.
+ */
 const STEADY = { leastMean: 0.5, mostMean: 1.2, mostStdDev: 0.6 } as const;
 
 export interface Rhythm extends PhiSettings {
@@ -18,19 +24,23 @@ export function rhythmOf(random: SeededRandom, intervalMs: number): Rhythm {
   return {
     threshold: pick(random, [2, 8]),
     acceptablePauseMs: pick(random, [0.5, 1, 2]) * intervalMs,
-    // More than the first heartbeats deviate, so that the learned limit is predictable.
+    // This exceeds the real deviation of the first heartbeats, so that the learned limit is
+    // predictable.
     minStdDevMs: intervalMs / 2,
   };
 }
 
-/** No node may be declared dead earlier, whatever its heartbeats were like. */
+/** The shortest silence after which phi accrual may declare a node dead. */
 export function leastMs(rhythm: Rhythm, intervalMs: number, isSteady: boolean): number {
   const { acceptablePauseMs, minStdDevMs } = rhythm;
   const meanMs = isSteady ? STEADY.leastMean * intervalMs : 0;
   return meanMs + acceptablePauseMs + deviations(rhythm, -TOLERANCE) * minStdDevMs;
 }
 
-/** A node with regular heartbeats is declared dead by then; for others there is no bound. */
+/**
+ * The silence after which a node with regular heartbeats must be declared dead. With irregular
+ * heartbeats there is no bound.
+ */
 export function mostMs(rhythm: Rhythm, intervalMs: number, isSteady: boolean): number {
   if (!isSteady) return Number.POSITIVE_INFINITY;
   const stdDevMs = Math.max(rhythm.minStdDevMs, STEADY.mostStdDev * intervalMs);

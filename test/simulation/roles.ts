@@ -1,4 +1,7 @@
-/** What actors do in the campaign: one behavior of each kind, all of which answer alike. */
+/**
+ * The actors of the simulation: one for each kind of behavior (function, async function, machine
+ * and server). All reply with the number of the message.
+ */
 import { sendTo, setup } from 'xstate';
 import type { ReplyTo } from '../../src/actors/association/reply-to.ts';
 import type { Handler, Server } from '../../src/actors/refs/behavior.ts';
@@ -16,7 +19,10 @@ export interface Note {
   readonly letter: number;
   /** How long the answer takes, where a behavior can wait. */
   readonly waitMs: number;
-  /** `throws`: the actor fails; `odd`: its answer cannot be sent; `last`: it ends. */
+  /**
+   * A special reaction. With `throws`, the actor fails. With `odd`, its reply cannot be serialized.
+   * With `last`, the actor ends.
+   */
   readonly twist: 'none' | 'throws' | 'odd' | 'last';
   /** A reference that the actor's node may then send to. */
   readonly ref?: Ref | undefined;
@@ -137,7 +143,10 @@ function server(clerk: Clerk): Server<number, unknown, unknown> {
   };
 }
 
-/** The library must deliver what was sent; anything else ends the run. */
+/**
+ * Narrows a message to a `Note`, and throws otherwise, because the library must deliver only what
+ * was sent.
+ */
 function noteIn(message: unknown): Note {
   if (isNote(message)) return message;
   throw new Error(`no message of the campaign: ${JSON.stringify(message)}`);

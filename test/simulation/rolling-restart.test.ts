@@ -13,7 +13,8 @@ const REQUEST_EVERY_MS = 10;
 async function rollingRestart(seed: number) {
   const random = seededRandom(seed).fork('deploy');
   const below = (limit: number) => Math.floor(random.float() * limit);
-  // Without work, a replica is idle at its stop, and asks in transit cross its goodbye.
+  // With a work time of 0, a replica is idle when it stops, so asks are still in transit to it
+  // while it announces that it leaves.
   const maxWorkMs = [0, 20, 300][seed % 3] ?? 0;
   const handled: string[] = [];
   const ask = ({ cluster }: SimulatedNode, group: string, id: number) => {
@@ -97,7 +98,7 @@ async function rollingRestart(seed: number) {
 const SEEDS = Array.from({ length: inGate(60, 6) }, (_, index) => index + 1);
 
 it.each(SEEDS)(
-  'a rolling restart of every service fails and repeats no request, seed %i',
+  'during a rolling restart of every service, no request fails or runs twice (seed %i)',
   { tags: 'slow' },
   async (seed) => {
     const { requests, ...outcome } = await rollingRestart(seed);

@@ -7,7 +7,7 @@ import { runFiles } from './run-program.ts';
 const folder = new URL('../../', import.meta.url);
 const CALL = /\b(blockOf|everyBlockOf)\(\s*'([^']+)',\s*(['"])(.+?)\3/g;
 
-test('a test runs each code block of each page', () => {
+test('every code block of every page of the manual is used by some test', () => {
   const calls = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts'))
     .flatMap((name) => [...readFileSync(new URL(name, folder), 'utf8').matchAll(CALL)]);
@@ -24,7 +24,7 @@ test('a test runs each code block of each page', () => {
   expect(left, 'run the block in a test, which takes it with `blockOf`').toEqual([]);
 });
 
-test('no kind of fence hides a block', () => {
+test('`fences` finds code blocks with plain, indented, tilde and four-backtick fences', () => {
   const page = [
     ...['```', 'plain', '```'],
     ...['- in a list', '  ```sh title="a"', '  indented', '  ```'],

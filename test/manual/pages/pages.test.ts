@@ -16,7 +16,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 const read = (path: string) => readFileSync(join(root, path), 'utf8');
 const { scripts, version } = packageFile();
 
-describe.each(PAGES)('%s', (page) => {
+describe.each(PAGES)('the page %s', (page) => {
   test('links to files and headings that exist', () => {
     const dead = localLinks(read(page)).filter(({ path, anchor }) => {
       const target = path === '' ? page : join(dirname(page), path);
@@ -26,13 +26,13 @@ describe.each(PAGES)('%s', (page) => {
     expect(dead).toEqual([]);
   });
 
-  // The formatter makes a list of a line that begins with a plus or a minus.
-  test('begins no list within a sentence', () => {
+  // The formatter turns a wrapped line that begins with a plus or a minus into a list item.
+  test('has no bullet list that begins in the middle of a sentence', () => {
     const text = read(page).replace(/^```[\s\S]*?^```$/gm, '');
     expect(text.match(/^(?![#|]).*[^.:\n]\n\n- .*$/gm)).toBeNull();
   });
 
-  test('names scripts that exist', () => {
+  test('names only npm scripts that exist', () => {
     const named = [...read(page).matchAll(/npm run ([\w:]+)/g)].map((match) => match[1] ?? '');
     expect(named.filter((name) => !(name in scripts))).toEqual([]);
   });
@@ -45,7 +45,7 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
-test('ARCHITECTURE.md shows the layers that are checked', () => {
+test('the layers in ARCHITECTURE.md include every folder of src/, and its drawing agrees with its table', () => {
   const drawn = blockOf('ARCHITECTURE.md', '-> sharding ->');
   const layers = drawn.split(/->|,|[{}\s]/).filter((word) => word !== '');
   const present = readdirSync(join(root, 'src'))

@@ -49,7 +49,7 @@ test('the first service of the guide prints what its page shows', { tags: 'slow'
   expect(greeter.stdout + caller.stdout).toBe(session.replace(/^\$ .*\n/gm, ''));
 });
 
-test('each arrow in the charts of the README is a transition of a node', () => {
+test('each arrow in the state diagram of the README is a real transition of the cluster or peer machine', () => {
   const pathOf = (node: AnyStateNode) => node.path;
   const arrowsOf = (node: AnyStateNode): string[] => {
     const transitions = [...node.transitions.values(), node.always ?? []].flat();
@@ -72,7 +72,7 @@ test('the README names the supported versions of XState and RxJS', () => {
   expect(text).toContain(rxjs.replace(/^\^((\d+)\..*)/, 'RxJS $2, from $1'));
 });
 
-test('the page on installing lists what can be imported', () => {
+test('docs/start/installing.md lists every entry point of the package', () => {
   const listed = tableRows(read('docs/start/installing.md')).map(
     ([path = '']) => backticked(path)[0],
   );
@@ -81,7 +81,7 @@ test('the page on installing lists what can be imported', () => {
   expect(listed.sort()).toEqual(modules.map((path) => path.replace('.', 'chartmesh')).sort());
 });
 
-test('the limits that the page on scaling names are the limits', () => {
+test('the limits in docs/production/scaling.md equal those in the code', () => {
   const text = read('docs/production/scaling.md').replace(/\s+/g, ' ');
   expect(text).toContain(
     `${LIMITS.maxNodes.toLocaleString('en')} known nodes, ` +
@@ -101,7 +101,10 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
       return ours.map((cell, column) => rateOf(cell) / rateOf(theirs[column]));
     });
   const text = section(readme, 'Performance').replace(/ *\n +/g, ' ');
-  /** Each figure as the name of the alternative, and the rate of chartmesh divided by its rate. */
+  /**
+   * Converts a claim of the README into the name of the alternative, and the rate of chartmesh
+   * divided by the rate of that alternative.
+   */
   const ratioIn = (claim: string, name: string) => {
     const [, faster, factor] = /^(.*) is ([\d.]+) times as fast$/.exec(claim) ?? [];
     return { name, ratio: faster === name ? 1 / Number(factor) : Number(factor) };

@@ -33,7 +33,7 @@ describe.each(readdirSync(FOLDER))('the reference page %s', (page) => {
   });
 });
 
-describe('`withRules` of the generator', async () => {
+describe('`withRules`, which inserts hand-written rules into the generated reference,', async () => {
   const { withRules } = await import(join(ROOT, 'scripts/reference/rules.mjs'));
   const pointingTo = (page: string) =>
     new Map([
@@ -42,13 +42,13 @@ describe('`withRules` of the generator', async () => {
     ]);
   const rules = new Map([['run', '## Limits\n\nAt most one.']]);
 
-  test('replaces a pointer to the same page with the rules', () => {
+  test('replaces the "See ..." sentence of a doc comment with the rules, if it names its own page', () => {
     expect(withRules(pointingTo('a.md'), rules).get('a.md')).toBe(
       '# A\n\n## run()\n\nRuns.\n\n### Limits\n\nAt most one.\n',
     );
   });
 
-  test('appends the rules to another page that the comment names, and links to them', () => {
+  test('appends the rules to another page if the doc comment names that page, and links to them', () => {
     const pages = withRules(pointingTo('b.md'), rules);
     expect(pages.get('a.md')).toContain('See [B](b.md#run) for limits.');
     expect(pages.get('b.md')).toContain('[`run`](a.md#run).\n\n### Limits\n\nAt most one.\n');

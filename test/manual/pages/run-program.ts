@@ -11,8 +11,8 @@ export function runProgram(source: string, options: RunOptions = {}): Program {
 }
 
 /**
- * Runs `main` of a page's TypeScript files against the build, until the end of the test at the
- * latest. The working directory is the new folder that has the files.
+ * Writes a page's TypeScript files into a new folder, and runs the file `main` there against the
+ * build. The program is stopped at the end of the test at the latest.
  */
 export function runFiles(
   files: Record<string, string>,

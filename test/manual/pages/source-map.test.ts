@@ -12,7 +12,7 @@ const PARTS = ['Cluster', 'In memory', 'Entities', 'Browser', 'Tools'];
 const foldersOf = (part: string) =>
   backticked(section(map, part)).filter((code) => code.endsWith('/'));
 
-test('the map of the source puts each folder into exactly one part', () => {
+test('src/README.md lists each folder of src/ in exactly one section', () => {
   const listed = PARTS.flatMap(foldersOf);
   const folders = readdirSync(src, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
@@ -20,13 +20,16 @@ test('the map of the source puts each folder into exactly one part', () => {
   expect(listed.filter((folder) => folders.includes(folder)).sort()).toEqual(folders.sort());
 });
 
-test.each(PARTS)('the map of the source links to existing files of the part %s', (part) => {
-  const paths = localLinks(section(map, part)).map(({ path }) => path);
-  const isOfPart = (path: string) =>
-    !path.includes('/') || foldersOf(part).some((folder) => path.startsWith(folder));
-  expect(paths).not.toEqual([]);
-  expect(paths.filter((path) => !existsSync(join(src, path)) || !isOfPart(path))).toEqual([]);
-});
+test.each(PARTS)(
+  'the section %s of src/README.md links only to existing files of its own folders',
+  (part) => {
+    const paths = localLinks(section(map, part)).map(({ path }) => path);
+    const isOfPart = (path: string) =>
+      !path.includes('/') || foldersOf(part).some((folder) => path.startsWith(folder));
+    expect(paths).not.toEqual([]);
+    expect(paths.filter((path) => !existsSync(join(src, path)) || !isOfPart(path))).toEqual([]);
+  },
+);
 
 test('the folders that run a node use no promises, as ARCHITECTURE.md says', () => {
   const folders = ['node', 'machines', 'membership', 'wire', 'codec', 'transport', 'inspect'];

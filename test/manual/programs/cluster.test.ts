@@ -36,7 +36,7 @@ async function startNodes(block: string, ...names: readonly string[]): Promise<P
 }
 
 describe('membership', () => {
-  test('three nodes meet, and tell a stop from a crash', async () => {
+  test('three nodes connect, and report different reasons for a graceful stop and a crash', async () => {
     const member = blockOf('docs/cluster/membership.md', '// member.ts');
     const [a, b, c] = await startNodes(member, 'a', 'b', 'c');
     if (!a || !b || !c) throw new Error('three nodes are expected');
@@ -80,7 +80,7 @@ describe('seeds', () => {
     return { httpPort, probe, program, seed };
   }
 
-  test('a waiting node is live but not ready, and announces its port after the wait', async () => {
+  test('a node that waits for other nodes is live but not ready, and announces its HTTP port once another node has joined', async () => {
     const { httpPort, probe, seed } = await startWaiting();
     expect([(await probe('/livez')).status, (await probe('/readyz')).status]).toEqual([200, 503]);
     const { cluster } = await LocalNode.start({ nodeName: 'b', seeds: [seed], clusterSecret });
@@ -90,7 +90,7 @@ describe('seeds', () => {
       .toEqual([{ httpPort: `${httpPort}` }]);
   });
 
-  test('a signal ends the wait, and the process', async () => {
+  test('SIGTERM makes a node that waits for other nodes abort its start and exit', async () => {
     const { program } = await startWaiting();
     program.child.kill('SIGTERM');
     expect(await program.exit()).toBe(1);
@@ -109,7 +109,7 @@ test('a frozen node is suspected, reported as down, and reconnects when it resum
 });
 
 describe('secrets and TLS', () => {
-  test('the first program joins a node that has the secret and TLS', async () => {
+  test('the first program of docs/cluster/tls.md joins a node that uses the same secret and TLS', async () => {
     const node = await LocalNode.start({ nodeName: 'a', clusterSecret, tls: true });
     const block = blockOf('docs/cluster/tls.md', '// encrypted.ts');
     const main = replaced(block, 'tls: true', `$&, host: '127.0.0.1', port: ${await freePort()}`);

@@ -8,7 +8,10 @@ export function commentsOf(path: string): string {
   return comments.join('\n').replace(/^ *\* ?/gm, '');
 }
 
-/** The only code block in those comments that contains these words. */
+/**
+ * Returns the code block in the doc comments of the file that contains `words`. Throws unless there
+ * is exactly one.
+ */
 export function blockInComments(path: string, words: string): string {
   const [block, ...more] = fences(commentsOf(path)).filter(({ code }) => code.includes(words));
   if (block && more.length === 0) return block.code;

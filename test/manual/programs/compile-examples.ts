@@ -67,8 +67,8 @@ function versionsOf(blocks: readonly Fence[]): readonly Map<string, Fence>[] {
 }
 
 /**
- * The errors, each as `path:line: message`. A page with `declare module` is compiled by itself,
- * because its declarations would apply to all other pages.
+ * Compiles the examples, and returns each error as `path:line: message`. A page with
+ * `declare module` is compiled by itself, because its declarations would apply to all other pages.
  */
 export async function typeErrors(all: readonly Examples[]): Promise<readonly string[]> {
   const augments = ({ blocks }: Examples) =>

@@ -20,7 +20,7 @@ const VISITOR = `
   });`;
 
 test('the example serves the console to staff only', async () => {
-  // Inside the checkout, so that 'chartmesh' is this package.
+  // The folder is inside the checkout, so that the import 'chartmesh' resolves to this package.
   mkdirSync(`${root}.tmp`, { recursive: true });
   const folder = mkdtempSync(`${root}.tmp/docs-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -31,7 +31,7 @@ test('the example serves the console to staff only', async () => {
   expect([await program.exit(), program.stdout], program.log).toEqual([0, '401 200\n']);
 });
 
-test('the table has every right', async () => {
+test('the table of rights in docs/production/console.md lists every right of the console', async () => {
   const page = await readFile(`${root}docs/production/console.md`, 'utf8');
   const rows = tableRows(section(page, 'Users and rights'));
   expect(rows.flatMap(([right = '']) => backticked(right))).toEqual(RIGHTS);

@@ -23,7 +23,7 @@ async function startSimulation() {
   return { sim, cluster: sim.node('n1').cluster };
 }
 
-describe('the pen', () => {
+describe('the pen of the shared whiteboard', () => {
   async function openBoard(roundTripMs: number) {
     const { sim, cluster } = await startSimulation();
     const { boards, api } = (await load(SERVER)).serveBoards(cluster);
@@ -67,17 +67,20 @@ describe('the pen', () => {
     return { sim, pen, link, subscription, draw, stored };
   }
 
-  test.each([0, 150])('keeps up over a link of %i ms, within the rate limit', async (ms) => {
-    const { sim, pen, link, draw, stored } = await openBoard(ms);
-    const stroke = await draw(600);
-    expect(pen.points().at(-1)).toEqual(stroke.at(-1));
-    await sim.advance(400);
-    expect((await stored()).points).toEqual(stroke);
-    expect(pen.points()).toEqual(stroke);
-    expect([...link.statuses]).toEqual([200]);
-  });
+  test.each([0, 150])(
+    'delivers a whole stroke promptly over a link with a round trip of %i ms, without hitting the rate limit',
+    async (ms) => {
+      const { sim, pen, link, draw, stored } = await openBoard(ms);
+      const stroke = await draw(600);
+      expect(pen.points().at(-1)).toEqual(stroke.at(-1));
+      await sim.advance(400);
+      expect((await stored()).points).toEqual(stroke);
+      expect(pen.points()).toEqual(stroke);
+      expect([...link.statuses]).toEqual([200]);
+    },
+  );
 
-  test('shows and later delivers what it drew during an outage, beyond `bodyBytes`', async () => {
+  test('shows a stroke drawn during an outage, and delivers it afterwards even if it is larger than `bodyBytes`', async () => {
     const { sim, pen, link, draw, stored } = await openBoard(40);
     link.isDown = true;
     const stroke = await draw(2_400);
@@ -88,7 +91,7 @@ describe('the pen', () => {
     expect((await stored()).points).toEqual(stroke);
   });
 
-  test('moves a cursor without drawing, which disappears when its user leaves', async () => {
+  test('moves the cursor without drawing a point, and the cursor disappears when its user leaves', async () => {
     const { sim, pen, subscription, stored } = await openBoard(40);
     pen.move([120, 80], false);
     await sim.advance(200);
@@ -134,7 +137,7 @@ describe('the chat', () => {
   });
 });
 
-test('cursors reach the sockets of another process, and bad input or a deleted room closes one', async () => {
+test('cursor positions reach the WebSockets of another process, and bad input or a deleted room closes a socket', async () => {
   const nodePorts = [await freePort(), await freePort()];
   const files = {
     ...SERVER,

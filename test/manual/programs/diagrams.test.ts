@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createMachine, setup } from 'xstate';
 import { chartsPage, drawing, PAGE_PATH } from '../../../scripts/diagrams.ts';
 
-it('docs/internals/state-charts.md shows the charts as they are', () => {
+it('the diagrams in docs/internals/state-charts.md match the current machines', () => {
   const advice =
     'docs/internals/state-charts.md is stale: run `npm run docs:charts` and commit the result';
   expect(readFileSync(PAGE_PATH, 'utf8'), advice).toBe(chartsPage());

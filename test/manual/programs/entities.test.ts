@@ -73,24 +73,27 @@ test.each([
   ['limits', 'newsletter.ts'],
   ['lists', 'main.ts'],
   ['history', 'audit.ts'],
-] as const)('%s: %s prints what its comments say', (page, main) =>
+] as const)('on the page %s, the program %s prints what its comments say', (page, main) =>
   expectComments(PAGES[page], main),
 );
 
 test.each([
   ['released', 90_000],
   ['raced', 60_000],
-])('limits: five hung calls of %s free their permits after %i ms', async (name, ms) => {
-  const { [name]: hung } = await loadBlock(filesOf(PAGES.limits)['thumbnails.ts'] ?? '');
-  const clock = new SimulatedClock();
-  for (const input of 'abcde') createActor(hung, { clock, input }).start();
-  const healthy = step(async () => clock.now(), { limit: rulesOf(hung)?.limit });
-  const actor = createActor(healthy, { clock }).start();
-  clock.increment(ms);
-  await expect.poll(() => actor.getSnapshot().output).toBe(ms);
-});
+])(
+  'limits page: five hanging calls of the step `%s` release their permits after %i ms',
+  async (name, ms) => {
+    const { [name]: hung } = await loadBlock(filesOf(PAGES.limits)['thumbnails.ts'] ?? '');
+    const clock = new SimulatedClock();
+    for (const input of 'abcde') createActor(hung, { clock, input }).start();
+    const healthy = step(async () => clock.now(), { limit: rulesOf(hung)?.limit });
+    const actor = createActor(healthy, { clock }).start();
+    clock.increment(ms);
+    await expect.poll(() => actor.getSnapshot().output).toBe(ms);
+  },
+);
 
-test('jobs: the removal ends after a day, the report runs nightly, and the envelope mails', async () => {
+test('jobs page: the removal job finishes after a day, the report job runs at night, and signing an envelope sends a mail', async () => {
   const all = ['mails', 'removals', 'reports', 'envelope'].map(
     (name) => `export * from './${name}.ts';`,
   );
@@ -113,7 +116,7 @@ test('jobs: the removal ends after a day, the report runs nightly, and the envel
   expect(await of(mailKind).count({ status: 'done' })).toBe(1);
 });
 
-test('jobs: a sweep is skipped only while another run is active', () => {
+test('jobs page: a run of the sweep job is skipped only while another run is active', () => {
   const main = `// overlap.ts
     import { Cluster } from 'chartmesh';
     import { entities, memoryStore } from 'chartmesh/durable';
@@ -128,14 +131,14 @@ test('jobs: a sweep is skipped only while another run is active', () => {
     console.log(await run('first')); // done
     console.log(await run('third')); // done
     await Cluster.stop();`;
-  // Without the schedule, the real clock adds no run.
+  // The schedule is removed, so that it cannot start an extra run during the test.
   const sweeps = blockOf('docs/entities/jobs.md', '// sweeps.ts')
     .replace(/schedule: .*/, '')
     .replace("console.log('sweeping')", 'globalThis.sweep()');
   return expectComments([sweeps, main], 'overlap.ts');
 });
 
-test('terms: the welcome sequence waits a week', async () => {
+test('terms page: the welcome sequence is still waiting after six days, and then finishes', async () => {
   const { welcomeKind } = await loadBlock(blockOf('docs/start/terms.md', '// welcome.ts'));
   const { of, skip } = await started({ kinds: [welcomeKind], steps: { welcome() {}, tips() {} } });
   const welcome = await of(welcomeKind).create('w', { to: 'ada' });
@@ -169,7 +172,7 @@ describePostgres('feeds with batch', () => {
 test('the example of withDeferred defers an event in plain XState', () =>
   expectComments([blockInComments('src/durable/machine/defer.ts', 'createActor')], 'main.ts'));
 
-test('terms: a signup is confirmed, or expires after a week', async () => {
+test('terms page: a signup ends as confirmed after `confirm`, and otherwise expires after a week', async () => {
   const { signupKind } = await loadBlock(blockOf('docs/start/terms.md', '// signup.ts'));
   const { of, skip } = await started({ kinds: [signupKind], steps: { sendMail: () => {} } });
   const [ada, bob] = [await of(signupKind).create('ada'), await of(signupKind).create('bob')];
@@ -181,7 +184,7 @@ test('terms: a signup is confirmed, or expires after a week', async () => {
   ]);
 });
 
-test('events: a webhook that overtakes the charge waits for it', async () => {
+test('events page: a webhook that arrives before the charge step has finished is deferred until it has', async () => {
   const { paymentKind } = await loadBlock(blockOf('docs/entities/events.md', '// payment.ts'));
   const charge = ({ attempt }: { attempt: number }) => {
     if (attempt === 1) throw new Error('no response');
@@ -202,7 +205,7 @@ describe('steps', () => {
     return program.stdout;
   }
 
-  test('the charge retries a status 503 under one key, and is declined at 402', async () => {
+  test('the charge is retried with the same idempotency key after status 503, and the order is declined after status 402', async () => {
     const keys: unknown[] = [];
     const BANK_URL = await serve(({ headers }, response) => {
       response.writeHead(keys.push(headers['idempotency-key']) === 1 ? 503 : 402).end();
@@ -235,21 +238,24 @@ describe('steps', () => {
     [[429, 200], 'published'],
     [[400], 'refused'],
     [[504], 'unconfirmed'],
-  ])('a post that gets the statuses %j is %s', async (statuses, value) => {
-    let calls = 0;
-    const NETWORK_URL = await serve((_, response) => {
-      response.writeHead(statuses[calls++] ?? 200).end();
-    });
-    const main = `
+  ])(
+    'a social media post whose requests get the HTTP statuses %j ends in the state %s',
+    async (statuses, value) => {
+      let calls = 0;
+      const NETWORK_URL = await serve((_, response) => {
+        response.writeHead(statuses[calls++] ?? 200).end();
+      });
+      const main = `
       import { createActor, toPromise } from 'xstate';
       import { postKind } from './post.ts';
       const actor = createActor(postKind.machine, { input: { text: 'Hello' } }).start();
       await toPromise(actor);
       console.log(actor.getSnapshot().value);`;
-    expect([await output(main, { NETWORK_URL }), calls]).toEqual([`${value}\n`, statuses.length]);
-  });
+      expect([await output(main, { NETWORK_URL }), calls]).toEqual([`${value}\n`, statuses.length]);
+    },
+  );
 
-  test('cancel ends the queued mail, and waits for the running one', async () => {
+  test('`cancel` cancels a mail whose step is still queued, but lets a mail that is being sent finish', async () => {
     const main = `
       import { withDeferred } from 'chartmesh/machine';
       import { createActor, waitFor } from 'xstate';
@@ -262,7 +268,7 @@ describe('steps', () => {
     expect(await output(main, {})).toBe('sent\nsent\ncancelled\n');
   });
 
-  test('the page names the defaults', () => {
+  test('docs/entities/steps.md states the real defaults for retries, timeout and backoff', () => {
     expect(sourceOf('docs/entities/steps.md').replace(/\s+/g, ' ')).toContain(
       'ten retries, a minute for each attempt, and a backoff that doubles from one second to five',
     );

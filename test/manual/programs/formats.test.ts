@@ -20,13 +20,13 @@ const rowsOf = (heading: string) =>
   );
 const namesIn = (heading: string) => rowsOf(heading).flatMap(([cell = '']) => backticked(cell));
 
-test('it lists every table', () => {
+test('formats.md lists every SQL table', () => {
   const sql = readdirSync(new URL('sql', root)).map((name) => read(`sql/${name}`));
   const tables = sql.join().match(/(?<=table (?:if not exists )?|%s\.)chartmesh_\w+/g);
   expect(namesIn('Tables').sort()).toEqual([...new Set(tables)].sort());
 });
 
-test('it lists every column of an entity', () => {
+test('formats.md lists every column of the entity table', () => {
   const sql = read('sql/postgres.sql');
   const [, created = ''] = /create table chartmesh_entity \((.*?)primary key/s.exec(sql) ?? [];
   const [, added = ''] = /alter table chartmesh_entity\n(.*?);\n/s.exec(sql) ?? [];
@@ -37,19 +37,22 @@ test('it lists every column of an entity', () => {
   expect(namesIn('Entities').sort()).toEqual(columns.sort());
 });
 
-test('it lists every extension type', () => {
+test('formats.md lists every MessagePack extension type', () => {
   expect(rowsOf('Values').map(([type]) => Number(type) & 0xff)).toEqual(Object.values(EXT));
 });
 
-test.each(['o-17', 'é'])('its rule gives the shard of the key %s', (key) => {
-  const digest = Buffer.from(blake2b(Buffer.from(key), { dkLen: 8 }));
-  expect(Number(digest.readBigUInt64BE() % 256n)).toBe(shardOf(key));
-});
+test.each(['o-17', 'é'])(
+  'the hash formula of formats.md gives the same shard as the code for the key %s',
+  (key) => {
+    const digest = Buffer.from(blake2b(Buffer.from(key), { dkLen: 8 }));
+    expect(Number(digest.readBigUInt64BE() % 256n)).toBe(shardOf(key));
+  },
+);
 
 const sample = (path: string) => JSON.parse(read(`test/durable/store/${path}`));
 const bodiesOf = (rows: readonly { readonly body: string }[]) => rows.map(({ body }) => body);
 const formatOf = (body: string) => Buffer.from(body, 'base64')[1];
-/** Maps whose keys are not fields of the format, but data of the application. */
+/** The fields that contain data of the application, whose keys are not part of the format. */
 const USERS = /^(?:value|context|input|output|error|event|params|historyValue|progress|sources)$/;
 
 function fieldsIn(value: unknown, parent = ''): readonly string[] {
@@ -70,14 +73,17 @@ test.each([
     3,
     bodiesOf(sample('format-4/rows.json').chartmesh_entity).filter((body) => formatOf(body) === 4),
   ],
-])('the samples of format %i have its layout, and only its fields', (format, values, bodies) => {
-  const codec = new RecordCodec({ toParts: () => null, fromParts: () => 'a reference' });
-  const specified = backticked(page).join().split(/\W+/);
-  for (const body of bodies) {
-    const envelope = Object(codec.read(Buffer.from(body, 'base64')));
-    const record = codec.readParts(envelope[7]);
-    expect([envelope[0], record.length]).toEqual([format, values]);
-    expect(fieldsIn(record)).toContain('status');
-    expect(fieldsIn(record).filter((field) => !specified.includes(field))).toEqual([]);
-  }
-});
+])(
+  'the sample records of format %i have the documented layout, and only documented fields',
+  (format, values, bodies) => {
+    const codec = new RecordCodec({ toParts: () => null, fromParts: () => 'a reference' });
+    const specified = backticked(page).join().split(/\W+/);
+    for (const body of bodies) {
+      const envelope = Object(codec.read(Buffer.from(body, 'base64')));
+      const record = codec.readParts(envelope[7]);
+      expect([envelope[0], record.length]).toEqual([format, values]);
+      expect(fieldsIn(record)).toContain('status');
+      expect(fieldsIn(record).filter((field) => !specified.includes(field))).toEqual([]);
+    }
+  },
+);

@@ -30,7 +30,7 @@ async function startGateway() {
   return { program, url, httpPort };
 }
 
-test('the gateway forwards a request that announces a trailer and has a fixed length', async () => {
+test('the gateway forwards a request that has both a `Trailer` and a `Content-Length` header', async () => {
   const { httpPort } = await startGateway();
   const socket = connect(httpPort, '127.0.0.1');
   socket.write(

@@ -9,9 +9,9 @@ import { sourceOf } from './load-source.ts';
 const ADVICE = 'the drawing is stale: run `npm run docs:charts` and commit the result';
 const stored = (name: string) => readFileSync(`${CHARTS_DIR}${name}`, 'utf8');
 
-// The hash of a chart covers its states and transitions, so this needs no layout.
+// The hash of a chart covers its states and transitions, so this test need not compute a layout.
 test.each(Object.entries(GUIDE_CHARTS))(
-  '%s shows the machine of its page',
+  'the drawing %s matches the machine on its page, and the page links to it',
   async (name, source) => {
     const [, hash] = /data-chart="(.+?)"/.exec(stored(name)) ?? [];
     expect(hash, ADVICE).toBe((await chartIn(source)).hash);
@@ -22,7 +22,7 @@ test.each(Object.entries(GUIDE_CHARTS))(
   },
 );
 
-test('no drawing is left over', () => {
+test('docs/charts contains exactly the drawings that the manual uses', () => {
   expect(readdirSync(CHARTS_DIR).sort(), ADVICE).toEqual(Object.keys(GUIDE_CHARTS).sort());
 });
 
@@ -33,6 +33,8 @@ test('a drawing has the states, the steps and the transitions of its machine', (
   );
 });
 
-test('the drawings are those of the present layout and style', { tags: 'full' }, async () => {
+test('the stored drawings equal freshly generated ones, including their layout and style', {
+  tags: 'full',
+}, async () => {
   for (const [name, text] of await drawings()) expect(stored(name), ADVICE).toBe(text);
 });

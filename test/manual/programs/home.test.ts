@@ -12,7 +12,7 @@ const TO_THE_END = `
   await Cluster.stop();`;
 
 describeSqlite('the program of the home page', () => {
-  test('charges the order, and does not charge it again when it is repeated', async () => {
+  test('charges the order, and does not charge it again when the program runs a second time', async () => {
     const cwd = folderWith({});
     for (const printed of [/^charging with the key orders\/o-17\S+\npaid\n$/, /^paid\n$/]) {
       const shop = runFiles({ 'shop.ts': program + TO_THE_END }, 'shop.ts', { cwd });
@@ -24,7 +24,7 @@ describeSqlite('the program of the home page', () => {
     }
   });
 
-  test('continues the charge of a killed process with the same key', async () => {
+  test('repeats the charge of a killed process with the same idempotency key', async () => {
     const cwd = folderWith({});
     const hanging = replaced(program, /console\.log\(`.*`\)/, 'new Promise(() => $&)');
     const killed = runFiles({ 'shop.ts': hanging }, 'shop.ts', { cwd });
@@ -38,6 +38,6 @@ describeSqlite('the program of the home page', () => {
   });
 });
 
-test('the trace of the home page is that of the tutorial, whose test runs it', () => {
+test('the home page shows the same `explore` trace as the tutorial, whose test verifies that trace', () => {
   expect(blockOf('docs/home.md', 'Violated')).toBe(blockOf('docs/start/tutorial.md', 'Violated'));
 });

@@ -7,7 +7,7 @@ import { blockOf } from '../../../harness/manual/blocks.ts';
 import { freePort } from '../../support/free-port.ts';
 import { runFiles } from '../pages/run-program.ts';
 
-test('each signal opens a connection that receives the current charts', async () => {
+test('each SIGUSR2 opens a new connection to the inspector, which receives the current state of the node', async () => {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => server.close());
   await once(server, 'listening');

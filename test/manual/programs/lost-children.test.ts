@@ -1,4 +1,7 @@
-/** The search of docs/production/runbook.md for parents whose children a restore has lost. */
+/**
+ * Runs the shell loop of docs/production/runbook.md that finds parent entities whose children were
+ * lost when a backup was restored.
+ */
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { createMachine, setup } from 'xstate';
@@ -27,7 +30,7 @@ const order = setup({
   },
 });
 
-test('the loop prints only the parent of a lost child, which `resolve` then frees', async () => {
+test('the shell loop of the runbook prints only the parent whose child entity was lost, and `resolve` lets that parent continue', async () => {
   const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
   const orders = entities(node.cluster, defineKind({ name: 'orders', machine: order }));
   async function shipFromNewStore(number: number) {

@@ -29,7 +29,9 @@ const SERVER = `
   await Cluster.stop();`;
 
 describeSqlite('a renamed state', () => {
-  test('is checked, migrated and rolled back', { timeout: 120_000 }, async () => {
+  test('is reported by `check` if its migration is missing, is migrated by `migrate`, and survives a rollback', {
+    timeout: 120_000,
+  }, async () => {
     const store = `${folderWith({})}/shop.db`;
     const serve = async (kinds: string) => {
       const server = runFiles({ 'kinds.ts': kinds, 'main.ts': SERVER }, 'main.ts', {
@@ -56,7 +58,7 @@ describeSqlite('a renamed state', () => {
   });
 });
 
-test('a changed shape reaches the step in the new form from all four places', async () => {
+test('after the shape of the data changes, the step gets the new shape from a stored input, a stored event and a new creation', async () => {
   const page = blockOf('docs/entities/changing-a-machine.md', '// posts.ts');
   const old = page
     .replace(/^const upgraded = [^;]*;/m, 'const upgraded = ({ parts }) => ({ parts });')

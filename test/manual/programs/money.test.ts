@@ -1,6 +1,6 @@
 /**
- * A scenario for each machine of the manual and the examples that moves or counts money. Where a
- * machine is easy to get wrong, the search must also fail for the wrong version.
+ * An `explore` scenario for each machine of the manual and the examples that moves or counts money.
+ * Where a machine is easy to get wrong, `explore` must also find the bug in a wrong version.
  */
 import { describe, expect, test } from 'vitest';
 import type { AnyEventObject, AnyStateMachine } from 'xstate';
@@ -28,12 +28,15 @@ function bank(
   return { receipt: 'r-1' };
 }
 
-/** For the examples that leave out declined cards, and so have no `onError`. */
+/** A bank that accepts every charge, for the examples that have no `onError` for declined cards. */
 function acceptingBank({ key }: StepArgs<unknown>, { world }: Pick<Play<Charges>, 'world'>) {
   world.set(key, true);
 }
 
-/** One payment by the step `charge`, which the machine starts by itself or on the event `pay`. */
+/**
+ * Explores one payment by the step `charge`, which the machine starts by itself or on the event
+ * `pay`.
+ */
 function payment(machine: AnyStateMachine, options: ExploreOptions, paid = 'paid') {
   const orders = defineKind({ name: 'orders', machine });
   const canBeDeclined = machine.events.some((type) => String(type).startsWith('xstate.error.'));
@@ -81,7 +84,10 @@ async function nextOrder(edit = (text: string) => text) {
   return (await load(files)).orderKind.machine;
 }
 
-/** With `isDeclined`, Ann's card is declined, and the only question is who holds the seats. */
+/**
+ * Explores an order of examples/shop. With `isDeclined`, Ann's card is always declined, and the
+ * scenario only tests whether the order still holds its seats.
+ */
 async function shop(
   options: ExploreOptions,
   { version = '', isDeclined = false, edit = (text: string) => text } = {},
@@ -147,7 +153,10 @@ function kindOf(machine: AnyStateMachine) {
   return defineKind({ name: 'entities', machine });
 }
 
-/** Two payments of one order, of which the machine must take only one on its way to `last`. */
+/**
+ * Explores two payments of one order. The machine must accept only one of them, and end in the
+ * state `last`.
+ */
 async function paidOnce(page: string, marker: string, options: ExploreOptions, last = 'paid') {
   const kind = kindOf(await machineIn(blockOf(page, marker)));
   return explore(
@@ -160,7 +169,8 @@ async function paidOnce(page: string, marker: string, options: ExploreOptions, l
         will('Bob pays', () => of(kind).get('e').ask(pay));
       },
       atEnd: {
-        // Each transition, and so each `sold` for the feed, raises the revision.
+        // Each transition raises the revision, so the revision also shows that `sold` was emitted
+        // only once.
         'it is paid once': ({ state }) =>
           state(kind, 'e')?.value === last &&
           state(kind, 'e')?.revision === (last === 'paid' ? 2 : 3),
@@ -170,7 +180,7 @@ async function paidOnce(page: string, marker: string, options: ExploreOptions, l
   );
 }
 
-/** Two payments, which a machine adds up in its context. */
+/** Explores two payments, which the machine must add up in its context. */
 function total(machine: AnyStateMachine, type: string, options: ExploreOptions, sum = 'cents') {
   const kind = kindOf(machine);
   return explore(
@@ -348,41 +358,56 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
 };
 
-describe.each(Object.keys(SCENARIOS))('%s', { timeout: 900_000 }, (name) => {
-  test('survives two faults and two choices', {
+describe.each(Object.keys(SCENARIOS))('the machine of %s', { timeout: 900_000 }, (name) => {
+  test('keeps its invariants when `explore` injects two faults and makes two choices', {
     tags: name === 'the fixed tutorial' ? 'slow' : 'full',
   }, async () => {
     expect(await SCENARIOS[name]?.({ faults: 2, choices: 2 })).toMatchObject({ fallback: null });
   });
 
-  test('survives one fault in the full simulation, without pruning', { tags: 'full' }, () =>
-    expect(SCENARIOS[name]?.({ prune: false })).resolves.toHaveProperty('runs'),
+  test(
+    'keeps its invariants under one fault in the full simulation, without pruning',
+    { tags: 'full' },
+    () => expect(SCENARIOS[name]?.({ prune: false })).resolves.toHaveProperty('runs'),
   );
 });
 
-describe.each([true, false])('with prune: %s, the search finds', (prune) => {
+describe.each([true, false])('with `prune: %s`, `explore` finds the bug in', (prune) => {
   const oneFault = { tags: 'full' };
   const twoFaults = { tags: 'full', timeout: 900_000 };
 
-  test('an order that is cancelled after any error', oneFault, async () => {
-    await expect(payment(await machineIn(tutorial()), { prune })).rejects.toMatchObject(
-      WRONG_PAYMENT,
-    );
-  });
+  test(
+    'an order that is cancelled after any error of its charge, even if the money was taken',
+    oneFault,
+    async () => {
+      await expect(payment(await machineIn(tutorial()), { prune })).rejects.toMatchObject(
+        WRONG_PAYMENT,
+      );
+    },
+  );
 
-  test('an order that is reopened after any error', oneFault, async () => {
-    const machine = await nextOrder((text) => replaced(text, GUARDED, '$1'));
-    await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
-  });
+  test(
+    'an order that is reopened after any error of its charge, even if the money was taken',
+    oneFault,
+    async () => {
+      const machine = await nextOrder((text) => replaced(text, GUARDED, '$1'));
+      await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
+    },
+  );
 
-  test('an order that is declined after any error', oneFault, async () => {
-    const machine = await machineIn(replaced(stepsPage(), GUARDED, '$1'));
-    await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
-  });
+  test(
+    'an order that is declined after any error of its charge, even if the money was taken',
+    oneFault,
+    async () => {
+      const machine = await machineIn(replaced(stepsPage(), GUARDED, '$1'));
+      await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
+    },
+  );
 
   test('a guard that mistakes an interrupted attempt for a declined card', twoFaults, async () => {
     const guard = 'guard: ({ event }) => event.error.retryable === false';
-    // A crash ends a step only from its tenth attempt on: nine in an outage, and one after `retry`.
+    // A crash makes a step fail for good only from its tenth attempt on. With eight retries, an
+    // outage uses nine attempts, and an operator's `retry` starts the tenth.
     const order = replaced(stepsPage(), 'retries: 5', 'retries: 8');
     const machine = await machineIn(replaced(order, 'guard: isDefiniteFailure', guard));
     await expect(payment(machine, { prune, faults: 2 })).rejects.toMatchObject(WRONG_PAYMENT);

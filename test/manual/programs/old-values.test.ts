@@ -8,7 +8,7 @@ import { describeSqlite, newFile } from '../../support/sqlite.ts';
 import { runFiles } from '../pages/run-program.ts';
 
 describeSqlite('docs/production/runbook.md', () => {
-  test('reads old values from a backup without changing it', async () => {
+  test('its program reads the context of an entity from a backup without changing the file', async () => {
     const file = newFile();
     const { cluster } = await LocalNode.start({ nodeName: 'shop', store: sqliteStore(file) });
     const context = { id: 'o-1', address: 'Elm Row 2' };

@@ -1,4 +1,7 @@
-/** What the manual says about pages when their proxy, their login or their runtime falls short. */
+/**
+ * Checks what the manual says about browser pages whose proxy hides disconnects, whose login
+ * service fails, or whose `fetch` cannot stream.
+ */
 import { expect, test } from 'vitest';
 import { openStudio } from '../../client/studio.ts';
 
@@ -22,7 +25,7 @@ test.each([
   [60_000, ['ann']],
   [15_000, []],
 ])(
-  'if a proxy hides disconnects, `streamMs: %i` leaves %j after 21 s',
+  'if a proxy hides that a page has disconnected, then with `streamMs: %i` the users %j are online 21 s later',
   async (streamMs, online) => {
     const { sim, api, openTab, stored } = await openStudio({ limits: { streamMs } });
     const fetch = (url: string, init: RequestInit) =>

@@ -12,7 +12,10 @@ const run = (source: string, variables = {}) =>
 
 const get = (port: number, path: string) => fetch(`http://127.0.0.1:${port}${path}`);
 
-/** A service listens on all interfaces, which a test must not. */
+/**
+ * Makes a program of the manual listen on loopback only. As written it listens on all interfaces,
+ * which a test must not do.
+ */
 function onLoopback(source: string): string {
   const node = replaced(source, 'Cluster.start({', "$& host: '127.0.0.1',");
   return replaced(node, /(?<=listen\()\w+/, "$&, '127.0.0.1'");
@@ -26,7 +29,7 @@ test('deploys: a running step finishes once while its node stops', async () => {
 });
 
 describeSqlite('monitoring', () => {
-  test('serves its health, and counts an order that is stuck', async () => {
+  test('the program of the page serves its readiness check, and its metrics count an order that is stuck', async () => {
     const [metrics, health] = [await freePort(), await freePort()];
     const source = onLoopback(blockOf('docs/production/monitoring.md', 'PrometheusExporter'))
       .replace('port: 9464', `host: '127.0.0.1', port: ${metrics}`)
@@ -49,7 +52,7 @@ describePostgres('on PostgreSQL', () => {
     return { server, urlOf: (name: string) => `postgres://${user}@/${name}?host=${host}` };
   }
 
-  test('checklist: two nodes become ready, refuse staging, and stop at SIGTERM', async () => {
+  test('checklist: two production nodes become ready and stop on SIGTERM, and a staging node on their database fails to start', async () => {
     const { urlOf } = await startServer();
     const source = onLoopback(blockOf('docs/production/checklist.md', 'healthHandler'));
     const shared = { DATABASE_URL: urlOf('postgres'), CHARTMESH_SECRET: 'x'.repeat(32) };

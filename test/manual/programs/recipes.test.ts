@@ -62,9 +62,12 @@ async function expectPrints([programs, outputs]: (readonly string[])[], variable
   expect([program.stdout]).toEqual(outputs);
 }
 
-test.each(Object.entries(RECIPES))('%s', (_, blocks) => expectPrints(blocks));
+test.each(Object.entries(RECIPES))(
+  'the recipe %s prints the output that its page shows',
+  (_, blocks) => expectPrints(blocks),
+);
 
-test('each recipe requires names, and has no cast beside the `types` of XState', () => {
+test('each recipe sets `requireNames: true`, and has no type cast except in the `types` of XState', () => {
   // The agent's page shows parts of examples/agent, which has its own tests.
   const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent)/.test(page)).flatMap(fencesOf);
   const programs = blocks.filter(({ language }) => language !== 'text');
@@ -87,19 +90,19 @@ describePostgres('on PostgreSQL', () => {
     return { server, urlOf, PG_URL: urlOf('postgres') };
   }
 
-  test('reports', async () => {
+  test('the recipe for reports prints the output that its page shows', async () => {
     const { PG_URL } = await startServer();
     const program = everyBlockOf('docs/recipes/reports.md', 'ts');
     await expectPrints([program, everyBlockOf('docs/recipes/reports.md', 'text')], { PG_URL });
   });
 
-  test('archive', async () => {
+  test('the recipe for an archive prints the output that its page shows', async () => {
     const { PG_URL } = await startServer();
     const program = everyBlockOf('docs/recipes/archive.md', 'ts');
     await expectPrints([program, everyBlockOf('docs/recipes/archive.md', 'text')], { PG_URL });
   });
 
-  test('own tables', async () => {
+  test("the recipe for the application's own tables prints the output that its page shows", async () => {
     const { PG_URL } = await startServer();
     const program = everyBlockOf('docs/recipes/own-tables.md', 'ts');
     await expectPrints([program, everyBlockOf('docs/recipes/own-tables.md', 'text')], { PG_URL });

@@ -24,13 +24,13 @@ const racesWith = (changes: Partial<typeof MEASURED>) =>
     .map((each) => ({ ...each, ...MEASURED, ...changes }));
 const races = racesWith({});
 
-test('docs/internals/reliability.md is made of the figures that were recorded', () => {
+test('docs/internals/reliability.md equals the page generated from the recorded campaign results', () => {
   const advice =
     'docs/internals/reliability.md is stale: run `npm run docs:reliability` and commit it';
   expect(readFileSync(PAGE_PATH, 'utf8'), advice).toBe(reliabilityPage(recorded));
 });
 
-test('a release has only passed results of its own version', () => {
+test('in a release commit, every recorded campaign result has passed and was measured on that version', () => {
   const results = releaseOf() === null ? [] : recorded;
   const others = notOfRelease(results, provenance().version);
   const advice =
@@ -52,7 +52,7 @@ test.each([
   [{ commit: 'abc123+' }, false, false],
   [{ commit: 'unknown' }, false, false],
 ])(
-  'a result with %j counts for 1.2.0: %s, and need not be repeated: %s',
+  'for a campaign result with %j, "valid for release 1.2.0" is %s, and "needs no new run" is %s',
   (changes, counts, isKept) => {
     expect(notOfRelease(racesWith(changes), '1.2.0')).toHaveLength(counts ? 0 : 1);
     expect(outdated(racesWith(changes), MEASURED)).toHaveLength(isKept ? 0 : 1);
@@ -65,7 +65,7 @@ test('a failed campaign is repeated only after a change of the sources', () => {
   expect(outdated(failed, { ...MEASURED, source: '789abc' })).toHaveLength(1);
 });
 
-describe('the code that a campaign measures', () => {
+describe('the provenance that a campaign records for the measured code', () => {
   function checkout(changelog: string) {
     const folder = folderWith({
       'CHANGELOG.md': `# Changelog\n\n${changelog}\n\n## [1.1.0]\n`,
@@ -89,12 +89,15 @@ describe('the code that a campaign measures', () => {
     ['## [1.2.0]', '1.2.0', '1.2.0'],
     ['## Unreleased', null, 'after 1.1.0'],
     ['## [Unreleased]\n\n## [1.2.0]', null, 'after 1.2.0'],
-  ])('with %j in the changelog is the release %s, and the version %j', (text, release, version) => {
-    const { folder } = checkout(text);
-    expect([releaseOf(folder), provenance(folder).version]).toEqual([release, version]);
-  });
+  ])(
+    'with %j in the changelog, names the release %s and the version %j',
+    (text, release, version) => {
+      const { folder } = checkout(text);
+      expect([releaseOf(folder), provenance(folder).version]).toEqual([release, version]);
+    },
+  );
 
-  test('stays the same when results are written and committed, and changes with src/', () => {
+  test('keeps its source hash when results are written and committed, and changes it when src/ changes', () => {
     const { folder, commit } = checkout('## [1.2.0]');
     const first = provenance(folder);
     expect(first.commit).toMatch(/^[0-9a-f]{7,}$/);
@@ -130,11 +133,11 @@ test('a campaign has one row under its guarantee: the test, the result, the vers
   ]);
 });
 
-test('a row says that its code had uncommitted changes', () => {
+test('the row of a campaign says "modified" if the measured code had uncommitted changes', () => {
   expect(reliabilityPage(racesWith({ commit: 'abc123+' }))).toContain('| 1.2.0, modified |');
 });
 
-test('a slow run passes, and its row has the rounded time without a goal', () => {
+test('a campaign that misses only a goal for speed passes, and its row shows the rounded time without the goal', () => {
   const slow = { goal: 'at most 5 s', measured: '5,437.5 ms', ok: false };
   const failed = races.map((figures) => ({
     ...figures,
@@ -171,21 +174,24 @@ test.each([
   [1, 'FAILED', { rows: [EARLY] }],
   [0, 'figure, above its goal', { rows: [SLOW] }],
   [1, 'FAILED', { rows: [SLOW], judgesSpeed: true }],
-])('a report exits with %i, and says %j, for %j', async (code, result, figures) => {
-  const program = runProgram(`
+])(
+  'the report of a campaign exits with code %i and prints %j for the results %j',
+  async (code, result, figures) => {
+    const program = runProgram(`
     import { report } from '../../../harness/report.mjs';
     report(${JSON.stringify({ name: 'new', title: 'A new campaign', ...figures })});
   `);
-  expect(await program.exit(), program.log).toBe(code);
-  expect(program.stdout).toContain(result);
-});
+    expect(await program.exit(), program.log).toBe(code);
+    expect(program.stdout).toContain(result);
+  },
+);
 
 test('a campaign without a summary shows its title, and counts its goals', () => {
   const unknown = races.map((figures) => ({ ...figures, name: 'new', title: 'A new campaign' }));
   expect(reliabilityPage(unknown)).toContain('| A new campaign | **passed** 7 of 7 |');
 });
 
-test('a summary that names a goal which was not recorded is an error', () => {
+test('generating the page throws if the summary of a campaign names a goal that was not recorded', () => {
   const others = races.map((figures) => ({ ...figures, name: 'rotation' }));
   expect(() => reliabilityPage(others)).toThrow('rotation.json has no row with');
 });

@@ -7,13 +7,13 @@ import { replaced } from './load-source.ts';
 const tables = blockOf('docs/recipes/rooms.md', '// tables.ts');
 const main = blockOf('docs/recipes/rooms.md', '// tables.test.ts');
 
-test('concurrent players fill the tables in order, and the test of the page passes', async () => {
+test('the test shown in the recipe passes: players who join concurrently fill the tables in order', async () => {
   const program = runFiles({ 'tables.ts': tables, 'main.ts': main });
   expect(await program.exit(), program.log).toBe(0);
   expect(program.stdout).toContain('pass 1');
 });
 
-test('the test of the page shows the warning of a room that cannot move', async () => {
+test('the test shown in the recipe fails with CHARTMESH_CANNOT_MOVE if the context of a room contains a function', async () => {
   const broken = replaced(
     tables,
     '          seats: seats.length',

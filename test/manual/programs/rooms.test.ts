@@ -1,4 +1,4 @@
-/** The scheduler of docs/cluster/rooms.md, in real processes. */
+/** The scheduler of docs/cluster/singletons.md, in real processes. */
 import { expect, test } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
 import { freePort } from '../../support/free-port.ts';
@@ -18,7 +18,7 @@ async function startNodes(count: number, files: Record<string, string>, code: st
   );
 }
 
-test('the scheduler keeps counting when its process stops', async () => {
+test('the singleton scheduler continues its count on another node when its process stops', async () => {
   const scheduler = replaced(
     blockOf('docs/cluster/singletons.md', '// scheduler.ts'),
     '5_000',

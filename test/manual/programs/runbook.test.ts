@@ -31,19 +31,19 @@ async function expectAsShown(node: LocalNode, shown: string) {
       CHARTMESH_SEEDS: node.id,
       USER: 'ada',
     });
-    // A terminal replaces each line of progress.
+    // In a terminal, each progress line is overwritten, so the page does not show these lines.
     const told = stderr.replace(/^\d+ of \d+ entities done\n/gm, '');
     return [code, asOnThePage(`${line}\n${told}${stdout}`)];
   };
   const expected = [0, asOnThePage(shown)];
-  // Charges continue after a retry or a repair has ended. A person would be slower than they are,
-  // so the other commands are polled.
+  // Commands that change entities run once. The charges that they resume continue after the command
+  // has ended. A person would type the next command only later, so the other commands are polled.
   if (['retry', 'repair', 'resolve', 'reopen'].includes(args[0] ?? ''))
     expect(await call()).toEqual(expected);
   else await expect.poll(call).toEqual(expected);
 }
 
-test('five commands lead from the alert to all orders paid', {
+test('after an outage has halted 522 orders, the five commands of the runbook get every order paid exactly once', {
   timeout: 400_000,
   tags: 'full',
 }, async () => {
@@ -180,7 +180,7 @@ test('`show` leads from an order to its halted shipment, and `resolve` lets both
   await expect.poll(() => created.snapshot()).toMatchObject({ value: 'shipped' });
 });
 
-test('envelopes that have expired too early are reopened, and can be signed', async () => {
+test('envelope entities that have expired too early can be signed after `chartmesh reopen`', async () => {
   const machine = setup({
     types: { context: {} as { validMs: number } },
     actors: { seal: step(async () => {}) },

@@ -33,7 +33,7 @@ const MISTAKES = [
   "defineKind({ name: 'jobs', machine: parts.done(), schedule: cron('* * * * *', 'UTC') })",
 ];
 
-test('each mistake gets an error of at most 500 characters', async () => {
+test('each common mistake in a `sequence` gets a compiler error of at most 500 characters', async () => {
   const errors = await typeErrors(
     ['', ...MISTAKES].map((line, at) => ({
       path: `${at}`,

@@ -62,12 +62,13 @@ async function startServers(adapterOfB = ADAPTER) {
   const a = await startServer(ADAPTER);
   const b = await startServer(adapterOfB, a.seed);
   await expect.poll(() => a.socket.emitWithAck('list')).toEqual([{ cents: 250 }, { cents: 250 }]);
-  // On a slow machine, the clients may have connected before the nodes, and got a gap.
+  // On a slow machine, the clients may have connected before the nodes found each other, and so
+  // have received a `gap` event.
   for (const { events } of [a, b]) events.length = 0;
   return { a, b };
 }
 
-test('remote clients get what local ones get, by room and namespace', async () => {
+test('Socket.IO clients of another node receive the same events as local clients, filtered by room and namespace', async () => {
   const { a, b } = await startServers();
   const admin = await connect(`${b.url}/admin`);
   const order = { prices: [{ cents: 250 }], at: '1970-01-01T00:00:00.000Z' };
@@ -89,7 +90,7 @@ test('acknowledgements come from all nodes, but not from one that has stopped', 
   expect(await a.socket.emitWithAck('poll')).toEqual(['a']);
 });
 
-test('an event above the limit of a message arrives whole and in order', async () => {
+test('an event that exceeds the size limit of a cluster message arrives whole and in order', async () => {
   const { a, b } = await startServers();
   await b.socket.emitWithAck('join', 'tea');
   a.socket.emit('large').emit('say', 'tea', 1);
@@ -107,7 +108,7 @@ test('an acknowledgement from another node is still a Buffer', async () => {
   expect(await a.socket.emitWithAck('file')).toEqual([true, true]);
 });
 
-test('the adapter works beside that of 0.7.0, which ignores chunks', {
+test('the adapter exchanges events with the adapter of release 0.7.0, which ignores events that are split into chunks', {
   skip: releaseProblem('3e7ea980') !== null,
 }, async () => {
   const page = execFileSync('git', ['show', '3e7ea980:docs/recipes/topics.md']).toString();
@@ -119,7 +120,7 @@ test('the adapter works beside that of 0.7.0, which ignores chunks', {
   await expect.poll(() => a.events.at(-1)).toEqual(['said', 2]);
 });
 
-test('an event that cannot be sent is logged, and clients learn of a crash as a gap', async () => {
+test('an event that cannot be sent is logged, and clients receive a `gap` event when another node crashes', async () => {
   const { a, b } = await startServers();
   a.socket.emit('bigint');
   await expect.poll(() => a.program.stderr).toMatch(/did not reach the other nodes: TypeError/);

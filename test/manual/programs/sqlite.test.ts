@@ -17,7 +17,10 @@ const MB = 1_000_000;
 const SLOW = { timeout: 60_000 };
 const ADD = { type: 'add' };
 
-/** A node that counts, and whose bank records the key of each charge and never answers. */
+/**
+ * Starts a node whose order entity counts `add` events. Its fake bank records the idempotency key
+ * of each charge, and never answers.
+ */
 async function shop(file: string) {
   const charges: unknown[] = [];
   const charge = fromPromise(({ self }) => new Promise(() => charges.push(invocationKey(self))));
@@ -74,7 +77,7 @@ describeSqlite('docs/production/databases.md', () => {
   });
 
   test(
-    'an idle node notices that its log is deleted, and answers after a restart',
+    'an idle node reports that its write-ahead log was deleted, and serves entities again after a restart',
     SLOW,
     async () => {
       const file = newFile();
@@ -120,53 +123,65 @@ describeSqlite('docs/production/databases.md', () => {
     },
   );
 
-  test('a restore loses later events and their ids, and repeats invocations', SLOW, async () => {
-    const file = newFile();
-    const before = await shop(file);
-    await before.order.ask(ADD);
-    await before.order.ask({ type: 'pay' });
-    await expect.poll(() => before.charges).toHaveLength(1);
-    const backup = await backUp(file);
-    await before.order.ask(ADD);
-    expect(await before.order.ask(ADD, { once: 'late' })).toBe(3);
-    await before.node.cluster.stop();
-    copyFileSync(backup, file);
-    const after = await shop(file);
-    expect(await after.order.ask(ADD, { once: 'late', timeoutMs: 30_000 })).toBe(2);
-    await expect.poll(() => after.charges).toEqual(before.charges);
-  });
+  test(
+    'restoring a backup loses later events and their `once` keys, and repeats unfinished invocations',
+    SLOW,
+    async () => {
+      const file = newFile();
+      const before = await shop(file);
+      await before.order.ask(ADD);
+      await before.order.ask({ type: 'pay' });
+      await expect.poll(() => before.charges).toHaveLength(1);
+      const backup = await backUp(file);
+      await before.order.ask(ADD);
+      expect(await before.order.ask(ADD, { once: 'late' })).toBe(3);
+      await before.node.cluster.stop();
+      copyFileSync(backup, file);
+      const after = await shop(file);
+      expect(await after.order.ask(ADD, { once: 'late', timeoutMs: 30_000 })).toBe(2);
+      await expect.poll(() => after.charges).toEqual(before.charges);
+    },
+  );
 
-  test('an entity that is created again after a restore has new keys', SLOW, async () => {
-    const file = newFile();
-    const before = await shop(file);
-    const backup = await backUp(file);
-    await before.order.ask({ type: 'pay' });
-    await expect.poll(() => before.charges).toHaveLength(1);
-    await before.node.cluster.stop();
-    const after = await shop(backup);
-    await after.order.ask({ type: 'pay' }, { timeoutMs: 30_000 });
-    await expect.poll(() => after.charges).toHaveLength(1);
-    expect(after.charges).not.toEqual(before.charges);
-  });
+  test(
+    'an entity that is created again after a restore gives its invocations new idempotency keys',
+    SLOW,
+    async () => {
+      const file = newFile();
+      const before = await shop(file);
+      const backup = await backUp(file);
+      await before.order.ask({ type: 'pay' });
+      await expect.poll(() => before.charges).toHaveLength(1);
+      await before.node.cluster.stop();
+      const after = await shop(backup);
+      await after.order.ask({ type: 'pay' }, { timeoutMs: 30_000 });
+      await expect.poll(() => after.charges).toHaveLength(1);
+      expect(after.charges).not.toEqual(before.charges);
+    },
+  );
 
-  test('a post to a wrong cluster runs once its column is corrected', SLOW, async () => {
-    const file = newFile();
-    const { order } = await shop(file);
-    await execute(
-      file,
-      `pragma busy_timeout = 30000;
+  test(
+    'an inbox row that was inserted with a wrong cluster name runs once that column is corrected',
+    SLOW,
+    async () => {
+      const file = newFile();
+      const { order } = await shop(file);
+      await execute(
+        file,
+        `pragma busy_timeout = 30000;
        insert into chartmesh_inbox (cluster, kind, key, at, event)
        values ('typo', 'orders', 'o-17', 1, '{"type":"add"}')`,
-    );
-    expect(await order.ask(ADD)).toBe(1);
-    await execute(
-      file,
-      "pragma busy_timeout = 30000; update chartmesh_inbox set cluster = 'default'",
-    );
-    await expect.poll(() => order.snapshot()).toMatchObject({ context: { n: 2 } });
-  });
+      );
+      expect(await order.ask(ADD)).toBe(1);
+      await execute(
+        file,
+        "pragma busy_timeout = 30000; update chartmesh_inbox set cluster = 'default'",
+      );
+      await expect.poll(() => order.snapshot()).toMatchObject({ context: { n: 2 } });
+    },
+  );
 
-  test('a log that is left behind is applied to the restored file', async () => {
+  test('a write-ahead log that is left beside a restored file is applied to that file', async () => {
     const [file, restored] = [newFile(), newFile()];
     const session = await ownerOf(sqliteStore(file));
     await session.write(newRecord(LIFE, 'a'));
@@ -177,7 +192,7 @@ describeSqlite('docs/production/databases.md', () => {
   });
 
   test(
-    'a node on a copy resumes unfinished work by itself, with the keys of the original',
+    'a node on a copy of the file resumes unfinished work by itself, with the same idempotency keys as the original',
     SLOW,
     async () => {
       const [file, copy] = [newFile(), newFile()];
@@ -191,26 +206,30 @@ describeSqlite('docs/production/databases.md', () => {
     },
   );
 
-  test('rows take the stated space', SLOW, async () => {
-    const sizeWith = async (more: ((key: string) => Partial<WriteRequest>) | null) => {
-      const file = newFile();
-      const session = await ownerOf(sqliteStore(file));
-      if (more !== null) await fill(session, more);
-      await session.close();
-      return statSync(file).size / 2_000;
-    };
-    const [empty, plain] = [await sizeWith(null), await sizeWith(() => ({}))];
-    const sent = await sizeWith((key) => ({ sent: [newMessage(key, 'm'.repeat(100))] }));
-    const answer = {
-      id: 'payment 1',
-      print: 'p'.repeat(22),
-      answer: new Uint8Array(100),
-      until: 2e12,
-    };
-    const answered = await sizeWith(() => ({ once: [answer] }));
-    const extras = [plain - empty - 300, sent - plain - 100, answered - plain - 100];
-    expect(extras.map((bytes) => Math.round(bytes / 50) * 50)).toEqual([200, 100, 150]);
-  });
+  test(
+    'an entity, a message and a stored reply have the documented overheads of about 200, 100 and 150 bytes',
+    SLOW,
+    async () => {
+      const sizeWith = async (more: ((key: string) => Partial<WriteRequest>) | null) => {
+        const file = newFile();
+        const session = await ownerOf(sqliteStore(file));
+        if (more !== null) await fill(session, more);
+        await session.close();
+        return statSync(file).size / 2_000;
+      };
+      const [empty, plain] = [await sizeWith(null), await sizeWith(() => ({}))];
+      const sent = await sizeWith((key) => ({ sent: [newMessage(key, 'm'.repeat(100))] }));
+      const answer = {
+        id: 'payment 1',
+        print: 'p'.repeat(22),
+        answer: new Uint8Array(100),
+        until: 2e12,
+      };
+      const answered = await sizeWith(() => ({ once: [answer] }));
+      const extras = [plain - empty - 300, sent - plain - 100, answered - plain - 100];
+      expect(extras.map((bytes) => Math.round(bytes / 50) * 50)).toEqual([200, 100, 150]);
+    },
+  );
 
   test('the file shrinks only by `vacuum`', SLOW, async () => {
     const file = newFile();
@@ -224,21 +243,25 @@ describeSqlite('docs/production/databases.md', () => {
     expect(statSync(file).size).toBeLessThan(full / 4);
   });
 
-  test('the log stays near 4 MB, unless a transaction reads', SLOW, async () => {
-    const file = newFile();
-    const session = await ownerOf(sqliteStore(file));
-    const logAfter = async (prefix: string) => {
-      for (let index = 0; index < 24; index += 1) {
-        await session.write(newRecord(LIFE, prefix + index, { body: new Uint8Array(MB / 2) }));
-      }
-      return statSync(`${file}-wal`).size;
-    };
-    expect(await logAfter('a')).toBeLessThan(5 * MB);
-    const reader = await openDatabase(file);
-    reader.exec('begin');
-    reader.prepare('select * from chartmesh_format').all({});
-    expect(await logAfter('b')).toBeGreaterThan(12 * MB);
-    reader.exec('commit');
-    reader.close();
-  });
+  test(
+    'the write-ahead log stays near 4 MB, but grows while a read transaction is open',
+    SLOW,
+    async () => {
+      const file = newFile();
+      const session = await ownerOf(sqliteStore(file));
+      const logAfter = async (prefix: string) => {
+        for (let index = 0; index < 24; index += 1) {
+          await session.write(newRecord(LIFE, prefix + index, { body: new Uint8Array(MB / 2) }));
+        }
+        return statSync(`${file}-wal`).size;
+      };
+      expect(await logAfter('a')).toBeLessThan(5 * MB);
+      const reader = await openDatabase(file);
+      reader.exec('begin');
+      reader.prepare('select * from chartmesh_format').all({});
+      expect(await logAfter('b')).toBeGreaterThan(12 * MB);
+      reader.exec('commit');
+      reader.close();
+    },
+  );
 });

@@ -10,7 +10,10 @@ const PAGES = {
   simulation: filesOf(everyBlockOf('docs/cluster/simulation.md', 'ts')),
 };
 
-/** The search of the fixed order takes several CPU seconds, and so minutes on a busy machine. */
+/**
+ * Exploring the corrected order machine takes several CPU seconds, and so minutes on a busy
+ * machine.
+ */
 const PATIENCE_MS = 600_000;
 
 async function expectToPass(files: Record<string, string>, main: string, tests: number) {
@@ -24,9 +27,11 @@ test.each([
   ['testing', 'outage.test.ts', 1],
   ['simulation', 'crash.test.ts', 1],
   ['simulation', 'partition.test.ts', 3],
-] as const)('%s: %s passes', (page, main, tests) => expectToPass(PAGES[page], main, tests));
+] as const)('on the page %s, the test file %s passes', (page, main, tests) =>
+  expectToPass(PAGES[page], main, tests),
+);
 
-test('explore finds the bug of the order, with the trace of the page', async () => {
+test('`explore` finds the bug in the order machine, and prints the trace that the page shows', async () => {
   const program = runFiles(PAGES.explore, 'order.test.ts');
   const unindented = (text: string) => text.trim().replace(/^ +/gm, '');
   expect(await program.exit(), program.log).toBe(1);
@@ -36,7 +41,9 @@ test('explore finds the bug of the order, with the trace of the page', async () 
   expect(program.stdout).toContain("{ only: ['Ann cancels'] }");
 });
 
-test('the fixed order survives two faults and two choices', { timeout: PATIENCE_MS }, () => {
+test('the corrected order machine keeps its invariants when `explore` injects two faults and makes two choices', {
+  timeout: PATIENCE_MS,
+}, () => {
   const diff = blockOf('docs/entities/explore.md', '+      meta').split('\n');
   const [from = '', to = ''] = diff.map((line) => line.slice(1));
   const order = replaced(PAGES.explore['order.ts'] ?? '', from, to);

@@ -43,7 +43,10 @@ test('the certificates of docs/cluster/tls.md, made as it says, let two nodes co
   });
 });
 
-/** Wraps the page's program: reports every success, and stops the node on request. */
+/**
+ * Code to put around the page's program. It prints a line after each successful `setTls`, and stops
+ * the node on SIGINT.
+ */
 const BEFORE = `
   console.error = console.log;
   const setTls = Cluster.setTls.bind(Cluster);
@@ -59,7 +62,7 @@ const AFTER = `
 
 test('the program of docs/cluster/tls.md survives half-written certificates, and exits with its node', async () => {
   const root = fileURLToPath(new URL('../../../', import.meta.url));
-  // Inside the checkout, so that 'chartmesh' is this package.
+  // The folder is inside the checkout, so that the import 'chartmesh' resolves to this package.
   mkdirSync(`${root}.tmp`, { recursive: true });
   const folder = mkdtempSync(`${root}.tmp/tls-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -28,7 +28,7 @@ describe('the cache', () => {
     return { sim, read, reader, writer };
   }
 
-  test('discards a load that an invalidation has overtaken', async () => {
+  test('does not keep a loaded value if its key was invalidated during the load', async () => {
     const { sim, read, reader, writer } = await startCaches();
     read.mockReturnValueOnce(
       new Promise((resolve) => sim.clock.setTimeout(() => resolve('old'), 1_000)),
@@ -38,7 +38,7 @@ describe('the cache', () => {
     expect([await sim.settle(slow), await reader.get('tea')]).toEqual(['old', 'new']);
   });
 
-  test('keeps no failure, and gives a writer its own write at once', async () => {
+  test('does not cache a failed load, and reloads a key immediately on the node that invalidated it', async () => {
     const { read, writer } = await startCaches();
     read.mockRejectedValueOnce(new Error('no database')).mockResolvedValueOnce('old');
     await expect(writer.get('tea')).rejects.toThrow('no database');
@@ -47,7 +47,7 @@ describe('the cache', () => {
     expect(await writer.get('tea')).toBe('new');
   });
 
-  test('survives the deploy of a writer, and is cleared by its crash', async () => {
+  test('keeps its entries when a node that has published invalidations restarts gracefully, and is cleared when that node crashes', async () => {
     const { sim, read, reader, writer } = await startCaches();
     read.mockResolvedValueOnce('old');
     await reader.get('tea');
@@ -113,7 +113,7 @@ describe('feature flags', () => {
     expect(valuesOf('search')).toEqual([true, true, true]);
   });
 
-  test('a copy that exceeds the limits of a message is logged instead of thrown', {
+  test('if the full set of flags is too large to send to a new node, the error is logged instead of thrown', {
     tags: 'slow',
   }, async () => {
     const { flags, advance, start } = await startFlags('n1');
@@ -125,7 +125,7 @@ describe('feature flags', () => {
     expect(logged).toHaveBeenCalledWith('the flags could not be shared:', expect.any(Error));
   });
 
-  test('a message of another form is logged, and later messages still arrive', async () => {
+  test('a malformed message is logged, and later messages still arrive', async () => {
     const { sim, flags, advance, valuesOf } = await startFlags('n1', 'n2');
     const logged = vi.spyOn(console, 'error').mockImplementation(() => {});
     onTestFinished(() => logged.mockRestore());
@@ -137,7 +137,7 @@ describe('feature flags', () => {
   });
 });
 
-test('a paced burst of four send queues arrives whole, unlike an unpaced one', async () => {
+test('a burst four times the size of the send queue arrives completely if it is paced, and has a gap if it is not', async () => {
   const source = blockOf('docs/recipes/topics.md', '// paced.ts');
   const { publishAll } = await load({ 'paced.ts': source });
   const a = await LocalNode.start({ nodeName: 'a' });
@@ -187,7 +187,7 @@ describe('presence', () => {
     return { sim, advance, start, join, usersOn };
   }
 
-  test('follows 20,000 visitors through a late join, pauses, a stop and a crash', async () => {
+  test('tracks 20,000 visitors correctly while nodes join late, freeze, stop and crash', async () => {
     const { sim, advance, start, join, usersOn } = await startPresence(['n1', 'n2', 'n3']);
     const counts = (...names: readonly string[]) => names.map((name) => usersOn(name).length);
     for (let at = 0; at < 20_000; at += 1) join('n1', `user-${at}`);
@@ -228,7 +228,7 @@ describe('presence', () => {
     expect(published).toEqual(['joined', 'left']);
   });
 
-  test('is right after an outage that takes no node down', async () => {
+  test('catches up after a network cut that is too short for a node to be declared down', async () => {
     const { sim, advance, join, usersOn } = await startPresence(['n1', 'n2']);
     const leave = join('n1', 'ann');
     await advance(250);

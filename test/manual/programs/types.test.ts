@@ -6,7 +6,7 @@ import { PAGES } from '../../../harness/manual/blocks.ts';
 import { examplesOfPage, examplesOfSource, typeErrors } from './compile-examples.ts';
 import { sourceOf } from './load-source.ts';
 
-/** These need their framework's packages, so test/package compiles them in real projects. */
+/** These pages need their framework's packages, so test/package compiles them in real projects. */
 const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md', 'docs/recipes/agent.md'];
 
 /** The hand-written parts of the reference. */
@@ -35,7 +35,9 @@ const WRONG_SOURCE = [
   ...[' * @example', " * import { missing } from 'chartmesh';", ' */'],
 ];
 
-test('each example compiles, and an error names its line', { timeout: 300_000 }, async () => {
+test('each example of the manual and the doc comments compiles, and deliberate errors are reported with their lines', {
+  timeout: 300_000,
+}, async () => {
   const pages = PAGES.filter((page) => !IN_FRAMEWORKS.includes(page));
   const sources = readdirSync(new URL('../../../src', import.meta.url), { recursive: true })
     .map((name) => `src/${name}`)

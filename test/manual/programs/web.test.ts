@@ -1,4 +1,7 @@
-/** docs/entities/browser.md: its server and its page run together. The reference's numbers hold. */
+/**
+ * Runs the server and the page of docs/entities/browser.md together, and checks the numbers in the
+ * reference of the web API.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
@@ -70,11 +73,11 @@ test('the server and the page of docs/entities/browser.md pay an order', async (
   ]);
 });
 
-test('the reference has every limit, with its default', () => {
+test('the reference lists every limit of `web`, with its default', () => {
   expect(rowsOf('src/web/options.ts')).toEqual(Object.entries(WEB_LIMITS));
 });
 
-test('the reference has the status of each reason', () => {
+test('the reference lists the right HTTP status for each reason of a refusal', () => {
   const rows = rowsOf('src/client/protocol.ts');
   expect(rows).toHaveLength(16);
   expect(rows.map(([reason]) => [reason, new Refusal(reason as never).status])).toEqual(rows);

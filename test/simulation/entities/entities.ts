@@ -64,8 +64,9 @@ export class Entities {
   }
 
   /**
-   * Lets pending promises settle. Those of entities form long chains. `nextTick` runs after all of
-   * them, whereas a turn of the event loop after each event would poll the kernel each time.
+   * Lets pending promises settle, which form long chains for entities. `nextTick` runs after all of
+   * them. Waiting for the event loop instead would be slower, because it would poll the kernel
+   * after each simulated event.
    */
   settle(): Promise<void> {
     return new Promise((resolve) => {
@@ -100,7 +101,7 @@ export class Entities {
     for (const host of this.#running()) host.throng(name, untilMs, wish);
   }
 
-  /** The store ends the lease of a node without a reason. */
+  /** Makes the store end the lease of a node, even if the node is healthy. */
   evict(index: number): void {
     for (const tables of this.#tables) tables.evict((id) => indexOf(id) === index);
   }

@@ -13,12 +13,15 @@ import type { EntitiesPlan } from './plan.ts';
 import { type Clerk, type Diary, type Job, postMachine, type Take } from './post.ts';
 
 const KIND = 'posts';
-/** Long enough for every entity to have another owner. */
+/** The timeout of requests. It is long enough for another node to take over any entity. */
 const PATIENCE_MS = 10_000;
 /** Time for a handshake, if the address answers. */
 const DIAL_MS = 10_000;
 
-/** With `input`, the first event creates an entity, also when a message is faster than `create`. */
+/**
+ * Because the kind has `input`, an entity is created by its first event, even if a message arrives
+ * before `create` is called.
+ */
 function postKind(clerk: Clerk, idleMs: number) {
   return defineKind({ name: KIND, machine: postMachine(clerk), input: (key) => ({ key }), idleMs });
 }
@@ -111,7 +114,7 @@ export class EntityHost implements Clerk {
     }
   }
 
-  /** Asks the entity some ten times a second. */
+  /** Asks or reads the entity about ten times a second, until `untilMs`. */
   throng(key: string, untilMs: number, wish: Take['wish']): void {
     this.#later(between(this.#random, 0, 200), () => {
       if (this.#scene.now() > untilMs) return;
@@ -134,7 +137,10 @@ export class EntityHost implements Clerk {
     });
   }
 
-  /** A repeated creation must change nothing: the ledger would miss the earlier events. */
+  /**
+   * Calls `create`, even for an entity that exists. If that reset the entity, the ledger would
+   * report its earlier events as lost.
+   */
   async #create(key: string): Promise<void> {
     const { asks, ledger } = this.#world;
     const open = asks.begin(this.watch, this.#node, `the creation of ${key}`, PATIENCE_MS);
@@ -177,7 +183,8 @@ export class EntityHost implements Clerk {
         );
       const count = typeof answer === 'number' ? answer : answer.count;
       ledger.answered(asked, count, once === undefined);
-      // A reply that was sent too early is detectable only until the next write ends.
+      // Reads immediately, because a reply that was sent before its state was stored can be
+      // detected only until the next write ends.
       if (wish === 'keep') void this.read(key);
       return true;
     } catch (error) {

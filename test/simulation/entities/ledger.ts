@@ -1,6 +1,6 @@
 /**
- * E1 to E5: compares the events sent to entities with their diaries. Each event has a number that
- * is unique in the whole run.
+ * Checks rules E1 to E5, by comparing the events sent to entities with the log (`Diary`) that each
+ * entity keeps in its context. Each event has a number that is unique in the whole run.
  */
 import { EntityError, type EntityErrorReason } from '../../../src/errors/durable.ts';
 import type { Diary, Take } from './post.ts';
@@ -48,12 +48,12 @@ export class Ledger {
   readonly #acknowledged = new Map<string, Set<number>>();
   /** The highest count in an answer of each entity. */
   readonly #counts = new Map<string, number>();
-  /** Failed events: whether every attempt was reported as not delivered. */
+  /** For each event whose ask has failed: whether every attempt was reported as not delivered. */
   readonly #refused = new Map<number, boolean>();
   /** Idempotency keys of effects, by the numbers of their events. */
   readonly #effects = new Map<number, unknown>();
   readonly #jobs = new Map<number, unknown>();
-  /** What each key stands for. */
+  /** A description of the work that each idempotency key belongs to. */
   readonly #works = new Map<unknown, string>();
 
   constructor(host: LedgerHost) {
@@ -98,7 +98,10 @@ export class Ledger {
       this.#host.broken('E1', `${key} is not created: ${String(error)}`);
   }
 
-  /** A caller cannot tell the loss of three owners in a row from an event that crashes them. */
+  /**
+   * Whether faults can explain the error. That includes `crashed`, because a caller cannot
+   * distinguish the loss of three owner nodes in a row from an event that crashes them.
+   */
   #isExcusable(error: unknown): error is EntityError {
     if (!(error instanceof EntityError)) return false;
     const nowMs = this.#host.now();
@@ -114,7 +117,10 @@ export class Ledger {
     this.#begun(this.#jobs, 'a promise works on', number, key);
   }
 
-  /** E4: the same work has the same key each time, and no other work has it. */
+  /**
+   * E4: an action or invocation has the same idempotency key in each attempt, and no other work has
+   * that key.
+   */
   #begun(all: Map<number, unknown>, what: string, number: number, key: unknown): void {
     const work = `${what} ${number}`;
     const known = all.get(number) ?? key;
@@ -152,7 +158,10 @@ export class Ledger {
     }
   }
 
-  /** E1 */
+  /**
+   * E1: no event runs twice. Acknowledged events have run, in the order of their sender, and events
+   * reported as not delivered have not.
+   */
   #events(key: string, { took }: Diary): void {
     const places = new Map(took.map((number, place) => [number, place]));
     if (places.size < took.length) this.#host.broken('E1', `${key} runs an event twice: ${took}`);
@@ -175,7 +184,7 @@ export class Ledger {
     }
   }
 
-  /** E3 */
+  /** E3: each delay fires exactly once and never early. It fires late only if there was a fault. */
   #delays(key: string, { took, rang }: Diary): void {
     const datesApartMs = this.#host.datesApartMs();
     // A delay fires by the wall clock of the node that owns the entity at that time.
@@ -194,7 +203,10 @@ export class Ledger {
     }
   }
 
-  /** E4 */
+  /**
+   * E4: actions have run for exactly the stored events. No invocation ends twice or with another's
+   * result, and the last one has ended.
+   */
   #work(key: string, { took, job, done }: Diary): void {
     const idle = took.filter((number) => !this.#effects.has(number));
     if (idle.length > 0) this.#host.broken('E4', `${key} has never acted on ${idle}`);

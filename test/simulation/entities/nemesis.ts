@@ -113,7 +113,10 @@ const coup: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** Events with this `wish` arrive faster than the store writes. */
+/**
+ * Creates a fault in which events that request the behavior `wish` arrive faster than the slowed
+ * store can write.
+ */
 function rush(wish: NonNullable<Throng['wish']>): Malice {
   return (random, target, atMs): Fault => {
     const nodes = Array.from({ length: target.nodes }, (_, node) => node);
@@ -126,10 +129,16 @@ function rush(wish: NonNullable<Throng['wish']>): Malice {
   };
 }
 
-/** New work replaces the previous work during a write, so promises end meanwhile. */
+/**
+ * A new invocation replaces the previous one while a write is in progress, so promises settle
+ * during the write.
+ */
 export const recall = rush('work');
 
-/** A later event answers a pending request while the record that holds it is written. */
+/**
+ * A later event answers a pending ask while the record that contains that ask is still being
+ * written.
+ */
 export const relay = rush('keep');
 
 /** The wall clock of the store's machine jumps, which must not affect entities. */

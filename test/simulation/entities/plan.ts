@@ -1,4 +1,4 @@
-/** Whether nodes serve entities in one seed, and how much load these get. */
+/** Decides for each seed whether the nodes serve entities, and how much load the entities get. */
 import type { SeededRandom } from '../../../src/testing/clock/random.ts';
 import { pick, whole } from '../draw.ts';
 
@@ -11,15 +11,18 @@ export interface EntitiesPlan {
   readonly idleMs: number;
 }
 
-/** Nodes cost more with entities, so these clusters are small. */
+/** Simulating a node with entities takes more CPU time, so these clusters are small. */
 export const MOST_NODES = 4;
 
-/** 8 of 23. The divisor is a prime, so entities meet every feature that other divisors choose. */
+/**
+ * A seed has entities if `seed % 23` is one of these 8 values. 23 is a prime, so entities are
+ * combined with every feature that another divisor of the seed selects.
+ */
 const SERVING = new Set([5, 10, 15, 16, 19, 20, 21, 22]);
 
 /**
- * A third of the seeds have entities. Seeds with ten heartbeats a second have none, since they end
- * before the lease of a silent owner does.
+ * About a third of the seeds have entities. Seeds with ten heartbeats a second (`isFast`) have
+ * none, because their runs end before the lease of an unresponsive owner expires.
  */
 export function hasEntities(seed: number, isFast: boolean): boolean {
   return SERVING.has(seed % 23) && !isFast;

@@ -18,8 +18,9 @@ export interface Take {
   readonly type: 'take';
   readonly number: number;
   /**
-   * `ring`: a delay begins; `work`: a promise, which replaces the one that runs; `send`: a message;
-   * `keep`: the next event answers this one.
+   * What the entity does for this event. `ring` starts a delay. `work` invokes a promise, which
+   * replaces the running one. `send` sends a message to the next entity. `keep` leaves the ask
+   * pending until the next event answers it.
    */
   readonly wish: 'none' | 'ring' | 'work' | 'send' | 'keep';
   /** Duration of the delay or of the promise. */
@@ -60,7 +61,10 @@ export interface Diary {
   readonly key: string;
   /** Numbers of the processed events, in order. */
   readonly took: readonly number[];
-  /** The same numbers, echoed by a child; 0 marks the start of the child. */
+  /**
+   * The numbers of the processed events, as echoed by a child actor. 0 marks the start of the
+   * child.
+   */
   readonly heard: readonly number[];
   /** Delays that have fired: the number, when it was due, and when it fired. */
   readonly rang: readonly (readonly [number: number, dueMs: number, atMs: number])[];
@@ -189,7 +193,7 @@ export function postMachine(clerk: Clerk) {
         },
         { actions: [...took] },
       ],
-      // Without an event from outside, an entity sends a message, too.
+      // A fired delay also sends a message, which tests sending without an event from outside.
       ring: {
         actions: [
           assign({

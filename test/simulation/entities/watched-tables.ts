@@ -21,7 +21,10 @@ export interface TablesHost {
   wasCalm(node: string, sinceMs: number): boolean;
 }
 
-/** A lease is renewed each second, and lasts 4 s without renewal. */
+/**
+ * The least time without a renewal after which other nodes may end a lease. A lease is renewed each
+ * second, and lasts 4 s without renewal.
+ */
 const SILENT_MS = 3_500;
 
 interface Known {

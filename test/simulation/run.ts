@@ -17,7 +17,9 @@ export interface Outcome {
   readonly requests: number;
   /** Events sent to entities. */
   readonly entityEvents: number;
-  /** Names that were registered, and ends of actors that monitors reported. */
+  /**
+   * The numbers of names that were registered, and of actor terminations that monitors reported.
+   */
   readonly names: number;
   readonly ends: number;
   /** The first violated invariant; null when there is none. */
@@ -75,14 +77,15 @@ export async function simulate(plan: Plan): Promise<Outcome> {
   };
 }
 
-/** Joins and faults, until all is calm. */
+/** Starts the nodes and injects the faults of the plan. Then it ends all faults. */
 async function live(world: World): Promise<void> {
   const { plan, deeds } = world;
   const joins = plan.joinsMs.map((atMs, node) => ({ type: 'boot' as const, node, atMs }));
   // The sort is stable: simultaneous steps stay in causal order.
   const steps = [...joins, ...plan.faults.flat()].sort((a, b) => a.atMs - b.atMs);
   for (const [index, step] of steps.entries()) {
-    // Nodes that the balancer led to different peers must find each other before any fault helps.
+    // Nodes that the load balancer led to different peers must find each other before the first
+    // fault, because a fault could connect them by accident.
     if (plan.isBalanced && index === joins.length) await mesh(world, step.atMs);
     await world.advanceTo(step.atMs);
     assertUnbroken(world);
@@ -95,7 +98,10 @@ async function live(world: World): Promise<void> {
   world.sim.clock.settle();
 }
 
-/** I6: everything is healed and running; soon all are connected, and then agree. */
+/**
+ * I6: once all faults have ended and all nodes run, the nodes connect in time, and their membership
+ * views agree.
+ */
 async function converge(world: World): Promise<void> {
   const { plan } = world;
   const deadlineMs = plan.calmMs + convergenceMs(plan);
@@ -148,7 +154,8 @@ async function standStill(world: World): Promise<void> {
 /** K3: each shard is answered by its owner. */
 async function findOwners(world: World): Promise<void> {
   const { plan, shards } = world;
-  // By then the last node to connect has announced its shards; a request may be refused at a limit.
+  // Probes several times, because the last node to connect needs time to announce its shards, and a
+  // request may be refused at a limit.
   for (let round = 0; round < 6; round += 1) {
     await world.advanceTo(world.now() + plan.silenceLimitMs / 4);
     shards.probe();
@@ -189,7 +196,10 @@ async function loseStore(world: World): Promise<void> {
   assertUnbroken(world);
 }
 
-/** The longest time that a stop waits for asks, before its hand-over and goodbye. */
+/**
+ * The longest time that a stopping node waits for open asks, before it hands over its entities and
+ * leaves.
+ */
 const DRAIN_MS = 2_000;
 
 /** I10: the nodes leave gracefully one by one, and leak nothing. */

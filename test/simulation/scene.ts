@@ -21,16 +21,22 @@ export interface Scene {
   readonly dials: Dials;
   readonly graves: Graves;
   now(): number;
-  /** The watch of the current process; undefined when there is none. */
+  /**
+   * The recorded reports (`Watch`) of the node's current process, or undefined if it has no
+   * process.
+   */
   watchOf(index: number): Watch | undefined;
-  /** Whether a user has disconnected the two, and has not connected them again. */
+  /**
+   * Whether the application has disconnected the two nodes on purpose, and has not connected them
+   * again.
+   */
   isHung(a: number, b: number): boolean;
-  /** A user of the first wants it to be connected with the second. */
+  /** Records that the application on node `a` has asked to connect to node `b`. */
   reunited(a: number, b: number): void;
   note(member: Member | null, rule: string, what: string): void;
 }
 
-/** Whether anything was done to one of the two or between them, in that time. */
+/** Whether a fault has affected either node, or the path between them, in that interval. */
 export function areTroubled(
   { troubles }: Scene,
   a: number,

@@ -72,12 +72,12 @@ export class ShardHost {
     });
   }
 
-  /** The shards that it currently owns. */
+  /** The shards that this process currently owns. */
   get owned(): readonly number[] {
     return this.#node?.shards ?? [];
   }
 
-  /** Requests and handlers that have not ended. */
+  /** The number of requests and handlers that have not ended. */
   get left(): number {
     const { pending, working, waiting } = this.#transport.load();
     return pending + working + waiting;
@@ -141,7 +141,7 @@ export class ShardHost {
     });
   }
 
-  /** `within`: the handler that makes the request. */
+  /** Sends a random keyed request. For a nested request, `within` is the handler that makes it. */
   async #ask(within?: HandlerContext): Promise<void> {
     const random = this.#random;
     const key = `key ${whole(random, 1, KEYS)}`;
@@ -221,7 +221,10 @@ export class ShardHost {
     return this.#work(request, context.signal).then(() => answer);
   }
 
-  /** The work ends with its process, and for `heeds` also when the signal is aborted. */
+  /**
+   * Simulates the work of a handler. It ends after `workMs` or when its node stops, and with the
+   * twist `heeds` also when the signal is aborted.
+   */
   #work({ workMs, twist }: KeyedRequest, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {

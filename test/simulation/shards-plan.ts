@@ -1,4 +1,6 @@
-/** Whether nodes serve shards in one seed, and how much load these get. */
+/**
+ * Decides for each seed whether the nodes serve shards, and how many keyed requests the shards get.
+ */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { pick } from './draw.ts';
 
@@ -10,7 +12,10 @@ export interface ShardsPlan {
   readonly maxHandlers: number;
 }
 
-/** Only a few seeds, of every kind, have shards; all others are unaffected. */
+/**
+ * Every ninth seed has shards, which combines them with every other kind of run. Other seeds get
+ * null.
+ */
 export function shardsPlanOf(
   random: SeededRandom,
   seed: number,

@@ -61,7 +61,10 @@ export class Shards {
     this.asks.look();
   }
 
-  /** K1, and K4: a node that has stopped has nothing left to answer, and waits for nothing. */
+  /**
+   * Checks that keyed requests settle in time (K1), and that a stopped node has no requests or
+   * handlers left (K4).
+   */
   look(): void {
     this.asks.look();
     for (const { watch, left } of this.#present()) {

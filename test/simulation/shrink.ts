@@ -24,7 +24,8 @@ export async function shrink(failure: Failure, maxRuns: number): Promise<Failure
   await isBetter({ ...best.plan, shards: null });
   // Nodes with entities have no seeds, so without their store they would never converge (I6).
   if (rule !== 'I6') await isBetter({ ...best.plan, entities: null });
-  // Halves first, then quarters, and in the end one fault after the other.
+  // Tries to remove the faults in groups: all, then halves, then quarters, and finally one at a
+  // time.
   for (let size = best.plan.faults.length; size >= 1; size = Math.floor(size / 2)) {
     for (let at = 0; at < best.plan.faults.length && left > 0; ) {
       const faults = best.plan.faults.filter((_, index) => index < at || index >= at + size);

@@ -19,13 +19,13 @@ import type { Watch } from './watch.ts';
 
 /** How many actors a process sends to. */
 const MAX_KNOWN = 8;
-/** A round trip, including queueing, when there is no fault. */
+/** The longest round trip, including queueing, when there is no fault. */
 const WAY_MS = 1_500;
-/** With a smaller queue, answers may be dropped. */
+/** With a send queue smaller than this, replies may be dropped even without a fault. */
 const AMPLE_QUEUE_BYTES = 1_000_000;
 const FLOOD_MESSAGES = 24;
 const FLOOD_MESSAGE_BYTES = 6_000;
-/** More than a record holds. */
+/** The range of sizes for messages that do not fit into one record of the wire protocol. */
 const LARGE_BYTES = [70 * 1_024, 300 * 1_024] as const;
 /** Two nodes count as calm after this time without a fault. */
 const CALM_MS = 20_000;
@@ -129,11 +129,13 @@ export class Speaker {
     const there = this.#known.find(({ target }) => target.nodeId === event.nodeId);
     if (!life || !there || this.#watch.status !== 'running') return;
     this.#traffic.stir();
-    // More than the old link accepts before it is closed: the rest has to go over the new one.
+    // Sends more than the old link accepts before it is closed, so the rest has to go over the new
+    // link.
     if (isReplacement(event) && chance(this.#turns, 0.3)) this.#flood(life, there);
     this.#write(life, there);
     this.#chat(there, whole(this.#random, 1, 5));
-    // Updates that are sent only once, over a link that may be about to be abandoned.
+    // Updates of names and monitors are sent only once, so test them on a link that may be about to
+    // be abandoned.
     if (event.type === 'peer.suspect' && chance(this.#turns, 0.5)) {
       this.#name(life, there);
       this.#monitor(life, there);
@@ -206,7 +208,10 @@ export class Speaker {
     return controller.signal;
   }
 
-  /** Sends a burst that exceeds a record, but only where it does not hold up heartbeats. */
+  /**
+   * Sends a burst that is larger than one record, but only between nodes without recent faults, so
+   * that it does not hold up heartbeats.
+   */
   #flood(life: Life, known: Known): void {
     if (!this.#isCalm(life, known)) return;
     for (let count = FLOOD_MESSAGES; count > 0; count -= 1) {
@@ -217,7 +222,7 @@ export class Speaker {
     if (line) this.#traffic.assertWithin(life, line);
   }
 
-  /** Sends a large message between others, to the same actor and to another one. */
+  /** Sends a large message, surrounded by small messages to the same actor and to another one. */
   #large(life: Life, known: Known): void {
     const line = life.lines.get(known.target.nodeId);
     if (!line || !this.#isCalm(life, known)) return;

@@ -21,9 +21,15 @@ export interface Weather {
 
 export type Action =
   | { readonly type: 'boot' | 'leave' | 'freeze' | 'thaw'; readonly node: number }
-  /** Ends the process and starts the next one at another address; its name resolves to that. */
+  /**
+   * Ends the process, and starts the next one at another address. The host name resolves to the new
+   * address.
+   */
   | { readonly type: 'move'; readonly node: number; readonly address: string }
-  /** The machine gets another address while its process runs; its name resolves to that. */
+  /**
+   * The host gets another address while its process runs. The host name resolves to the new
+   * address.
+   */
   | { readonly type: 'readdress'; readonly node: number; readonly address: string }
   /** A crashed process resets its links; after a power loss, peers get no reset. */
   | { readonly type: 'crash'; readonly node: number; readonly hasPower: boolean }
@@ -32,7 +38,10 @@ export type Action =
   /** Every machine freezes for a while, as under a suspended hypervisor. */
   | { readonly type: 'suspend' | 'resume' }
   | { readonly type: 'cut' | 'mend'; readonly paths: readonly Direction[] }
-  /** The kernel takes nothing more for this direction: bytes stay in the sender's process. */
+  /**
+   * The kernel accepts no more data for this direction, so bytes stay queued in the sender's
+   * process.
+   */
   | { readonly type: 'clog' | 'unclog'; readonly path: Direction }
   /** A firewall has forgotten the existing links: what is written to them is silently lost. */
   | { readonly type: 'strand'; readonly path: Direction }
@@ -62,7 +71,7 @@ export type Action =
   | { readonly type: 'disconnect' | 'reconnect'; readonly path: Direction }
   /** Every running node is given these secrets; the first one signs. */
   | { readonly type: 'rotate'; readonly secrets: readonly string[] }
-  /** The server is down for `downMs`, and no statement in flight gets a reply. */
+  /** The database server is down for `downMs`, and no statement in flight gets a reply. */
   | { readonly type: 'store restart'; readonly downMs: number }
   | { readonly type: 'store cut' | 'store heal'; readonly nodes: readonly number[] }
   /** Null restores normal conditions. */

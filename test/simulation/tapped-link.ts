@@ -7,7 +7,7 @@ import { FrameCount } from './frame-count.ts';
 import type { Forgery } from './step.ts';
 
 export interface TappedLinkRoom {
-  /** Null for a link that was accepted. */
+  /** The address that was dialled, or null for an incoming link. */
   readonly dialled: SocketAddress | null;
   readonly clock: Clock;
   readonly tagBytes: number;
@@ -20,13 +20,16 @@ export interface TappedLinkRoom {
   closed(link: TappedLink): void;
   /** Something is written to a link that has been replaced. */
   relapsed(link: TappedLink): void;
-  /** The dialled peer knows a later run of this node, with this incarnation. */
+  /**
+   * Called when the dialled peer reports that it knows a later run of this node, with this
+   * incarnation.
+   */
   outdated(incarnation: number): void;
   /** The node greets a peer with this incarnation. */
   greeting(incarnation: number): void;
-  /** A whole number of records came over a link. */
+  /** Called when a chunk that consists of complete records has arrived over a link. */
   heard(link: TappedLink, chunk: Uint8Array): void;
-  /** Such a chunk from another link. */
+  /** Returns a chunk of complete records that has arrived over another link, if there is one. */
   foreign(link: TappedLink): Uint8Array | null;
 }
 
@@ -36,7 +39,7 @@ export class TappedLink implements Link {
   /** Monotonic ms of the last whole record that the process read. */
   heardAtMs: number;
   readonly openedAtMs: number;
-  /** Whole records that the process read. */
+  /** The number of complete records that the process has read. */
   records = 0;
   /** When the process last wrote a record. */
   wroteAtMs = 0;
@@ -48,15 +51,15 @@ export class TappedLink implements Link {
   isEnding = false;
   /** Everything that is written is silently lost. */
   isStranded = false;
-  /** Something was written though too much was waiting already. */
+  /** Whether the node wrote control data although the queue was already over its limit. */
   isOverfull = false;
   /** How the next record will be tampered with. The next two fields hold the result. */
   forgery: Forgery | null = null;
-  /** When it was done; null when it was not. */
+  /** When a record was tampered with, or null if none was. */
   forgedAtMs: number | null = null;
   /** A forged record was read and the link was not closed. */
   isFooled = false;
-  /** When another session with the same run replaced it; null until then. */
+  /** When another session with the same run of the peer replaced this link; null until then. */
   replacedAtMs: number | null = null;
   /** Sequence numbers of heartbeats were not 1, 2, 3 and so on. */
   isOutOfOrder = false;
@@ -227,7 +230,9 @@ export class TappedLink implements Link {
   }
 }
 
-/** Nodes write whole frames. */
+/**
+ * Returns the type of a frame. Nodes write only whole frames, so each write begins with a header.
+ */
 function typeOf(frame: Uint8Array): number | undefined {
   return frame[HEADER_BYTES - 1];
 }

@@ -1,5 +1,6 @@
 /**
- * Messages between actors: who sends them, what must hold for them, and what is left in the end.
+ * Drives the messages between actors in the simulation, checks their invariants, and checks that
+ * nothing is left when a node stops.
  */
 import type { Association } from '../../src/actors/association/association.ts';
 import { Ref } from '../../src/actors/refs/ref.ts';
@@ -14,7 +15,7 @@ import { Speaker } from './speaker.ts';
 import { Vigils } from './vigils.ts';
 import type { Watch } from './watch.ts';
 
-/** Enough turns of the microtask queue for the longest chain of promises in the facade. */
+/** Enough rounds of the microtask queue for the longest chain of promises in the public API. */
 const TURNS = 16;
 /** The largest message that goes into a record, including its overhead. */
 const MAX_MESSAGE_BYTES = 8_192;
@@ -76,7 +77,8 @@ export class Traffic implements LifeListener {
   started(life: Life, label: number): void {
     const uids = this.#begun.get(label) ?? new Set();
     this.#begun.set(label, uids);
-    // It may have been started on another node before, if an answer was lost.
+    // An actor must not start twice in one run of a node. It may have started on another node
+    // before, if the reply to a spawn was lost.
     if (uids.has(life.uid)) this.#note(life, 'I7', `starts the actor ${label} twice`);
     uids.add(life.uid);
   }
@@ -107,7 +109,10 @@ export class Traffic implements LifeListener {
     this.#largestBytes.set(line, Math.max(bytes, this.#largestBytes.get(line) ?? 0));
   }
 
-  /** Current inconsistencies, by subject. They may be transient. */
+  /**
+   * Describes the current inconsistencies of monitors and names, keyed by monitor or name. They may
+   * be transient.
+   */
   unsettled(): ReadonlyMap<string, string> {
     if (this.#scene.plan.traffic === null) return new Map();
     return new Map([...this.vigils.unheard(), ...this.names.unsettled()]);
@@ -159,7 +164,10 @@ export class Traffic implements LifeListener {
     }
   }
 
-  /** I10: no ask outlives the association with that run. */
+  /**
+   * I10: once the association with a run of a peer has ended, no ask to or from that run remains
+   * open.
+   */
   #assertOver(life: Life, line: Association): void {
     const { nodeId } = line;
     const pendingAsks = line.pending.size;

@@ -1,4 +1,7 @@
-/** The log of injected faults, by target and time. They excuse the failures that nodes report. */
+/**
+ * One entry in the log of injected faults, which is kept by target and time. The checks accept a
+ * failure that a node reports only if a logged fault explains it.
+ */
 interface Spell {
   readonly cause: string;
   readonly fromMs: number;
@@ -80,7 +83,7 @@ export class Troubles {
   }
 }
 
-/** Both directions between two nodes. */
+/** The key under which faults between two nodes are logged, for both directions. */
 export function pair(a: number, b: number): string {
   return `${Math.min(a, b)}-${Math.max(a, b)}`;
 }
@@ -89,6 +92,9 @@ export function node(index: number): string {
   return `${index}`;
 }
 
-/** The targets for the whole store, and for the connection of one node to it. */
+/**
+ * The keys under which faults are logged for the whole store, and for the connection of one node to
+ * it.
+ */
 export const STORE = 'store';
 export const wayToStore = (index: number) => `${STORE} ${index}`;

@@ -13,7 +13,7 @@ export class Users {
   readonly #world: World;
   /** Pairs that a user has disconnected, and from which side. */
   readonly hung = new Map<string, Direction>();
-  /** When each pair that had no other fault was disconnected. */
+  /** When each pair of nodes was disconnected, for the pairs that had no other recent fault. */
   readonly parted = new Map<string, number>();
 
   constructor(world: World) {

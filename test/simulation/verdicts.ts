@@ -9,7 +9,7 @@ import type { Watch, Word } from './watch.ts';
 const ROUNDING_MS = 0.001;
 /** The longest time between two deadline checks of a node. */
 const TICK_MS = 250;
-/** A replaced link is closed by then. */
+/** A link is closed at most this long after another has replaced it. */
 const REPLACED_MS = 10_000;
 
 export class Verdicts {
@@ -39,11 +39,15 @@ export class Verdicts {
     this.#note(there, 'D6', `has let ${word.id} in, and still holds on to the life before`);
   }
 
-  /** D4: a node that a witness vouches for must have been alive when the witness was asked. */
+  /**
+   * D4: if a third node (a witness) reports that it reaches a peer, that peer must have been alive
+   * when the witness was asked.
+   */
   fault(watch: Watch, index: number): void {
     const { silenceLimitMs } = this.#scene.plan;
     const subject = this.#scene.watchOf(index);
-    // A peer that reports receiving nothing is asked about at once, long before it falls silent.
+    // If a peer reports that it receives nothing from this node, witnesses are asked immediately,
+    // long before the peer falls silent. So their answer may be older.
     const wasUnheard = this.#wasTroubled(watch, index, 3.3 * silenceLimitMs);
     const sinceMs = this.#scene.now() - (wasUnheard ? 3.3 : 1 / 3) * silenceLimitMs - 1_000;
     const isDead = subject === undefined || subject.status === 'stopped';
@@ -106,8 +110,8 @@ export class Verdicts {
     const limitMs = this.#limitMs(watch, word, leastMs);
     const patienceMs = this.#patienceMs(watch, link.heardAtMs, watch.score, limitMs);
     const dueMs = link.heardAtMs + patienceMs - graceMs;
-    // A peer that is known to receive nothing from us, and then falls silent, has abandoned the
-    // link.
+    // If a peer is known to receive nothing from this node and then falls silent, it has abandoned
+    // the link, and may be declared dead after one missed heartbeat.
     const sinceMs = now - 4 * plan.silenceLimitMs;
     const mayBeUnheard =
       troubles.touched(pair(member.index, word.index), sinceMs, now) ||
@@ -136,7 +140,7 @@ export class Verdicts {
     const sinceMs = replacedAtMs - 2_000;
     const [own, other] = [watch.member.index, word.index];
     if (troubles.touched(pair(own, other), sinceMs, now())) return;
-    // That one of them has just been started is no excuse.
+    // A recent start of either node (the cause `process`) does not justify the nodeDown.
     const isTroubled = [own, other].some((index) =>
       troubles.touched(node(index), sinceMs, now(), 'process'),
     );
@@ -153,7 +157,8 @@ export class Verdicts {
     if (!link || !there || there.local.port !== link.remote.port) return false;
     const { wroteAtMs } = there;
     const isNews = wroteAtMs > link.heardAtMs && wroteAtMs + 2 * plan.latencyMs.max + 5 < now();
-    // What still waits in a process stays there while the process is frozen.
+    // Data that is still queued in the sender cannot have arrived, for example while the sender is
+    // frozen.
     const hasLeft = there.queuedBytes === 0;
     const sinceMs = wroteAtMs - 3 * plan.silenceLimitMs - 5_000;
     return (
@@ -202,7 +207,10 @@ export class Verdicts {
     );
   }
 
-  /** Looks back far enough for the effects of a fault to be noticed on both sides. */
+  /**
+   * Whether a fault can explain a nodeDown between the two nodes. It looks back far enough for the
+   * effects of a fault to be noticed on both sides.
+   */
   #isExcused(own: number, other: number): boolean {
     const { silenceLimitMs, intervalMs } = this.#scene.plan;
     const now = this.#scene.now();
@@ -215,7 +223,7 @@ export class Verdicts {
     );
   }
 
-  /** T, or a bound on the limit that phi accrual has learned. */
+  /** The heartbeat timeout or, with phi accrual, a bound on the timeout that it has learned. */
   #limitMs(watch: Watch, word: Word, bound: typeof leastMs): number {
     const { rhythm, intervalMs, silenceLimitMs } = this.#scene.plan;
     return rhythm ? bound(rhythm, intervalMs, this.#isSteady(watch, word)) : silenceLimitMs;
@@ -229,13 +237,16 @@ export class Verdicts {
     const { openedAtMs, heardAtMs } = link;
     return !(
       troubles.touched(pair(own, index), openedAtMs, heardAtMs) ||
-      // That one of them has just been started makes no heartbeat late.
+      // A recent start of either node (the cause `process`) does not delay any heartbeat.
       troubles.touched(node(own), openedAtMs, heardAtMs, 'process') ||
       troubles.touched(node(index), openedAtMs, heardAtMs, 'process')
     );
   }
 
-  /** T, extended by the node's own pauses and by its health score; at most 3 T. */
+  /**
+   * How long the node waits for a silent peer: the timeout T, extended for the node's own freezes
+   * and its health score. That is at most 3 T, unless a single freeze was longer than 2 T.
+   */
   #patienceMs(watch: Watch, heardAtMs: number, score: number, T: number): number {
     const { lastedMs, longestMs } = this.#pauses(watch, heardAtMs);
     return T + Math.max(longestMs, Math.min(2 * T, lastedMs + (T * score) / 4));

@@ -16,7 +16,10 @@ interface Vigil {
   readonly watch: Watch;
   readonly life: Life;
   readonly target: Target;
-  /** When it began, its node was not connected with that run of the actor's node. */
+  /**
+   * Whether, when the monitor was created, its node was not connected to the run of the node that
+   * hosts the actor.
+   */
   readonly wasApart: boolean;
   state: 'open' | 'told' | 'ended';
 }
@@ -31,7 +34,7 @@ export class Vigils {
     this.#scene = scene;
   }
 
-  /** The number of ends reported so far. */
+  /** The number of actor terminations that monitors have reported so far. */
   get told(): number {
     return this.#told;
   }

@@ -10,12 +10,12 @@ import type { Wiretap } from './wiretap.ts';
 export interface Word {
   readonly id: string;
   readonly index: number;
-  /** The run with which a session is open. */
+  /** The uid of the peer's run with which a session is open. */
   uid: string | null;
   link: TappedLink | null;
   isUp: boolean;
   upAtMs: number;
-  /** The run that is up. */
+  /** The uid of the peer's run that was reported as up. */
   upUid: string | null;
   isSuspect: boolean;
   /** Whether nodeUp was emitted to the user. */
@@ -24,17 +24,25 @@ export interface Word {
   heldUntilMs: number | null;
   /** The times of the ups and downs in the last minute. */
   transitionsMs: readonly number[];
-  /** Whether the last down was a goodbye. Neither that nor the next up counts as flapping. */
+  /**
+   * Whether the peer last went down by leaving gracefully. Neither that nor its next connection
+   * counts as flapping.
+   */
   hasLeft: boolean;
   /** The deadline for the next dial; null when none is due. */
   redialByMs: number | null;
-  /** When it was lost, or last dialled since; null while there is no need. */
+  /**
+   * When the peer was lost, or was last dialled since then. It is null while the peer need not be
+   * dialled.
+   */
   dialledAtMs: number | null;
   /** When the last session ended because another one took its place. */
   replacedAtMs: number | null;
-  /** The run that either side has disconnected on purpose. */
+  /** The uid of the peer's run, if either side has disconnected on purpose. */
   hungUid: string | null;
-  /** When witnesses were last reported to reach it. */
+  /**
+   * When the node last reported a `link.fault`, which means that other nodes still reach the peer.
+   */
   faultAtMs: number | null;
 }
 
@@ -117,7 +125,10 @@ export class Watch {
     return highest;
   }
 
-  /** The node has ended; the process may go on. */
+  /**
+   * Clears the records when the node has stopped. Its process may continue, and start the node
+   * again.
+   */
   forget(): void {
     this.words.clear();
     this.scores.splice(0, this.scores.length, { atMs: 0, score: 0 });

@@ -13,7 +13,7 @@ import { TappedLink } from './tapped-link.ts';
 export interface TapListener {
   /** The node resolves a host: a dial begins. */
   resolving(host: string): void;
-  /** Lookups of the node hold all threads that its process has for lookups. */
+  /** Called when hanging DNS lookups of the node occupy all lookup threads of its process. */
   starved(): void;
   /** The node is about to dial. */
   dialling(to: SocketAddress): void;
@@ -30,7 +30,7 @@ export interface TapListener {
 export interface TapRules {
   /** The size of the authentication tag of each record. */
   readonly tagBytes: number;
-  /** Bytes that may wait for a link before something more is written. */
+  /** The most bytes that may be queued for a link when the node writes more control data to it. */
   readonly maxQueueBytes: number;
 }
 
@@ -41,11 +41,14 @@ export class Wiretap implements Network {
   readonly #tagBytes: number;
   readonly #maxQueueBytes: number;
   readonly links = new Set<TappedLink>();
-  /** The incarnation to exceed, as peers have reported it. */
+  /**
+   * The highest incarnation of this node that peers have reported. Its next greeting must have a
+   * higher one.
+   */
   #latestLife = 0;
   /** The link that is being read right now. */
   reading: TappedLink | null = null;
-  /** When each dial began that TCP has not answered. */
+  /** The start times of the dials whose TCP connection is still pending. */
   readonly #openDials = new Set<{ readonly atMs: number }>();
   isDecoding = false;
   #latest: { readonly link: TappedLink | null; readonly chunk: Uint8Array | null } = {
@@ -65,7 +68,10 @@ export class Wiretap implements Network {
   digest: string | null = null;
   digestSinceMs = 0;
 
-  /** The number of dials that TCP has not answered, of all or of those begun after a moment. */
+  /**
+   * The number of dials whose TCP connection is still pending. With `afterMs`, only those begun
+   * after that time count.
+   */
   openDials(afterMs = Number.NEGATIVE_INFINITY): number {
     return [...this.#openDials].filter(({ atMs }) => atMs > afterMs).length;
   }

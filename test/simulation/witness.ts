@@ -35,7 +35,10 @@ const MOVING: ReadonlySet<ClusterEvent['type']> = new Set([
 
 export class Witness {
   readonly #scene: Scene;
-  /** The `nodeUp` of sessions that have ended while the node started. They wait until it runs. */
+  /**
+   * For each peer, the number of `nodeUp` callbacks for sessions that ended while the node was
+   * still starting. They are deferred until the node runs.
+   */
   readonly #deferredUps = new WeakMap<Word, number>();
   readonly #verdicts: Verdicts;
   /**
@@ -52,12 +55,12 @@ export class Witness {
     this.#verdicts = new Verdicts(scene);
   }
 
-  /** nodeUp and nodeDown so far, everywhere. */
+  /** The number of nodeUp and nodeDown callbacks so far, on all nodes. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** How many users would be notified if this node left gracefully. */
+  /** The number of nodes whose application would get a nodeDown if node `id` left gracefully. */
   tellersOf(members: readonly Member[], id: string): number {
     const watches = members.flatMap(({ index }) => this.#scene.watchOf(index) ?? []);
     return watches.filter(({ words, isRunning }) => isRunning && words.get(id)?.isTold).length;

@@ -1,4 +1,7 @@
-/** Machines, a network between them, and everything that is done to them. */
+/**
+ * The whole simulated cluster: its hosts, the network between them, the injected faults and the
+ * checks.
+ */
 import type { EntityStore } from '../../src/durable/store/entity-store.ts';
 import type { NodeClock } from '../../src/testing/clock/node-clock.ts';
 import type { SimulatedNode } from '../../src/testing/simulation/simulated-node.ts';
@@ -143,7 +146,8 @@ export class World implements Scene {
   }
 
   start(member: Member, address?: string): void {
-    // A running node gets new secrets by rotation: its start accepts no configuration.
+    // A running node gets new secrets only by rotation, because starting it again accepts no
+    // configuration.
     const isUp = member.node.status === 'running' || member.node.status === 'starting';
     const config =
       isUp || this.plan.secret === null ? {} : { config: { clusterSecret: this.secrets } };
@@ -187,7 +191,7 @@ export class World implements Scene {
     const isLeaking = ({ node: { linkCount }, tap }: Member) => {
       const links = [...(tap?.links ?? [])];
       const young = links.filter(({ openedAtMs }) => openedAtMs > sinceMs);
-      // Links of dials that were accepted, while the answer is in transit.
+      // Links of dials that the peer has accepted, while its TCP answer is still in transit.
       const unheard = Math.min(tap?.openDials() ?? 0, Math.max(0, linkCount - links.length));
       return linkCount - young.length - unheard !== wanted;
     };
@@ -225,7 +229,8 @@ export class World implements Scene {
     const stranger = {
       name: STRANGER,
       address: '10.0.2.1',
-      // Real key exchange is expensive, so the stranger dials only now and then.
+      // This node has a wrong secret. Real key exchange is expensive, so it dials only now and
+      // then.
       config: {
         clusterSecret: 'a secret of nobody here',
         reconnectBaseDelayMs: 10_000,
@@ -259,7 +264,8 @@ export class World implements Scene {
     const own = (seeds[index] ?? []).map((seed) =>
       hasNames ? `${prefix(seed)}n${seed}:${PORT}` : `n${seed}`,
     );
-    // The unanswered names come first: the others must not wait for them.
+    // The names that never resolve come first, to test that lookups of the other seeds do not wait
+    // for them.
     return hasMuteNames ? [...MUTE_NAMES.map((name) => `${name}:${PORT}`), ...own] : own;
   }
 

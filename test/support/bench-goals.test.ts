@@ -9,7 +9,7 @@ test.for([
   [0.8, { atLeast: 0.9, ofRelease: true }, true],
   [6, { atMost: 5, isCount: true }, true],
 ] as const)(
-  '%d misses the goal %j, and is a regression: %s',
+  'the benchmark figure %d misses the goal %j, and its `isRegression` is %s',
   ([measured, bounds, isRegression]) => {
     expect(judged('a figure', { measured }, bounds)).toMatchObject({ ok: false, isRegression });
   },

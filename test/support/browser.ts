@@ -1,4 +1,4 @@
-/** Headless Chromium, for tests of the page. */
+/** Headless Chromium, for tests of web pages. */
 import { accessSync, constants } from 'node:fs';
 import { type Browser, chromium } from 'playwright-core';
 import { describeUnless } from './describe-unless.ts';
@@ -16,7 +16,8 @@ const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome'];
 const QUIET = [
   ...['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking'],
   ...['--disable-component-update', '--disable-sync'],
-  // The guard of the tests covers only Node.js. This rule applies to addresses, too.
+  // The loopback guard of the tests covers only Node.js, so Chromium needs its own rule against
+  // other hosts. It applies to IP addresses, too.
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
 ];
 

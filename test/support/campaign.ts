@@ -21,8 +21,8 @@ function isAboutSpeed({ what, goal }: Row): boolean {
 }
 
 /**
- * Expects a campaign to meet its goals. Those for speed are passed on to the campaign `timing`,
- * unless `--busy` has chosen limits that hold on a busy machine.
+ * Runs a campaign, and expects it to meet its goals. Goals for speed are not asserted, but recorded
+ * for the campaign `timing`, unless `--busy` has chosen limits that hold on a busy machine.
  */
 export async function expectGoals(
   path: string,

@@ -44,8 +44,8 @@ export class CertificateAuthority {
   readonly #key: string;
 
   /**
-   * `above` signs this authority as an intermediate. A root without `keyUsage` may sign all
-   * certificates.
+   * With `above`, this is an intermediate authority, signed by `above`. Otherwise it is a root,
+   * which may sign all certificates unless `keyUsage` restricts it.
    */
   constructor(name = 'ca', above?: CertificateAuthority, keyUsage?: string) {
     const { key, cert } = above
@@ -105,7 +105,10 @@ function createRoot(name: string, keyUsage: string | undefined) {
   return { key, cert };
 }
 
-/** Signs with a validity that ends in `days`, and begins a day before that or before now. */
+/**
+ * Returns an `openssl ca` command for a validity period that ends in `days` days. The period begins
+ * a day before now, or a day before its end if `days` is negative.
+ */
 function caCommand(days: number, dates: readonly [string, string]): string[] {
   const [from = '', to = ''] = [Math.min(0, days) - 1, days].map(asTime);
   return [

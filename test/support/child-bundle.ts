@@ -9,9 +9,12 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** Loads the file, which is its argument. */
+/** The script that a child process runs. It loads the bundle, whose path is its argument. */
 export const CHILD_STARTER = fileURLToPath(new URL('start-node-program.cjs', import.meta.url));
-/** Compiled code of another release can crash Node.js, even where both have the same V8. */
+/**
+ * The path of the bundle. It includes the version of Node.js, because code compiled by another
+ * release can crash Node.js, even if both have the same V8.
+ */
 export const CHILD_PROGRAM = `${ROOT}.tmp/node-program-${process.version}`;
 
 export async function setup(): Promise<void> {
@@ -30,7 +33,8 @@ export async function setup(): Promise<void> {
     ignoreAnnotations: true,
     logLevel: 'warning',
   });
-  // A concurrent test run may be starting processes.
+  // Writes a temporary file and renames it, because a concurrent test run may be starting processes
+  // from the bundle.
   const file = `${CHILD_PROGRAM}.${process.pid}`;
   writeFileSync(file, Buffer.concat([Buffer.alloc(4), outputFiles[0]?.contents ?? Buffer.of()]));
   const { status, stderr } = spawnSync(process.execPath, [CHILD_STARTER, file, 'compile'], {
@@ -40,7 +44,7 @@ export async function setup(): Promise<void> {
   renameSync(file, CHILD_PROGRAM);
 }
 
-/** Whether the file is newer than all that it contains. Each build writes `.tmp/built` anew. */
+/** Whether the bundle is newer than all of its inputs. Each build rewrites `.tmp/built`. */
 function isFresh(): boolean {
   const writtenMs = changedMs(CHILD_PROGRAM) ?? 0;
   const own = ['test/support', 'harness'].flatMap((folder) =>

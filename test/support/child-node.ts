@@ -60,7 +60,9 @@ export interface Asked {
   }[];
 }
 
-/** Ids of actors, as known to the child. */
+/**
+ * The ids of the holder of a name and of the members of a group, as the child's node knows them.
+ */
 export interface Known {
   readonly holder: string | null;
   readonly members: readonly string[];
@@ -214,7 +216,7 @@ export class ChildNode {
     return this.#call('stopPings') as Promise<Pinged>;
   }
 
-  /** Starts to measure how long the child blocks its event loop at once. */
+  /** Starts to measure the longest time for which the child blocks its event loop. */
   watchStalls(): Promise<unknown> {
     return this.#call('watchStalls');
   }
@@ -265,7 +267,8 @@ export class ChildNode {
   }
 
   /**
-   * The present knowledge of the child. With `from`, includes all earlier messages of this node.
+   * Returns the holder of the name and the members of the group, as the child knows them. With
+   * `from`, the child first receives all updates that node `from` has sent so far.
    */
   known(name: string, group: string, from?: string): Promise<Known> {
     return this.#call('known', name, group, from) as Promise<Known>;
@@ -286,7 +289,10 @@ export class ChildNode {
     return this.#call('toldMembers') as Promise<readonly (readonly string[])[]>;
   }
 
-  /** The knowledge of the child at the next nodeDown event. Call this before the event. */
+  /**
+   * Resolves to what `known` would return at the child's next nodeDown event. Call this before the
+   * event.
+   */
   knownAtDown(name: string, group: string): Promise<Known> {
     return this.#call('knownAtDown', name, group) as Promise<Known>;
   }

@@ -1,4 +1,7 @@
-/** Asynchronous children must come from harness/child-process.mjs, which guards them. */
+/**
+ * Asynchronous child processes must be started through harness/child-process.mjs, which ends them
+ * when their parent dies.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,8 @@
 import { describe, test } from 'vitest';
 
 /**
- * Set by `.ci/run` if it installs the programs. `CI` would also be set on machines without them.
+ * Whether a missing external program fails its tests. `.ci/run` sets the variable if it installs
+ * those programs. The variable `CI` would not do, because it is also set on machines without them.
  */
 export const areProgramsRequired = Boolean(process.env.CHARTMESH_REQUIRE_PROGRAMS);
 
@@ -18,9 +19,10 @@ interface Options {
 }
 
 /**
- * Tests that need a program or a system. `problem` names the missing one, and is null when all is
- * there. With a problem, `tests` is not called, so it may use the program to build its tables. One
- * test then stands for the suite: it is skipped with the reason, or fails in `.ci/run`.
+ * Declares tests that need an external program or a certain system. `problem` says what is missing,
+ * and is null if nothing is. With a problem, `tests` is not called, so `tests` may use the program
+ * while it declares its cases. A single test then replaces the suite: it is skipped with the
+ * reason, or fails in `.ci/run`.
  */
 export function describeUnless(
   problem: string | null,
@@ -32,7 +34,8 @@ export function describeUnless(
   if (fate === 'run') return void describe(name, { tags }, tests);
   test(name, { tags }, ({ task, skip }) => {
     if (fate === 'fail') throw new Error(problem ?? undefined);
-    // The JSON report has a test's `meta`, but not its note.
+    // The reason also goes into `meta`, because Vitest's JSON report omits the note of a skipped
+    // test.
     Object.assign(task.meta, { missing: problem });
     skip(problem ?? undefined);
   });

@@ -1,4 +1,4 @@
-/** What differs between `npm test` and the gate. */
+/** What differs between `npm test` and the full CI run (the gate). */
 
 /**
  * Chooses how many random cases a test has. `npm test` has few, and `.ci/run --full` has all.

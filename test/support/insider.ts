@@ -1,4 +1,7 @@
-/** A client with the cluster secret. Does a correct handshake, and then sends any data. */
+/**
+ * A hostile test client that knows the cluster secret. It completes a valid handshake, and can then
+ * send arbitrary data.
+ */
 import { randomBytes } from 'node:crypto';
 import { joined } from '../../src/codec/bytes.ts';
 import { systemKeys } from '../../src/system/keys.ts';
@@ -38,7 +41,7 @@ export function laterLife(id = 'evil@127.0.0.99:4999'): Identity {
   return { id, uid: randomBytes(16).toString('hex'), incarnation: Date.now() + lives };
 }
 
-/** The result of a greeting and a proof. */
+/** The result of a handshake: a failure, or the status code in the node's answer. */
 export type Shaken = HandshakeFailure | number;
 
 export class Insider {
@@ -110,7 +113,7 @@ export class Insider {
     this.send(encodeControl(messages));
   }
 
-  /** Signs any body correctly. */
+  /** Sends an arbitrary body in a correctly signed record. */
   send(body: Uint8Array, type: number = FRAME.control): void {
     this.stranger.say(this.#sealer.seal(type, body));
   }

@@ -76,7 +76,10 @@ export class Journal {
     return this.first(pick, `nodeDown of ${nodeId}`, withinMs, from);
   }
 
-  /** Waits for a second heartbeat, after the heartbeat of the node's nodeUp event. */
+  /**
+   * Waits for the next heartbeat from that node. Heartbeats that are already recorded, such as the
+   * one at its nodeUp event, do not count.
+   */
   waitForBeat(nodeId: string, withinMs: number): Promise<Entry> {
     const pick: Pick<Entry> = (entry) =>
       entry.type === 'beat' && entry.nodeId === nodeId ? entry : undefined;

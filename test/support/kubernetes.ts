@@ -27,7 +27,10 @@ const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt';
 
 export const KUBECTL = existsSync(`${TOOLS}/bin/kubectl`) ? `${TOOLS}/bin/kubectl` : 'kubectl';
 
-/** What is missing to build an image with this release of Node.js and to apply it, or null. */
+/**
+ * Says which program is missing to build an image with this release of Node.js and to apply the
+ * manifests, or returns null.
+ */
 export function kubernetesProblem(release: string): string | null {
   const needed = [...PROGRAMS.map((name) => join(TOOLS, name)), `${nodeOf(release)}/bin/node`];
   const missing = needed.find((path) => !existsSync(path));

@@ -1,4 +1,7 @@
-/** The guard wraps mocks in all of these tests, so even a broken guard would send nothing. */
+/**
+ * Tests the guard that keeps the network traffic of tests on loopback. It wraps mocks in all of
+ * these tests, so even a broken guard would send nothing.
+ */
 import { spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -63,7 +66,7 @@ function lookedUp([call]: readonly unknown[][]): Promise<unknown> {
   );
 }
 
-describe('a dial', () => {
+describe('under the loopback guard, a TCP connect', () => {
   test.each([
     [[{ host: '127.0.0.1', port: 1 }]],
     [[{ host: '127.8.9.10', port: 1 }]],
@@ -72,7 +75,7 @@ describe('a dial', () => {
     [[1, 'localhost']],
     [[1]],
     [['/tmp/socket']],
-  ])('%j passes unchanged', (args) => {
+  ])('with the local target %j is let through unchanged', (args) => {
     const { tcp, passed, told } = guardedMocks();
     tcp.connect(...args);
     expect({ passed, told }).toEqual({ passed: [args], told: [] });
@@ -85,19 +88,22 @@ describe('a dial', () => {
     [[{ host: '192.0.2.7', port: 1, lookup: () => {} }], '192.0.2.7'],
     [[1, 'shop.example'], 'shop.example'],
     [['1', '127.0.0.1.example'], '127.0.0.1.example'],
-  ])('%j is reported, and fails without resolving to an address', async (args, host) => {
-    const { tcp, passed, told } = guardedMocks();
-    tcp.connect(...args);
-    expect(told).toEqual([`a dial of ${host} port 1`]);
-    expect(passed).toMatchObject([[{ host: 'localhost' }]]);
-    expect(await lookedUp(passed)).toBe('ENETUNREACH');
-  });
+  ])(
+    'with the outside target %j is reported, and fails without resolving to an address',
+    async (args, host) => {
+      const { tcp, passed, told } = guardedMocks();
+      tcp.connect(...args);
+      expect(told).toEqual([`a dial of ${host} port 1`]);
+      expect(passed).toMatchObject([[{ host: 'localhost' }]]);
+      expect(await lookedUp(passed)).toBe('ENETUNREACH');
+    },
+  );
 
   test.each([
     ['127.0.0.2', '127.0.0.2', []],
     ['192.0.2.7', 'ENETUNREACH', ['a dial of 192.0.2.7 port 1']],
   ])(
-    'with a custom `lookup` is judged by the lookup result %s',
+    'whose custom `lookup` returns %s is allowed only if that is a loopback address',
     async (answer, result, refusals) => {
       const { tcp, passed, told } = guardedMocks();
       const lookup: LookupFunction = (_host, _options, done) => done(null, answer, 4);
@@ -108,14 +114,17 @@ describe('a dial', () => {
   );
 });
 
-describe('a lookup', () => {
-  test.each(['localhost', '192.0.2.7'])('of %s passes, since it queries no server', (host) => {
-    const { dns, passed, told } = guardedMocks();
-    dns.lookup(host);
-    expect({ passed, told }).toEqual({ passed: [[host]], told: [] });
-  });
+describe('under the loopback guard, a DNS lookup', () => {
+  test.each(['localhost', '192.0.2.7'])(
+    'of %s is let through, since it queries no server',
+    (host) => {
+      const { dns, passed, told } = guardedMocks();
+      dns.lookup(host);
+      expect({ passed, told }).toEqual({ passed: [[host]], told: [] });
+    },
+  );
 
-  test('of any other name is reported and fails, in each form', async () => {
+  test('of a name other than localhost is reported and fails, in the callback, promise and `Resolver` APIs', async () => {
     const { dns, passed, told } = guardedMocks();
     const resolver = new dns.Resolver();
     const results = await Promise.allSettled([
@@ -138,14 +147,17 @@ describe('a lookup', () => {
     [['127.0.0.1:5300'], 1],
     [['127.0.0.53'], 0],
     [['127.0.0.1:5300', '192.0.2.53:5300'], 0],
-  ])('passes only to name servers of a test: %j', (servers, count) => {
-    const { dns, passed } = guardedMocks(servers);
-    new dns.Resolver().resolve4('a.example', vi.fn());
-    expect(passed).toHaveLength(count);
-  });
+  ])(
+    'with the name servers %j is let through only if all are test servers, on loopback with their own port',
+    (servers, count) => {
+      const { dns, passed } = guardedMocks(servers);
+      new dns.Resolver().resolve4('a.example', vi.fn());
+      expect(passed).toHaveLength(count);
+    },
+  );
 });
 
-test('a datagram passes only to loopback', async () => {
+test('the loopback guard lets a UDP datagram through only to a loopback address', async () => {
   const { udp, passed, told } = guardedMocks();
   udp.send('a text', 1, '127.0.0.1');
   udp.send('a text', 0, 6, 1, '192.0.2.7');
@@ -154,7 +166,7 @@ test('a datagram passes only to loopback', async () => {
   expect(told).toEqual(['a datagram to 192.0.2.7']);
 });
 
-test('the machine appears to have no route and no address except loopback', async () => {
+test('under the loopback guard, the host appears to have no route and no address except loopback', async () => {
   const { udp, os, passed, told } = guardedMocks();
   udp.connect(9, '192.0.2.7');
   expect(await once(udp, 'error')).toMatchObject([{ code: 'ENETUNREACH' }]);
@@ -162,8 +174,11 @@ test('the machine appears to have no route and no address except loopback', asyn
   expect({ passed, told }).toEqual({ passed: [], told: [] });
 });
 
-describe('a refusal that a child process swallows', () => {
-  /** The program loads the guard only if its parent has passed it on, and only above the mock. */
+describe('a DNS lookup that the loopback guard refuses in a child process, which ignores the error,', () => {
+  /**
+   * The child program loads the guard only if its parent has passed the guard on. The mock is
+   * loaded first, so the guard wraps it and no real lookup can happen.
+   */
   const FILES = {
     'mock.cjs': "require('node:dns').lookup = () => console.log('the mock was asked');",
     'child.cjs': `
@@ -192,13 +207,13 @@ describe('a refusal that a child process swallows', () => {
     return spawnSync('env', ['-i', process.execPath, ...args], { cwd, encoding: 'utf8' });
   }
 
-  test('fails the campaign', { tags: 'slow' }, () => {
+  test('makes the campaign that started the child fail', { tags: 'slow' }, () => {
     const { status, stderr } = runAlone('campaign.cjs');
     expect(stderr).toMatch(/has refused:\n {2}a lookup of shop\.example, by .*child\.cjs/);
     expect(status).toBe(1);
   });
 
-  test('fails the test, and no other', { tags: 'slow' }, () => {
+  test('makes the test that started the child fail, and no other test', { tags: 'slow' }, () => {
     const vitest = join(ROOT, 'node_modules/vitest/vitest.mjs');
     const { status, stdout } = runAlone(vitest, 'run', '--reporter', 'json');
     expect(JSON.parse(stdout).testResults[0].assertionResults).toMatchObject([
@@ -209,7 +224,7 @@ describe('a refusal that a child process swallows', () => {
   });
 });
 
-test('the children of every test have the guard, whatever their environment', {
+test('the child processes of a test load the loopback guard, whatever `env` they are given', {
   tags: 'slow',
 }, async () => {
   const args = ['-p', `${JSON.stringify(GUARD)} in require.cache`];
@@ -219,7 +234,7 @@ test('the children of every test have the guard, whatever their environment', {
   }
 });
 
-test('`promisify` still finds the custom form of `execFile`, which passes the guard on', async () => {
+test('after the guard has wrapped `execFile`, `promisify` still uses its custom promise form, which passes the guard on to the child', async () => {
   const echo = () =>
     Object.assign(() => {}, { [promisify.custom]: async (...args: unknown[]) => args });
   const names = ['spawn', 'spawnSync', 'exec', 'execSync', 'fork'];

@@ -1,4 +1,7 @@
-/** Runs before each test file. A test fails if the guard has refused it or one of its processes. */
+/**
+ * Runs before each test file. A test fails if the loopback guard has refused network access by the
+ * test or by one of its child processes.
+ */
 import { createRequire } from 'node:module';
 import { afterAll, afterEach } from 'vitest';
 import './quiet-setup.ts';

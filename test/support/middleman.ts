@@ -13,7 +13,7 @@ export interface Passing {
   readonly type: number;
   /** Header, body and tag, as sent. */
   readonly bytes: Uint8Array;
-  /** The dialling node, by its own greeting. */
+  /** The id of the dialling node, as stated in its greeting. */
   readonly dialer: string;
   /** Sends bytes back to the sender of this frame. */
   readonly reflect: (bytes: Uint8Array) => void;
@@ -27,12 +27,16 @@ const LET_PASS: Meddle = ({ bytes }) => [bytes];
 export class Middleman {
   readonly port: number;
   /**
-   * All bytes sent by dialling nodes, by node id. Holds the first connection of each node: a later
-   * search for other nodes behind the seed ends after its greeting.
+   * All bytes sent by dialling nodes, by node id. Only the first connection of each node is
+   * recorded. Later ones only check whether another node is behind the seed's address, and end
+   * after the greeting.
    */
   readonly recorded = new Map<string, Uint8Array[]>();
   meddle: Meddle = LET_PASS;
-  /** Once this is true for a connection, it carries nothing more, not even its end. */
+  /**
+   * Once this returns true for a connection, the proxy forwards nothing more on it, not even its
+   * closing.
+   */
   isCut: (dialer: string) => boolean = () => false;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();

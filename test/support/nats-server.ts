@@ -49,7 +49,7 @@ export class NatsServer {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** Uses the same port. */
+  /** Restarts the server on the same port. */
   async restart(): Promise<void> {
     await this.kill();
     const child = spawn(PROGRAM, this.#options, { stdio: ['ignore', 'ignore', 'pipe'] });

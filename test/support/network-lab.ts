@@ -32,7 +32,7 @@ export class Lab {
   readonly #hub: string;
   readonly #whenOver: WhenOver;
   #relay: Relay | null = null;
-  /** The source of delays and losses, for readers of the output. */
+  /** Describes the mechanism that delays and drops packets, for printed reports. */
   means = 'nothing: all packets arrive at once';
 
   private constructor(size: number, whenOver: WhenOver) {
@@ -93,7 +93,8 @@ export class Lab {
         return { node, start };
       }),
     );
-    // Starts the seed first. Earlier nodes would lose time with reconnect delays.
+    // Starts the seed first, because nodes that started before it would lose time in reconnect
+    // delays.
     await first?.start();
     await Promise.all(others.map(({ start }) => start()));
     return [first, ...others].flatMap((each) => each?.node ?? []);

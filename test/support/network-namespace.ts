@@ -60,7 +60,8 @@ export function ip(lines: readonly string[], namespace?: string): void {
 }
 
 /**
- * Deletes a namespace after its processes. Otherwise the namespace would continue without a name.
+ * Kills the processes in a namespace, and then deletes it. A namespace that still had processes
+ * would continue to exist without a name.
  */
 export function deleteNamespace(name: string): void {
   for (const pid of run('ip', ['netns', 'pids', name]).split('\n').filter(Boolean)) {

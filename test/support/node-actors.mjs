@@ -2,7 +2,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { Actors } from '../../dist/parts.js';
 
-/** A received message ends this actor. */
+/** A server that answers asks, but throws on any message that is sent without an ask. */
 const brittle = {
   init: () => null,
   handleCall: (message, state) => [message, state],
@@ -39,7 +39,7 @@ class Asking {
     this.#isWanted = false;
   }
 
-  /** Resolves after `count` answers, or rejects with the first failure. */
+  /** Resolves after `count` answers, or at the first failure. */
   until(count) {
     return new Promise((resolve) => {
       this.#watched = { count, resolve };

@@ -88,7 +88,10 @@ const logics = {
   }),
 };
 
-/** Has the callbacks of a noex server, and counts the ends of its actors. */
+/**
+ * A behavior with GenServer-style callbacks, as in the library noex. It counts in `lives` how many
+ * of its actors have started and ended.
+ */
 function serverOf(lives, held) {
   return {
     async init(input) {
@@ -121,7 +124,10 @@ const shouting = {
 export function registerLogic({ behaviors }) {
   for (const [name, logic] of Object.entries(logics)) behaviors.register(name, logic);
   const lives = { begun: 0, ended: 0 };
-  /** Starts of servers, which wait until `lives` gets 'go on'. */
+  /**
+   * Callbacks that resume servers which wait in `init`. They run when an actor of the behavior
+   * `lives` receives 'go on'.
+   */
   const held = [];
   behaviors.register('server', serverOf(lives, held));
   behaviors.register('lives', (message) => {
@@ -144,7 +150,10 @@ export function registerLogic({ behaviors }) {
     throw Object.assign(new RangeError(text, { cause }), { code: 'E_ODD' });
   });
   behaviors.register('shout', (text) => text, { schema: shouting });
-  /** Never answers. Tells a second actor about the end of an ask, and about its time limit. */
+  /**
+   * Never answers. When an ask to it is aborted, it sends the timeout of that ask to the actor
+   * `tell`.
+   */
   behaviors.register('patient', ({ tell }, replyTo) => {
     replyTo.signal.addEventListener('abort', () => tell.send({ gaveUp: replyTo.timeoutMs }));
     return new Promise(() => {});

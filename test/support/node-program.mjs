@@ -125,7 +125,8 @@ process.on('message', async ({ number, command, args }) => {
     reply.ok = false;
     reply.error = { message: error.message, code: error.code, reason: error.reason };
   }
-  // The open channel keeps the process alive. After closing the channel, only the node could.
+  // The open IPC channel keeps the process alive. Closing it after `stop` shows whether the node
+  // has left anything else that does.
   tell(reply, () => isLeaving && command === 'stop' && process.disconnect());
 });
 

@@ -41,7 +41,9 @@ export function shardCommands(cluster) {
   }
 
   return {
-    /** Divides the shards among all nodes with this command. */
+    /**
+     * Serves a share of the shards, which are divided among all nodes that have run this command.
+     */
     async serveShards(numShards) {
       const handler = async () => {
         await pause();

@@ -1,4 +1,4 @@
-// Loads from a child process on remote nodes, with the effect on these nodes.
+// Commands with which a child process puts load on other nodes, and measures the effects.
 import { setTimeout as wait } from 'node:timers/promises';
 import { OverloadedError } from '../../dist/index.js';
 import { Caller } from '../../harness/caller.mjs';

@@ -1,6 +1,9 @@
-// What a person would see at once on the page. These functions run in the browser.
+// Finds layout faults that a person would notice immediately. These functions run in the browser.
 
-/** Labels that cover each other, texts without room, and how far anything scrolls sideways. */
+/**
+ * Returns the labels that overlap, the texts that overflow their boxes, and how far anything
+ * scrolls sideways.
+ */
 export function overlaps() {
   const boxOf = (element) => element?.getBoundingClientRect();
   const texts = (element) => element.textContent?.replace(/\s+/g, ' ').trim() ?? '';

@@ -10,7 +10,7 @@ export function describePostgres(name: string, tests: () => void): void {
   describeUnless(problem, name, tests, { tags: ['slow'] });
 }
 
-/** The same for PgBouncer. */
+/** Without PgBouncer, skips the tests and prints the reason. In CI they fail instead. */
 export function describePgBouncer(name: string, tests: () => void): void {
   const folders = ['/usr/sbin', ...(process.env.PATH ?? '').split(':')];
   const isInstalled = folders.some((folder) => isThere(`${folder}/${BOUNCER}`));

@@ -13,7 +13,10 @@ export interface ProgramOptions {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** A program with its output read by the test. Killed by the test's `dispose`. */
+/**
+ * A child process whose output the test can read and wait for. The test must call `dispose` to kill
+ * it.
+ */
 export class Program {
   readonly child: ChildProcess;
   stdout = '';

@@ -72,7 +72,9 @@ export class Relay {
     this.#process = process;
   }
 
-  /** Each plug gets a network device with this name. */
+  /**
+   * Starts the relay. The namespace of each of the `plugs` gets a network device named `device`.
+   */
   static async start(
     hub: string,
     plugs: readonly Plug[],

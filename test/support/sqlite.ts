@@ -36,7 +36,10 @@ export async function sessionOf(store: EntityStore, clock = systemClock): Promis
 
 export const LIFE = 7;
 
-/** The same, in which `LIFE` owns four shards of `orders`. */
+/**
+ * A session of the cluster `shop`, in which the lease `LIFE` owns all four shards of the kind
+ * `orders`.
+ */
 export async function ownerOf(store: EntityStore, clock = systemClock): Promise<StoreSession> {
   const session = await sessionOf(store, clock);
   await session.join(LIFE, 'a', [{ kind: 'orders', version: 1 }], 4);

@@ -1,5 +1,6 @@
-// Runs the file of child-bundle.ts: the length of the compiled code, the compiled code, the source.
-// With `compile` as the second argument, writes the compiled code of all functions that ran.
+// Runs the bundle that child-bundle.ts writes. The file consists of the length of V8's code cache,
+// that cache, and the source. With `compile` as the second argument, this script stores the cache
+// for all functions that have run.
 const { readFileSync, writeFileSync } = require('node:fs');
 const { createRequire, wrap } = require('node:module');
 const { constants, Script } = require('node:vm');

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** Runs planted test files with the project's configuration, as `npm test` does. */
+/** Runs temporary test files with the project's Vitest configuration, as `npm test` does. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -45,7 +45,7 @@ test('a test without an assertion fails the run', async () => {
   expect(code).toBe(1);
 });
 
-test('every project inherits the rule that a test needs an assertion', () => {
+test('every Vitest project inherits the rule that a test needs an assertion', () => {
   const projects = config.test?.projects ?? [];
   expect(projects.length).toBeGreaterThan(1);
   for (const project of projects) {
@@ -68,7 +68,7 @@ test('a failing test shows its error and its output, and a passing test shows no
   expect(code).toBe(1);
 });
 
-test('a foreign warning is shown, and an unhandled rejection fails the run', async () => {
+test('a warning that does not come from chartmesh is printed, and an unhandled rejection fails the test run', async () => {
   const { code, output } = await runPlanted(`test('passes', async () => {
     process.emitWarning('this is outdated', 'DeprecationWarning');
     Promise.reject(new Error('nobody catches this'));

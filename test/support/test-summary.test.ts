@@ -1,4 +1,4 @@
-/** The lines with which the gate ends. */
+/** Tests the summary that is printed at the end of a CI run. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -14,14 +14,15 @@ export function writeFigure(line: object): void {
   if (figuresFile) appendFileSync(figuresFile, `${JSON.stringify(line)}\n`);
 }
 
-/** Reports a measurement, whose limit is in `campaigns/timing/limits.mjs` under the same name. */
+/** Reports a measurement. Its limit is in `campaigns/timing/limits.mjs`, under the same name. */
 export function measure(name: string, value: number): void {
   writeFigure({ name, value });
 }
 
 /**
- * The timeout of a wait that takes at most `usualMs` on an idle machine. Only a campaign holds the
- * wait to that time. A time of 0 checks for an event in the past.
+ * Returns the timeout for a wait that takes at most `usualMs` on an idle machine. In a timing
+ * campaign that is `usualMs`, and otherwise a minute more. A time of 0 stays 0, to check for an
+ * event in the past.
  */
 export function deadlineMs(usualMs: number): number {
   return figuresFile || usualMs === 0 ? usualMs : usualMs + PATIENCE_MS;

@@ -1,7 +1,4 @@
-/**
- * A proxy between two nodes. Ends the TLS connections of both sides, and forwards the decrypted
- * data.
- */
+/** A proxy between two nodes. It terminates TLS on both sides, and forwards the decrypted data. */
 import { once } from 'node:events';
 import { connect as connectPlain, createServer as createPlainServer, type Server } from 'node:net';
 import { connect, createServer } from 'node:tls';
@@ -22,7 +19,10 @@ export class TlsMiddleman {
     this.port = port;
   }
 
-  /** With null, forwards the bytes unchanged, like a harmless proxy. */
+  /**
+   * Starts a proxy in front of a port. If `settings` is null, it forwards the bytes unchanged, like
+   * a harmless proxy.
+   */
   static async before(targetPort: number, settings: TlsSettings | null): Promise<TlsMiddleman> {
     const target = { host: '127.0.0.1', port: targetPort };
     const server = settings ? createServer(serverOptions(settings)) : createPlainServer();
@@ -50,7 +50,9 @@ export class TlsMiddleman {
     return middleman;
   }
 
-  /** The forwarded data, as far as readable. */
+  /**
+   * All forwarded data as the proxy saw it, which is decrypted only if the proxy terminates TLS.
+   */
   get read(): string {
     return this.#read.join('');
   }

@@ -26,8 +26,8 @@ export interface Felt {
   readonly count: number;
   readonly failed: number;
   /**
-   * The longest block of any node, in the node's own processor time. The load of other programs
-   * does not count.
+   * The longest time for which any node blocked its event loop, in that node's own CPU time. The
+   * load of other programs does not count.
    */
   readonly longestStallMs: number;
 }
@@ -117,7 +117,10 @@ export class WatchedMesh {
     expect(answers).toEqual(pairs.map(() => true));
   }
 
-  /** Checks for no lost node, no ended process, no error and no output. */
+  /**
+   * Expects that no node was lost, no process has ended, and no node has reported an error or
+   * printed anything.
+   */
   async expectUnaffected(): Promise<void> {
     await this.health();
     const ids = new Set(this.nodes.map(({ id }) => id));

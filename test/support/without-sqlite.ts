@@ -1,7 +1,9 @@
 /** Environment variables that hide SQLite from a program and its children. */
 export const WITHOUT_SQLITE = hiding(['better-sqlite3', 'libsql']);
 
-/** The same, as after `npm install` on Node.js 20. */
+/**
+ * Environment variables that leave only the package libsql, as after `npm install` on Node.js 20.
+ */
 export const ONLY_LIBSQL = hiding(['better-sqlite3']);
 
 /** Hides the SQLite of Node.js, and these packages. */

@@ -5,7 +5,8 @@ import { Cluster } from 'chartmesh';
 import { defineKind, entities, type Transaction } from 'chartmesh/durable';
 import { setup } from 'xstate';
 
-// As in `pg`, whose types are not installed beside the package.
+// The shapes of a client and a pool of `pg`, whose types are not installed in the project that
+// compiles this file.
 declare const client: { query<TRow>(text: string, values?: unknown[]): Promise<{ rows: TRow[] }> };
 declare const pool: typeof client & { readonly totalCount: number };
 declare const ofFeed: Transaction;

@@ -9,7 +9,9 @@ import { type Outcome, type Sequence, type StepArgs, sequence } from 'chartmesh/
 import { testEntities } from 'chartmesh/testing';
 import type { OutputFrom, ProvidedActor } from 'xstate';
 
-/** Unlike an assignment, this tells `any` from other types. */
+/**
+ * Whether two types are identical. Unlike an assignment, this distinguishes `any` from other types.
+ */
 type Same<A, B> =
   (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 

@@ -206,7 +206,9 @@ export class ConsoleServer {
 
 /**
  * Checks that the user may use this route for this machine. A kind that the user may not see gets
- * the same refusal whether or not it exists. @throws Forbidden
+ * the same refusal whether or not it exists.
+ *
+ * @throws Forbidden
  */
 function authorize(user: ConsoleUser, { right, isClusterWide }: Route, { machine }: Place): void {
   if (right !== null) requireRight(user, right);

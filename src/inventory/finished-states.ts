@@ -43,7 +43,10 @@ export function leavesIn(chart: Chart, position: string): readonly Leaf[] {
   });
 }
 
-/** Whether the whole machine is done in this position. */
+/**
+ * Whether the whole machine is done in `position`, which is a formatted state value such as
+ * `a.x, a.y`.
+ */
 export function hasFinished(chart: Chart, position: string): boolean {
   const active = leavesIn(chart, position).flatMap(({ state }) => state?.id ?? []);
   return isDone(chart, chart.states[0]?.id ?? '', active);

@@ -2,7 +2,11 @@
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { preview } from '../errors.ts';
 
-/** Parses a cursor that is a JSON array. @throws InvalidEntityOptionError */
+/**
+ * Parses a cursor that is a JSON array.
+ *
+ * @throws InvalidEntityOptionError
+ */
 export function parseCursor<TCursor>(text: string, fits: (parts: unknown[]) => boolean): TCursor {
   try {
     const parts: unknown = JSON.parse(text);

@@ -118,8 +118,9 @@ export function entityIn(text: string): { readonly kind: string; readonly key: s
 }
 
 /**
- * Checks that `text` has the form KIND/KEY, for commands that do not accept actors. @throws
- * UsageError, InvalidEntityOptionError
+ * Checks that `text` has the form KIND/KEY, for commands that do not accept actors.
+ *
+ * @throws UsageError, InvalidEntityOptionError
  */
 export function checkEntity(text: string, command: string): void {
   if (text.indexOf('/') < 1) {
@@ -150,7 +151,11 @@ export function operatorOf({ around: { env } }: BaseCall): string {
   return user ? `chartmesh:${shortened(user, 64)}` : 'chartmesh';
 }
 
-/** Like `handleOf`, for a kind that some node serves. @throws NotFoundError */
+/**
+ * Like `handleOf`, for a kind that some node serves.
+ *
+ * @throws NotFoundError
+ */
 export async function entitiesOf(guest: LocalCluster, name: string): Promise<Handle> {
   const handle = handleOf(guest, name);
   const kinds = await announcedKinds(guest);

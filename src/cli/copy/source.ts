@@ -35,7 +35,11 @@ export class Source {
     this.tables = tablesIn(connection);
   }
 
-  /** Changes nothing in the file. @throws CopyError while a node runs; StoreError */
+  /**
+   * Changes nothing in the file.
+   *
+   * @throws CopyError while a node runs; StoreError
+   */
   static async open(path: string, clock: Clock): Promise<Source> {
     const driver = await loadDriver();
     const patiently = <T>(work: () => T) => retryWhileBusy(clock, work, DURABLE.openTimeoutMs);

@@ -43,8 +43,9 @@ export class Target {
   }
 
   /**
-   * Begins the transaction, and locks the tables against writes until the commit. @throws CopyError
-   * if the tables are not empty
+   * Begins the transaction, and locks the tables against writes until the commit.
+   *
+   * @throws CopyError if the tables are not empty
    */
   async begin(schema: string | null, sourceId: string | null): Promise<void> {
     await this.#run('begin isolation level read committed');

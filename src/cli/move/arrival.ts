@@ -36,7 +36,11 @@ export class Arrival {
     return result;
   }
 
-  /** Resolves once the target has committed exactly these rows. @throws MoveError */
+  /**
+   * Resolves once the target has committed exactly these rows.
+   *
+   * @throws MoveError
+   */
   place(part: Part, rows: readonly SourceRow[], progress?: Partial<Mark>): Promise<void> {
     return this.write(async () => {
       await this.database.insert(part.table, rows, 'skip');
@@ -44,7 +48,11 @@ export class Arrival {
     }, progress);
   }
 
-  /** Like `place`, but faster if the target already contains the rows. @throws MoveError */
+  /**
+   * Like `place`, but faster if the target already contains the rows.
+   *
+   * @throws MoveError
+   */
   confirm(part: Part, rows: readonly SourceRow[]): Promise<void> {
     return this.write(() => this.#verify(part, rows));
   }

@@ -29,8 +29,9 @@ export async function cancel(
 ): Promise<Cancelled | null> {
   const left = await markIn(source, subject);
   if (left !== null && left.state !== 'copying') throw refusal(subject, left);
-  // Read the target's mark before releasing the source. If a new move begins afterwards, it changes
-  // that mark, so the swap below fails instead of deleting the new copy.
+  // Read the target's mark (its stored state of the move) before releasing the source. If a new
+  // move begins afterwards, it changes that mark, so the swap below fails instead of deleting the
+  // new copy.
   const arrived = target && (await markIn(target, subject));
   await source.database.write(() => swapMark(source.database, subject, left, null));
   const isOwn = arrived !== null && isAbandoned(arrived, source);

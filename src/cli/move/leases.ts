@@ -36,20 +36,28 @@ async function obstaclesIn({ database, label }: Side, { cluster, kind }: Subject
       const hint = 'Upgrade or stop it first: it could serve the kind from the wrong database.';
       return lease('runs a release before 0.3.0 on', hint);
     }
-    // A node that has stopped a kind announces it with the version 0.
+    // A node that has stopped serving a kind lists it in its lease with the version 0.
     if (!serves.some((each) => each.kind === kind && each.version > 0)) return [];
     const hint = 'Stop the kind on all nodes, and run the command again.';
     return lease(`serves ${preview(kind)} from`, hint);
   });
 }
 
-/** Checks that no node's lease prevents the move. Call it in a transaction. @throws MoveError */
+/**
+ * Checks that no node's lease prevents the move. Call it in a transaction.
+ *
+ * @throws MoveError
+ */
 export async function checkStopped(side: Side, subject: Subject): Promise<void> {
   const [first] = await obstaclesIn(side, subject);
   if (first) throw first.error;
 }
 
-/** Ends the leases of killed nodes once they expire. @throws MoveError for a live node */
+/**
+ * Ends the leases of killed nodes once they expire.
+ *
+ * @throws MoveError for a live node
+ */
 export async function outwait(side: Side, subject: Subject, clock: Clock): Promise<void> {
   const { database } = side;
   const look = () => database.read(() => obstaclesIn(side, subject));
@@ -72,9 +80,10 @@ export async function outwait(side: Side, subject: Subject, clock: Clock): Promi
 }
 
 /**
- * Stores the mark, and takes the kind's shards from their owners, so that the store refuses all
- * further writes of its entities. Each such write and each claim reads `chartmesh_shard`, so the
- * lock waits for those in flight. `check` runs first, under the same lock.
+ * Stores the mark (the state of the move), and takes the kind's shards from their owners, so that
+ * the store refuses all further writes of its entities. Each such write and each claim of a shard
+ * reads `chartmesh_shard`, so the lock waits for those in flight. `check` runs first, under the
+ * same lock.
  *
  * @throws MoveError
  */

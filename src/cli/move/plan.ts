@@ -34,7 +34,11 @@ export interface Plan {
 export const markIn = ({ database }: End, subject: Subject) =>
   database.read(() => readMark(database, subject));
 
-/** Determines how far the move has got, without changing either database. @throws MoveError */
+/**
+ * Determines how far the move has got, without changing either database.
+ *
+ * @throws MoveError
+ */
 export async function planOf(route: Route): Promise<Plan> {
   const { source, target, subject } = route;
   const kind = preview(subject.kind);

@@ -1,6 +1,7 @@
 /**
- * The phases of a move. The marks in the two databases record how far it has got, so a later run
- * continues it. The source deletes a row only after the target has committed and verified it.
+ * The phases of a move. Each of the two databases records how far the move has got in a row called
+ * its mark, so that a later run can continue it. The source deletes a row only after the target has
+ * committed and verified it.
  */
 import { randomId } from '../../durable/store/entity-store.ts';
 import { originOf } from '../../durable/store/move-marks.ts';
@@ -109,8 +110,8 @@ async function arrive(move: Transfer, { arrived, isResumed }: Plan, id: string):
 const lastMessageIdIn = ({ database }: End) => database.read(() => database.lastMessageId());
 
 /**
- * Completes the pending erasures of forgotten entities before the copy. Rows that were copied
- * during their erasure would otherwise stay in the target forever.
+ * Completes the pending erasures of forgotten entities before the copy. The erasure jobs are not
+ * moved, so the target would not erase any rows that were copied during their erasure.
  */
 async function finishErasures({ source, subject, clock }: Transfer): Promise<void> {
   const { database, session } = source;

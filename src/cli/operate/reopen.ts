@@ -90,7 +90,9 @@ async function reopenOne(call: Call, options: ReopenOptions): Promise<void> {
 
 /**
  * Checks that the `--from` state exists. A misspelt state would select no entity, so no node would
- * report the mistake. @throws NotFoundError
+ * report the mistake.
+ *
+ * @throws NotFoundError
  */
 async function checkFrom({ guest, target, options }: Call, from: string): Promise<void> {
   const reader = new InventoryReader(guest);

@@ -140,7 +140,11 @@ function printPlan(call: Call, plan: RepairPlan): void {
   call.around.stderr.write(text.join(''));
 }
 
-/** The values of `--input`, by name. @throws UsageError */
+/**
+ * The values of `--input`, by name.
+ *
+ * @throws UsageError
+ */
 async function inputsOf({ flags, around }: Call): Promise<Readonly<Record<string, unknown>>> {
   const inputs = new Map<string, unknown>();
   for (const given of flags.input ?? []) {

@@ -124,8 +124,9 @@ async function planOf(
 }
 
 /**
- * Fails before the confirmation prompt if the entity is certain to refuse the resolution. @throws
- * EntityError
+ * Fails before the confirmation prompt if the entity is certain to refuse the resolution.
+ *
+ * @throws EntityError
  */
 function checkStep({ target, second: step }: Call, view: InstanceView): void {
   const { status, invocations, isUnreadable, oldVersion } = view;

@@ -48,7 +48,11 @@ export class CommandScan {
     this.#line = new ProgressLine(call.around.stderr, call.flags.json);
   }
 
-  /** Returns null if no condition needs a scan. @throws UsageError for a redacted field */
+  /**
+   * Returns null if no condition needs a scan.
+   *
+   * @throws UsageError for a redacted field
+   */
   static async plan(
     call: Call,
     handle: Handle,

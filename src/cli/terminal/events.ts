@@ -43,7 +43,11 @@ export function readEvent(given: string): unknown {
   return readJson(given, 'the event', '{"type":"pay","cents":20}');
 }
 
-/** Reads an argument that must be an event for an entity. @throws UsageError */
+/**
+ * Reads an argument that must be an event for an entity.
+ *
+ * @throws UsageError
+ */
 export async function entityEventIn(
   argument: string,
   around: { readonly stdin?: Input | undefined },
@@ -57,7 +61,11 @@ export async function entityEventIn(
   }
 }
 
-/** `what` and `example` are for the error. @throws UsageError */
+/**
+ * `what` and `example` are for the error.
+ *
+ * @throws UsageError
+ */
 export function readJson(given: string, what: string, example: string): unknown {
   const trimmed = given.trim();
   // Unescape `\"`. Windows PowerShell needs these backslashes, but later versions of PowerShell
@@ -84,7 +92,11 @@ export function readJson(given: string, what: string, example: string): unknown 
   );
 }
 
-/** Refuses JSON that no node would decode, before it costs time and memory. @throws UsageError */
+/**
+ * Refuses JSON that no node would decode, before it costs time and memory.
+ *
+ * @throws UsageError
+ */
 function checkShape(json: string, what: string): void {
   const { maxDecodeDepth, maxDecodeNodes } = FIXED;
   let [depth, values] = [0, 0];

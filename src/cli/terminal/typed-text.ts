@@ -17,7 +17,11 @@ export interface Input extends AsyncIterable<Uint8Array | string> {
   readonly isTTY?: boolean | undefined;
 }
 
-/** Reads in chunks, since a named pipe or a device has no size. @throws UsageError */
+/**
+ * Reads in chunks, since a named pipe or a device has no size.
+ *
+ * @throws UsageError
+ */
 export function readBytes(path: string): Buffer {
   const chunks: Buffer[] = [];
   let file: number | undefined;
@@ -49,7 +53,11 @@ export function decoded(bytes: Buffer): string {
   return bytes.toString().replace(/^\ufeff/, '');
 }
 
-/** Like `decoded`, but refuses bytes that it would garble. @throws UsageError */
+/**
+ * Like `decoded`, but refuses bytes that it would garble.
+ *
+ * @throws UsageError
+ */
 export function decodedWhole(bytes: Buffer, source: string): string {
   const text = decoded(bytes);
   const isUtf16 = bytes.length % 2 === 0 && /^(fffe|feff)/.test(bytes.toString('hex', 0, 2));
@@ -60,7 +68,11 @@ export function decodedWhole(bytes: Buffer, source: string): string {
   );
 }
 
-/** Reads to the end of the input. @throws UsageError */
+/**
+ * Reads to the end of the input.
+ *
+ * @throws UsageError
+ */
 export async function readAll(input: Input | undefined): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let size = 0;

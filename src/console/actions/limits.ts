@@ -23,7 +23,9 @@ export async function resume(call: Call, body: unknown): Promise<Outcome> {
 
 /**
  * Pauses or resumes a limit, if the user may see all kinds that use it. A limit that the user may
- * not see gets the same refusal as one that does not exist. @throws Forbidden
+ * not see gets the same refusal as one that does not exist.
+ *
+ * @throws Forbidden
  */
 async function change({ world, user }: Call, name: string, act: (limits: Limits) => Promise<void>) {
   const fail = (error: unknown) => Promise.reject(visibleError(error, user));

@@ -31,7 +31,7 @@ export function routeOf(place: Place) {
   return isInstance(place) ? 'instance' : 'machine';
 }
 
-/** `view` is the reply of the place's route. */
+/** `view` is the response of the API route that `routeOf(place)` names. */
 export function Page({ place, view }: { place: Place; view: unknown }) {
   if ((view as Partial<Missing>).isMissing)
     return <MissingPage place={place} view={view as Missing} />;

@@ -6,7 +6,7 @@ import type { Activity } from '../../durable/record/due-times.ts';
 
 const VIEWS = ['dead-letters', 'feeds', 'limits', 'cluster', 'search'] as const;
 
-/** The parts of a place that filter or order a list. */
+/** The URL parameters that filter, sort or page through a list. */
 const LIST_PARTS = [
   ...(['state', 'status', 'cause', 'older', 'field', 'value'] as const),
   // These filter by key prefix, by the earliest time of the last state change, and by an outdated
@@ -37,7 +37,9 @@ export const failedIn = (machine: string | undefined): Place => ({
   state: 'sequence.failed',
 });
 
-/** Whether the place selects only failed jobs. Its `cause` then matches their errors. */
+/**
+ * Whether these parameters select only failed jobs. The filter `cause` then matches their errors.
+ */
 export function isFailed({ machine, state, status = 'done' }: Place): boolean {
   return state === failedIn(machine).state && status === 'done' && kindOf(machine) !== undefined;
 }
@@ -52,8 +54,8 @@ export function withFilters(place: Place, changes: Place): Place {
 }
 
 /**
- * Whether the place names one instance. A node's lifecycle machine has no key, so `node` alone is
- * enough.
+ * Whether these parameters name one instance. A node's lifecycle machine has no key, so `node`
+ * alone is enough.
  */
 export function isInstance({ view, key, node }: Place): boolean {
   return view === undefined && (key ?? node) !== undefined;
@@ -85,7 +87,7 @@ export function placeInQuery(query: URLSearchParams): Place {
   );
 }
 
-/** The address of a place, relative to `basePath`. */
+/** Builds the URL of a view and its parameters, relative to `basePath`. */
 export function addressOf(place: Place): string {
   const { view, machine, key } = place;
   const query = queryOf(place);
@@ -106,7 +108,10 @@ export function addressOf(place: Place): string {
   return `/${path}${search && `?${search}`}`;
 }
 
-/** The place at a path below `basePath`. Undefined if the console has no such page. */
+/**
+ * Parses a path below `basePath` and its query into a view and its parameters. Returns undefined if
+ * the console has no such page.
+ */
 export function placeAt(path: string, query: URLSearchParams): Place | undefined {
   const segments = decoded(path.replace(/^\/|\/$/g, '').split('/'));
   if (segments === undefined) return undefined;

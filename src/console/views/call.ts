@@ -1,4 +1,4 @@
-/** What a view or an action gets of its request. */
+/** The request and the shared services that the console passes to each of its views and actions. */
 import type { Chart } from '../../inventory/chart.ts';
 import { redactedSender } from '../../inventory/redacted-text.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
@@ -41,7 +41,12 @@ export async function chartOf({ world }: Call, total: MachineTotal): Promise<Cha
   throw new NotKnownError(`the chart of ${total.machine}`, total.nodes);
 }
 
-/** The kind that the place names, and its public API. @throws Refusal if no node serves it */
+/**
+ * Returns the kind that the request's parameter `machine` names, with its counts and its public
+ * API.
+ *
+ * @throws Refusal if `machine` is not a kind of entities, and Error if no node serves the kind
+ */
 export async function kindIn(call: Call) {
   const kind = kindOf(call.place.machine);
   const total = totalOf(call, call.place.machine);
@@ -50,7 +55,7 @@ export async function kindIn(call: Call) {
   return { kind, total, handle: await call.world.handleOf(kind) };
 }
 
-/** Like `kindIn`, for a place that names one entity. */
+/** Like `kindIn`, but also returns the parameter `key`, for a request that must name one entity. */
 export async function entityIn(call: Call) {
   const { key } = call.place;
   if (key === undefined) throw new Refusal('bad_request');
@@ -58,8 +63,9 @@ export async function entityIn(call: Call) {
 }
 
 /**
- * The response for a machine that no node has reported. @throws NotKnownError if a node that has
- * not answered may have it
+ * The response for a machine that no node has reported.
+ *
+ * @throws NotKnownError if a node that has not answered may have it
  */
 export function missingMachine({ scene, place }: Call): Missing {
   const silent = silentIn(scene.counts.nodes);

@@ -68,7 +68,7 @@ export async function listRows(
   };
 }
 
-/** Whether the place filters by a field of the context that has no index. */
+/** Whether the request's parameters filter by a field of the context that has no index. */
 export function needsScan(call: Call, { machine, field }: Place): boolean {
   if (field === undefined || !isContextPath(field)) return false;
   return !totalOf(call, machine)?.fields?.includes(field);
@@ -109,7 +109,10 @@ function sortOf(place: Place): string {
   return wanted === BY_AGE && !allowsAge(place) ? BY_KEY : wanted;
 }
 
-/** The filters of a place, as `list` and `count` take them. No entity matches two of `searches`. */
+/**
+ * Converts the filters in a request's parameters to the form that `list` and `count` take. No
+ * entity matches two of `searches`.
+ */
 export function indexFilterOf(call: Call, chart: Chart, place: Place) {
   const { state, status, older, prefix, since, outdated, field, value = '' } = place;
   const internal: InternalFilter = {

@@ -159,8 +159,8 @@ export function failsStrictly(type: MachineFinding['type']): boolean {
 }
 
 /**
- * Whether a finding concerns the application's code rather than its data. Such findings change no
- * exit code, and `ls` omits them.
+ * Whether a finding concerns the code that the nodes run. Such findings change no exit code, and
+ * `ls` omits them.
  */
 export function isAboutCode(type: MachineFinding['type']): boolean {
   return ['not_durable', 'left_behind', 'versions_differ', 'feeds_differ'].includes(type);

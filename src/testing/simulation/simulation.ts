@@ -236,7 +236,8 @@ export class Simulation extends SimulatedWorld {
     const endMs = this.#beginMoving(byMs);
     try {
       do {
-        // Settles all promises that need no time. The end of a turn may settle further promises.
+        // Settles all promises that need no time. The end-of-tick callbacks may settle further
+        // promises.
         do await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
         while (this.#guardEvents(() => this.clock.settle()));
         this.record.throwFailure();

@@ -86,8 +86,9 @@ export function Dialog(props: Props) {
 }
 
 /**
- * Returns the success message `report`, followed by the outcome's remark if it has one. @throws
- * Error for the dialog to show, if the action has changed nothing
+ * Returns the success message `report`, followed by the outcome's remark if it has one.
+ *
+ * @throws Error for the dialog to show, if the action has changed nothing
  */
 export function reported({ noEffect, remark }: Outcome, report: string): string {
   if (noEffect !== undefined) throw new Error(noEffect);

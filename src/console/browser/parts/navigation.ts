@@ -17,7 +17,8 @@ export function go(target: Place | string, { replaces = false } = {}): void {
 }
 
 function currentPlace(): Place {
-  // Up to 0.2.0, `chartmesh page` kept the place in the fragment.
+  // Up to 0.2.0, `chartmesh page` kept the view's parameters in the URL's fragment, so convert such
+  // bookmarks.
   const bookmarked = placeInQuery(new URLSearchParams(location.hash.slice(1)));
   if (bookmarked.machine) history.replaceState(null, '', href(bookmarked));
   return placeAt(location.pathname.slice(BASE.length), new URLSearchParams(location.search)) ?? {};

@@ -52,7 +52,10 @@ export async function get<T>(route: string, place: Place, more = ''): Promise<T>
   return (await request(`${route}?${queryOf(place)}${more}`)).json();
 }
 
-/** Performs an action on the entity or the selection at `place`. */
+/**
+ * Performs an action. `place` contains the query parameters that name the entity, or the filters
+ * that select several.
+ */
 export async function post<T>(route: string, place: Place, body: object = {}): Promise<T> {
   const headers = { 'content-type': 'application/json' };
   const init = { method: 'POST', headers, body: JSON.stringify(body) };

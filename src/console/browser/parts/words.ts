@@ -99,7 +99,11 @@ function quoted(word: string): string {
   return `'${word.replaceAll("'", "'\\''").replace(DIRECTION_MARKS, escaped)}'`;
 }
 
-/** Parses JSON that a user has typed. @throws Error, whose message names the field `what` */
+/**
+ * Parses JSON that a user has typed.
+ *
+ * @throws Error, whose message names the field `what`
+ */
 export function parseJson(text: string, what: string): unknown {
   try {
     return JSON.parse(text, (_, value: unknown) => {

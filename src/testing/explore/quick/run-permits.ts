@@ -26,7 +26,10 @@ export interface Place extends Queued {
 
 const idOf = (cell: Cell, path: string) => `${cell.id} ${path}`;
 
-/** Whether the semaphore is that of a step's `concurrency`, which has no ledger. */
+/**
+ * Whether the semaphore belongs to a step's `concurrency`. Unlike that of a limit, it has no state
+ * in the store.
+ */
 export const isLocal = (semaphore: string | number) => typeof semaphore === 'number';
 
 export class RunPermits {

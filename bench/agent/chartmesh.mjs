@@ -1,4 +1,5 @@
-// The example as it is: its kind, its rules, and its transport for `useChat`.
+// Runs the unchanged code of examples/agent: its kind, its access rules, and its transport for
+// `useChat`.
 import { connect } from '../../dist/client/index.js';
 import { entities, LocalCluster, postgresStore, systemPorts } from '../support/build.mjs';
 import { serveTurns } from './turns.mjs';

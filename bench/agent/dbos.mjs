@@ -1,7 +1,10 @@
-// A turn as a workflow of DBOS, which stores each piece of a stream.
+// Runs one chat turn as a DBOS workflow, which stores each piece of the streamed answer.
 import { serveTurns } from './turns.mjs';
 
-/** A write for each token would be unfair. A page of chartmesh is updated at this interval. */
+/**
+ * Tokens are written in batches, because a write for each token would be unfair to DBOS. chartmesh
+ * updates a browser page at the same interval.
+ */
 const BATCH_MS = 50;
 
 serveTurns(async ({ importer, pool, services }) => {

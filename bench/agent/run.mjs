@@ -20,7 +20,7 @@ const PARTS = { stream, conversation };
 const { seconds, turn, rounds, only } = readOptions({
   /** How long the streamed answer takes. */
   seconds: whole(50, { max: 100 }),
-  /** The late turn. */
+  /** The number of the late turn, whose cost is compared with that of an early one. */
   turn: whole(500, { min: EARLY_TURN, max: 100_000 }),
   rounds: whole(20, { max: 100 }),
   only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
@@ -32,7 +32,10 @@ for (const part of only ? [only] : Object.keys(PARTS)) goals.push(...(await PART
 console.log(JSON.stringify(machine()));
 showGoals(goals);
 
-/** Copies the example beside its packages. There its name `chartmesh` leads to today's build. */
+/**
+ * Installs the packages, and copies the example next to them. There its imports of `chartmesh`
+ * resolve to the current build.
+ */
 function install() {
   if (!process.features.typescript) throw new Error('The example needs Node.js 22.18 or later');
   const { dependencies } = JSON.parse(readFileSync(new URL('package.json', EXAMPLE), 'utf8'));
@@ -101,8 +104,9 @@ async function stream() {
 }
 
 /**
- * The early turns belong to other chats, and alternate with the late ones. At the start of the same
- * chat they would pay for the warm-up of the process, and flatter the ratio.
+ * Compares the cost of a late turn of a long chat with that of an early turn. The early turns
+ * belong to other chats, and alternate with the late ones. If they were measured at the start of
+ * the same chat, they would include the warm-up of the process, and make the ratio look too good.
  */
 function conversation() {
   return withProgram(programs[0], async ({ run, costOf }) => {

@@ -1,11 +1,14 @@
-// The load of both programs. They share the example's mock model, its call of the AI SDK and its
-// table of messages.
+// The workload of both compared programs, chartmesh and DBOS. They share the example's mock model,
+// its call of the AI SDK and its table of messages.
 import { readdirSync, readFileSync } from 'node:fs';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { runCommands } from '../durable/commands.mjs';
 
 const TOKEN_BYTES = 4;
-/** An answer without pauses comes in larger pieces, or the SDK's work would hide all else. */
+/**
+ * An answer that is not paced arrives in pieces of this size. With single tokens, the work of the
+ * AI SDK would dominate the measurement.
+ */
 const BULK_BYTES = 2_000;
 
 /** PostgreSQL compresses large values, so the text is real prose: the manual, as ASCII. */

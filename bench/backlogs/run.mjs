@@ -105,7 +105,8 @@ async function afterRestart(pool) {
       'a later tenth, s': median(later),
     },
   ]);
-  // The first tenth has no goal, since the node reads all queued records during it.
+  // The rate of the first tenth of the steps has no goal, because the node is still reading all
+  // queued records then.
   return judged(
     'seconds until the first step of a backlog after a restart',
     { measured: firstStep },

@@ -1,4 +1,7 @@
-/** The allowed growth. The other counts also depend on Node.js and XState, so they cannot fail. */
+/**
+ * By what fraction each count may grow. The other counts also depend on the versions of Node.js and
+ * XState, so they never fail the check.
+ */
 const TOLERANCES = { calls: 0.01, timers: 0, statements: 0 };
 const LISTED_FUNCTIONS = 25;
 

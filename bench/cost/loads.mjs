@@ -42,11 +42,15 @@ function jobKind(running) {
   const machine = sequence()
     .step('run', () => new Promise((finish) => running.push(finish)), options)
     .done();
-  // A waiting job is unloaded and loaded again, as in a long queue, although the clock stands still.
+  // The tiny `idleMs` makes a waiting job leave memory and be loaded again, as in a long queue,
+  // although the clock is stopped.
   return defineKind({ name: 'jobs', machine, forgetAfterMs: 86_400_000, idleMs: Number.MIN_VALUE });
 }
 
-/** Starts a node, and stops its clock. Each load gets the number of its run. */
+/**
+ * Starts a node, and stops its clock. Each function in `loads` is called with the index of its
+ * repetition.
+ */
 export async function startLoads(meter, postgres) {
   const ports = systemPorts();
   const clock = meter.clockOf(ports.clock);
@@ -76,7 +80,10 @@ export async function startLoads(meter, postgres) {
       async ask(index) {
         assert.equal(await accounts.get('a').ask({ type: 'pay', cents: 1 }), index + 1);
       },
-      /** Posts one job, and finishes the oldest. The two never overlap, so that the counts repeat. */
+      /**
+       * Creates one job, and then finishes the oldest. The two never overlap, so that the counts
+       * are the same in every run.
+       */
       async 'queued job'(index) {
         await jobs.create(`j-${1_000 + index}`, { to: 'ada' }, { wait: false });
         // The first jobs also wait for the pool to open further connections.

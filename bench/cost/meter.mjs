@@ -1,5 +1,5 @@
-// Counts calls through V8's precise coverage. That also turns the optimizer off, so that the
-// allocated bytes repeat.
+// Counts function calls with V8's precise coverage. That also turns the optimizer off, so the
+// number of allocated bytes is reproducible.
 import { readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
@@ -17,7 +17,9 @@ export class Meter {
   #session = new Session();
   #tally = { timers: 0, statements: 0, promises: 0 };
   #busyClients = new Set();
-  /** While the clock stands still, no poll or renewal runs. */
+  /**
+   * The frozen times while the clock is stopped, or null. No poll or lease renewal runs meanwhile.
+   */
   #stopped = null;
 
   static async start() {
@@ -50,7 +52,7 @@ export class Meter {
     this.#stopped = null;
   }
 
-  /** A pool whose statements count. */
+  /** Returns a `pg` pool whose statements are counted. */
   poolOf(options) {
     const [tally, busy] = [this.#tally, this.#busyClients];
     class Client extends pg.Client {

@@ -1,4 +1,5 @@
-// The bare client of `pg`: the same conditional writes in the same groups, and nothing around them.
+// A baseline that uses `pg` directly. It makes the same conditional writes as the store, in the
+// same batches, and does nothing else.
 import pg from 'pg';
 import { writeStatement } from '../../dist/parts.js';
 import { runCommands } from './commands.mjs';
@@ -9,20 +10,20 @@ const LIFE = 1;
 const SHARDS = 256;
 const DUE = Date.now() + 30 * 86_400_000;
 /**
- * As `PostgresSession` has them: statements at once, records in one of them, and records that do
- * not wait for the end of their turn.
+ * The same limits as in `PostgresSession`: concurrent statements, records in one statement, and the
+ * number of records at which a batch is sent without waiting for the end of the tick.
  */
 const WIDTH = 2;
 const MAX_BATCH = 500;
 const EARLY_BATCH = 50;
-/** The store sets these with each statement. */
+/** The planner settings that the store applies to each statement. */
 const PLANNER =
   '-c enable_seqscan=off -c enable_bitmapscan=off -c enable_sort=off -c jit=off ' +
   '-c plan_cache_mode=force_generic_plan';
 
 const STEP = Buffer.alloc(100);
 const fieldOf = (sum) => [{ field: 'cents', value: `${sum}` }];
-/** The further rows of a write, by the name of the feature that needs them. */
+/** The extra rows of a write, by the name of the feature that needs them. */
 const PARTS = {
   plain: () => ({}),
   history: ({ sum }, at) => ({ history: [{ seq: sum, at, body: STEP }] }),

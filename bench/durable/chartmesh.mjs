@@ -13,7 +13,7 @@ import { runCommands } from './commands.mjs';
 import { Load, PATIENCE } from './load.mjs';
 import { orderMachine } from './order.mjs';
 
-/** Orders that are created at once. */
+/** The number of orders that `fill` creates concurrently. */
 const FILLERS = 500;
 
 const order = orderMachine(xstate, reply);
@@ -32,8 +32,8 @@ runCommands({
   },
   stop: () => cluster.stop(),
   /**
-   * Creates orders from the given number on, which then sleep until somebody pays or patience ends.
-   * Returns the number after the last one, when the time or the orders are over.
+   * Creates the orders numbered `from` up to `to`, for at most `ms`. They then sleep until they are
+   * paid or their 30-day timer fires. Returns the number after the last one created.
    */
   async fill(from, to, ms) {
     const until = performance.now() + ms;

@@ -1,6 +1,6 @@
-// Two nodes serve entities, most of which sleep, and this process asks: the time until a sleeping
-// entity answers, the longest waits while a node leaves or is killed, the memory that sleeping
-// entities take, and what an idle node costs.
+// Two nodes serve entities, most of which sleep, and this process sends asks to them. It measures
+// the time until a sleeping entity answers, the longest waits while a node leaves or is killed, the
+// memory of sleeping entities, and the cost of an idle node.
 import pg from 'pg';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
@@ -16,13 +16,16 @@ const IDLE_MS = 1_000;
 const SHARDS = 256;
 const WOKEN = 300;
 const CALLERS = 100;
-/** A slow machine gets fewer sleepers. */
+/** The time limit for creating the sleeping entities, so a slow machine gets fewer of them. */
 const FILL_LIMIT_MS = 180_000;
-/** A command to a process has a time limit of its own. */
+/**
+ * Entities are created in steps of this length, because each command to a child process has a
+ * timeout.
+ */
 const FILL_STEP_MS = 30_000;
-/** Until both nodes have a fair share. */
+/** The longest wait until both nodes own an equal share of the shards. */
 const SHARED_LIMIT_MS = 60_000;
-/** Of the load around each change of nodes. */
+/** How long the load runs around each stop or kill of a node. */
 const LOAD_MS = 3_000;
 const CHANGE_MS = 500;
 const REST_MS = 8_000;
@@ -34,7 +37,7 @@ const ASKER_STATEMENTS_PER_SECOND = 2;
 const mebibytes = (bytes) => bytes / 2 ** 20;
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** @returns {Promise<object>} Figures by the name of their part. */
+/** @returns {Promise<object>} The figures, keyed by the part of the benchmark. */
 export async function measureCluster({ server, sleepers, rounds, parts }) {
   const pool = new pg.Pool(server.options);
   // The server may end connections that nobody uses.
@@ -58,7 +61,7 @@ export async function measureCluster({ server, sleepers, rounds, parts }) {
 
       const emptyBytes = await nodes.goes.ask('heapBytes');
       const count = await filled(nodes, sleepers);
-      // Until all of them sleep.
+      // Waits until all entities sleep.
       await pause(2 * IDLE_MS);
       const restart = async (end) => {
         await end(nodes.goes);
@@ -67,7 +70,8 @@ export async function measureCluster({ server, sleepers, rounds, parts }) {
       };
       const results = {};
       if (parts.includes('sleepers')) {
-        // Of a node that has run half of them before, and then of a new one.
+        // Measures the heap of a node that has run half of the entities before they slept, and then
+        // that of a newly started node.
         const filledBytes = await nodes.goes.ask('heapBytes');
         const idle = await idleCost(pool, Object.values(nodes));
         const wakeMs = await waking(orders);
@@ -140,7 +144,7 @@ async function waking(orders) {
   return median(waits);
 }
 
-/** Of an ask around a change of nodes. */
+/** Returns the longest duration of an ask while `change` stops or kills a node. */
 async function longestWait(orders, change) {
   const load = new Load((key, cents) => orders.get(key).ask({ type: 'pay', cents }, PATIENCE));
   const keys = `${performance.now()}-`;
@@ -151,7 +155,8 @@ async function longestWait(orders, change) {
 }
 
 /**
- * The server counts transactions: those of the nodes, which have one statement each, and its own.
+ * Measures the statements and the CPU time of idle nodes. It reads the server's count of
+ * transactions: each statement of a node is one, and the server's own count too.
  */
 async function idleCost(pool, nodes) {
   await pool.query('alter system set autovacuum = off');
@@ -170,7 +175,7 @@ async function idleCost(pool, nodes) {
   const to = await look();
   const seconds = (to.at - from.at) / 1_000;
   return {
-    // One of them is the look itself.
+    // Subtracts 1 for the query that has read the count.
     statementsPerSecond:
       ((to.count - from.count - 1) / seconds - ASKER_STATEMENTS_PER_SECOND) / nodes.length,
     cpuPercent: (to.usedMs - from.usedMs) / seconds / nodes.length / 10,

@@ -3,7 +3,10 @@
 import { measureRates, ratioOf } from './rates.mjs';
 
 const CALLERS = 100;
-/** The bare statement only writes the row of a feed or a message, and nobody takes it. */
+/**
+ * The variant of bare.mjs for each feature. For a feed or a message it only writes the inbox row,
+ * which nothing consumes.
+ */
 const BARE_PARTS = {
   plain: 'plain',
   history: 'history',

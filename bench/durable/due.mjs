@@ -1,10 +1,13 @@
-// One node starts while all entities are overdue, and each then calls a service: the memory and the
-// time that this takes.
+// Measures the memory and the time that one node needs if it starts while all entities have an
+// overdue timer, after which each calls a service.
 import { withProcesses } from '../../harness/fleet.mjs';
 
 const PROGRAM = new URL('due-node.mjs', import.meta.url);
 const CONFIG = { nodeName: 'reminds', host: '127.0.0.1', port: 0 };
-/** A command to a process has a time limit of its own. */
+/**
+ * Entities are created in steps of this size, because each command to a child process has a
+ * timeout.
+ */
 const FILL_STEP = 5_000;
 const LIMIT_MS = 240_000;
 const LOOK_MS = 250;

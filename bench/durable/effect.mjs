@@ -1,5 +1,6 @@
 // The orders as entities of Effect Cluster, with one runner and the callers in its process. Effect
-// stores no state of an entity, so the handler writes a row of its own, without a fence.
+// does not store the state of an entity, so the handler writes a row of its own, without a fencing
+// token.
 import { freePort } from '../../harness/free-port.mjs';
 import { runCommands } from './commands.mjs';
 import { Load } from './load.mjs';

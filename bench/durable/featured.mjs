@@ -1,4 +1,5 @@
-// A node whose orders have one further feature, in a cluster of that name.
+// A node whose orders use one optional feature, such as a history. Its cluster is named after the
+// feature.
 import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
 import * as xstate from 'xstate';
@@ -29,7 +30,10 @@ let clusterName;
 let orders;
 const load = new Load((key, cents) => orders.get(key).ask({ type: 'pay', cents, key }, PATIENCE));
 
-/** Steps of a feed and messages count when they have been taken. */
+/**
+ * Waits until the inbox is empty, because feed entries and messages count as done only when they
+ * have been consumed.
+ */
 async function drained() {
   const text = 'select from chartmesh_inbox where cluster = $1 limit 1';
   const until = performance.now() + DRAIN_MS;

@@ -13,7 +13,7 @@ const RATIOS = [
 const NAMES = { p50Ms: 'p50', perSecond: 'events/s' };
 const WAKE_MS = 10;
 
-/** The results for what was measured. */
+/** Judges the goals whose figures were measured. */
 export function goalsOf(rates, sleepers) {
   const goals = RATIOS.flatMap(({ figure, callers, base, ...bounds }) => {
     const ratio = ratioOf(rates, figure, callers, 'chartmesh', base);

@@ -59,7 +59,7 @@ runCommands({
       listMs: await medianOf(list),
     };
   },
-  /** Until orders all over the shards have answered. */
+  /** Returns the time until 200 random orders, which are spread over the shards, have answered. */
   reachAll: (count) =>
     timed(() => Promise.all(Array.from({ length: SAMPLES }, () => pay(`o${randomInt(count)}`)))),
 });

@@ -1,5 +1,6 @@
-// Whether a kind gets slower as it grows. Two databases have a tenth and all of the entities, each
-// with ten steps of history, and take turns. A node stores one order, and SQL copies it.
+// Measures whether a kind gets slower as it grows. One database has ten times as many entities as
+// the other, and the two are measured alternately. Each entity has ten history entries. A node
+// stores one order, and SQL copies it.
 import pg from 'pg';
 import { shardOf } from '../../dist/parts.js';
 import { withProcesses } from '../../harness/fleet.mjs';
@@ -44,7 +45,7 @@ export async function measureGrowth({ server, count, rounds }) {
       await node.leave();
       sizes.push({ entities, postgres, bytes: await fill(postgres, entities), rounds: [] });
     }
-    // The first list of a kind reads all records, once.
+    // Round -1 is not counted, because the first `list` of a kind reads all its records.
     for (let round = -1; round < rounds; round += 1) {
       for (const size of sizes) {
         const found = await measure(() => start(size.postgres), size.entities);
@@ -75,7 +76,10 @@ export function goalsOfGrowth(growth) {
   );
 }
 
-/** A node starts alone, and is then killed beside a second one. */
+/**
+ * Times the start of a node and some calls. Then kills that node, and times the takeover by a
+ * second one.
+ */
 async function measure(start, entities) {
   const first = await start();
   const startMs = await first.ask('startMs');
@@ -87,7 +91,10 @@ async function measure(start, entities) {
   return { askMs, listMs, startMs, takeOverMs };
 }
 
-/** Returns the bytes on the disk, with the indexes. */
+/**
+ * Copies the first order until there are `entities`. Returns the bytes on disk for each row,
+ * including the indexes.
+ */
 async function fill(postgres, entities) {
   const client = new pg.Client(postgres);
   await client.connect();

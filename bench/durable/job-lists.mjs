@@ -1,5 +1,5 @@
-// The part of `lists` about the statuses of jobs. A node stores one finished and one waiting job,
-// and SQL copies these.
+// The part of lists.mjs that lists and counts jobs by their status. A node stores one finished and
+// one waiting job, and SQL copies these.
 import { consoleHandler } from '../../dist/console/index.js';
 import { defineKind } from '../../dist/durable/index.js';
 import { sequence } from '../../dist/machine.js';

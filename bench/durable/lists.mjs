@@ -192,7 +192,7 @@ async function onPostgres(work) {
   const pool = new pg.Pool({ ...server.options, options: '-c max_parallel_workers_per_gather=0' });
   const run = (statement) => pool.query(statement);
   const tidy = () => run('vacuum analyze');
-  /** By process. One that has ended keeps its last time. */
+  /** The CPU time of each server process. A process that has ended keeps its last value. */
   const usedMs = new Map();
   const serverMs = async () => {
     const own = "select pid from pg_stat_activity where backend_type = 'client backend'";

@@ -1,7 +1,7 @@
 // The chart of every benchmark of entities, for today's build and for a release.
 const PATIENCE_MS = 30 * 86_400_000;
 
-/** `more`: further actions of `pay`. */
+/** `more` lists additional actions for the event `pay`. */
 export function orderMachine({ assign, setup }, reply, ...more) {
   return setup({
     delays: { patience: PATIENCE_MS },

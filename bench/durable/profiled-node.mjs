@@ -17,7 +17,7 @@ import { serveQueue } from './queued-jobs.mjs';
 
 const CALLERS = 100;
 const BACKLOG = 5_000;
-/** Until V8 has compiled most of what an event needs. */
+/** Long enough for V8 to compile most of the code that an event runs. */
 const WARM_UP_MS = 8_000;
 
 const { load, ms, postgres } = JSON.parse(process.argv[2]);

@@ -1,4 +1,4 @@
-// Empty jobs that are posted, and wait for a limit.
+// A queue of empty jobs, which are created with `wait: false` and run under a concurrency limit.
 import { defineKind, entities, limit, sequence } from '../support/build.mjs';
 
 export function serveQueue(cluster, concurrency) {

@@ -1,4 +1,5 @@
-// Stored events a second: programs with the same load take turns in short slices.
+// Measures stored events per second. The compared programs get the same load, and run alternately
+// in short time slices.
 import pg from 'pg';
 import { withProcesses } from '../../harness/fleet.mjs';
 import { median } from '../support/rounds.mjs';
@@ -37,7 +38,8 @@ export async function measureRates({
     );
     for (let round = 0; round < rounds; round += 1) {
       for (const { count, program, all } of inTurn(found, round)) {
-        // Other numbers of callers take other ways through the code.
+        // Warms up once for each number of callers, because each takes different paths through the
+        // code.
         if (round === 0) await program.ask('run', count, ms, bodyBytes);
         all.push(await program.ask('run', count, ms, bodyBytes));
       }
@@ -61,8 +63,9 @@ export async function measureRates({
 const inTurn = (list, round) => (round % 2 === 0 ? list : list.toReversed());
 
 /**
- * Warms all programs up in turns: one that waited for minutes would be slower afterwards. Returns
- * the size of the first program's records, which the bare clients write too.
+ * Warms up all programs alternately, because a program that was idle for minutes would be slower
+ * afterwards. Returns the size of the first program's records, so that the baselines can write rows
+ * of the same size.
  */
 async function warmUp(programs, callers, wanted, server) {
   let bodyBytes;

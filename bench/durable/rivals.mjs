@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { Packages } from '../../harness/packages.mjs';
 import { canGoOffline, OFFLINE } from '../support/offline.mjs';
 
-/** Of those that run a statement for each event. */
+/** The size of the connection pool for the programs that run one statement for each event. */
 export const CONNECTIONS = 16;
 
 /** `loads`: the module that shows whether this Node.js can run the rival. */

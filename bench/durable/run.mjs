@@ -1,5 +1,5 @@
-// Measures entities: stored events a second beside other programs on the same PostgreSQL, and how
-// a cluster reacts and rests.
+// Measures entities: stored events per second, compared with other programs on the same PostgreSQL,
+// and the costs of a cluster while it is idle or loses a node.
 //   node bench/durable/run.mjs [--rounds 5] [--ms 1000] [--callers 1,10,100,1000] [--beside upsert]
 //     [--sleepers 100000] [--entities 1000000] [--only rates] [--json file] [--chart file.svg]
 // `--json` keeps the other parts that the file has, so that each part can be measured alone.
@@ -18,9 +18,15 @@ import { measureRates } from './rates.mjs';
 import { COMPARED, programsOf } from './rivals.mjs';
 import { onServer } from './server.mjs';
 
-/** `sleepers`: their memory, the time to wake one, and an idle node. `moves`: of shards. */
+/**
+ * The part `sleepers` measures the memory of sleeping entities, the time to wake one, and an idle
+ * node. `moves` measures the waits while shards move to another node.
+ */
 const CLUSTER_PARTS = ['sleepers', 'moves'];
-/** `due`: all sleepers wake at once. `costs`: of features. `growth`: with `--entities`. */
+/**
+ * In the part `due`, all sleeping entities wake at the same time. `costs` measures optional
+ * features. `growth` measures a kind with as many entities as `--entities` says.
+ */
 const PARTS = ['rates', 'costs', 'growth', ...CLUSTER_PARTS, 'due'];
 
 const { rounds, ms, json, chart, sleepers, ...values } = readOptions({

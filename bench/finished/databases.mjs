@@ -33,7 +33,7 @@ async function onPostgres(measure) {
   const copy = async (from, to) => {
     const statements = copies(`generate_series(${from}, ${to - 1}) n`, 'jsonb');
     await Promise.all(statements.map((statement) => pool.query(statement)));
-    // As autovacuum has long done to old rows.
+    // In a real database, autovacuum would long since have processed rows this old.
     await pool.query('vacuum analyze');
   };
   try {

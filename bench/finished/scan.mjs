@@ -13,7 +13,10 @@ import { DATABASES } from './databases.mjs';
 
 const MATCHES = 50;
 const MAIN = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
-/** Prints the largest heap that survives a collection. It slows the command, so it runs apart. */
+/**
+ * A preloaded script that prints the largest heap size after a garbage collection. It slows the
+ * command, so the heap is measured in a separate run.
+ */
 const HEAP_SAMPLER = `data:text/javascript,
   let most = 0;
   const sample = () => { gc(); most = Math.max(most, process.memoryUsage().heapUsed); };

@@ -8,10 +8,13 @@ import { kindsOf, runJob, serve } from './application.mjs';
 import { countStoreCalls } from './store-calls.mjs';
 
 const JOB_EVERY_MS = 50;
-/** SQLite runs a call in each turn, so long ticks would make queued calls time out. */
+/**
+ * How far the test clock advances at a time. The SQLite store runs one call in each iteration of
+ * the event loop, so larger advances would make queued calls time out.
+ */
 const TICK_MS = 5;
 const MAX_START_TICKS = 20_000;
-/** Includes one poll for due entities. */
+/** How long an idle node is observed. It is long enough to include one poll for due entities. */
 const IDLE_MS = 70_000;
 
 const sockets = [];

@@ -45,7 +45,7 @@ const {
 } = readOptions({
   kinds: whole(100, { max: 1_000 }),
   rounds: whole(3),
-  // A join of the release takes most of the time.
+  // The part `join` has its own number of rounds, because it is slow on the old release.
   joins: whole(1),
   only: text(undefined, Object.keys(PARTS).join(' or '), (name) => Object.hasOwn(PARTS, name)),
 });
@@ -58,7 +58,8 @@ const builds = [
 ];
 
 for (const part of only ? [only] : Object.keys(PARTS)) {
-  // The simulation repeats exactly, and the turns on SQLite differ by far more than their noise.
+  // Two parts need only one round: the simulation is deterministic, and the figures on SQLite
+  // differ by far more than their noise.
   for (let round = 0; round < ({ calls: 1, sqlite: 1, join: joins }[part] ?? rounds); round += 1) {
     for (const { before, found } of builds) {
       const figures = await withProcesses((boot) =>

@@ -2,7 +2,10 @@
 import { load } from '../support/build.mjs';
 import { kindsOf, runJob, serve } from './application.mjs';
 
-/** Renewals depend only on the time, and stores batch the reads and writes of records. */
+/**
+ * Calls that are not counted during a deploy. Lease renewals depend only on the time, and stores
+ * batch the reads and writes of records.
+ */
 const NOT_IN_A_DEPLOY = ['renew', 'read', 'write'];
 
 /** The calls while one node stops, while it joins again, and optionally in an idle minute. */

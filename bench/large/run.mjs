@@ -26,7 +26,9 @@ const { only, items, rounds, workflows, kilobytes, release } = readOptions({
   /** How many workflows each build runs in a round. */
   workflows: whole(200, { min: 10, max: 2_000 }),
   kilobytes: whole(100, { max: 500 }),
-  /** The goal is about LZ4, so the default is the last release without it. */
+  /**
+   * The goal measures the gain from LZ4 compression, so the default is the last release without it.
+   */
   release: text('e7da767b', COMPARABLE.join(', '), (name) => COMPARABLE.includes(name)),
 });
 

@@ -10,9 +10,12 @@ import { machine } from '../support/machine.mjs';
 import { median } from '../support/rounds.mjs';
 import { BenchNode, endFleet, latest, startFleet } from './fleet.mjs';
 
-/** As many nodes join at once. More of them would need longer than a command may take. */
+/**
+ * The number of nodes that join at the same time. With more, a command to a child process would
+ * time out.
+ */
 const BATCH = 5;
-/** Until new nodes have checked their addresses. */
+/** Long enough for new nodes to check their advertised addresses. */
 const SETTLE_MS = 3_000;
 const NAMES = 5;
 const SECRET = 'a benchmark secret of 32 bytes!!';

@@ -4,7 +4,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 
 const { createTestCluster } = await import(`${process.argv[2]}testing/index.js`);
 
-/** Between two looks for a name. */
+/** The interval at which the node checks whether it knows a name. */
 const POLL_MS = 2;
 const totals = new Map();
 const counters = {

@@ -9,7 +9,10 @@ import { duel } from './duel.mjs';
 
 const SECRET = 'a benchmark secret of 32 bytes!!';
 const BUSY_BYTES = 1_048_576;
-/** The largest payload exceeds the default size of a message, and 256 of them that of the queue. */
+/**
+ * Raised limits: the largest payload exceeds the default message size, and 256 such payloads exceed
+ * the default size of the send queue.
+ */
 const LIMITS = { maxMessageBytes: 2_097_152, maxDataQueueBytes: 536_870_912 };
 const KEYS = Array.from({ length: 1_000 }, (_, index) => `user-${index}`);
 
@@ -94,7 +97,8 @@ await duel({
       ask: asks[options.asked ?? 'value'],
       send: (value) => ref.send(event(value)),
       pressure: async () => {
-        // Messages leave at the end of their turn. The raw line does not count them before that.
+        // Messages are sent at the end of the tick. The raw baseline does not count them as queued
+        // before that, so wait for it here too.
         if (ref.queuedBytes > BUSY_BYTES) await turn();
         while (ref.queuedBytes > BUSY_BYTES) await wait(1);
       },

@@ -4,11 +4,11 @@ import { on, once } from 'node:events';
 import { fork } from '../../harness/child-process.mjs';
 
 /**
- * The processor time of both sides before a measurement. V8 compiles by work done, and on a busy
- * machine a second brings little of that.
+ * The CPU time that both sides must use before a measurement. V8 compiles code after it has run
+ * often enough, so a second of wall time may be too little on a busy machine.
  */
 const WARM_UP_SECONDS = 1;
-/** The first phase of a payload compiles the most. */
+/** The first phase of each payload gets a longer warm-up, because V8 compiles the most then. */
 const FIRST_WARM_UP_SECONDS = 3;
 const WARM_UP_STEP_MS = 200;
 /** Messages sent without a pause, equal to the size of a typical queue. */
@@ -17,7 +17,7 @@ const LEAST_BURSTS = 8;
 const MAX_SENDS = 1_000_000;
 const SENDS_DEADLINE_MS = 15_000;
 
-/** A heap as that of a usual program. */
+/** The number of objects that make the heap as large as that of a typical program. */
 const OBJECTS = 80_000;
 const heap = [];
 
@@ -62,11 +62,11 @@ function cpuSeconds() {
 
 /**
  * `serve(options, hit)` resolves to the information for the client, and calls `hit` for every
- * received message. `connect(info, options)` resolves to `{ask(payload), send(payload),
- * pressure()}`. Only the phase `sends` uses `send` and `pressure`.
+ * received message. `connect(info, options)` resolves to
+ * `{ask(payload), send(payload), pressure()}`. Only the phase `sends` uses `send` and `pressure`.
  *
- * Before Node.js 24, V8 seldom marks a heap below 8 MB, which favours small stacks. With the option
- * `isLoaded` both processes hold many objects.
+ * Before Node.js 24, V8 seldom runs a full garbage collection on a heap below 8 MB, which favours
+ * small libraries. With the option `isLoaded`, both processes therefore hold many objects.
  */
 export async function duel({ serve, connect }) {
   const { role, options } = JSON.parse(process.argv[2] ?? '{}');
@@ -130,7 +130,7 @@ async function forked({ serverFlags = [], ...options }) {
   return { info, tell, end };
 }
 
-/** Starts the answering side in this process, which then uses the processor time of both sides. */
+/** Starts the answering side in this process, whose CPU time then covers both sides. */
 async function local(serve, options) {
   const arrivals = new Arrivals();
   const info = await serve(options, () => arrivals.hit());
@@ -177,7 +177,8 @@ function measureOf({ payload: name, phase }, peer, tell, usage) {
   const ask = checked(peer, name);
   if (phase === 'one') return (ms) => oneAtATime(ask, payload, ms, usage);
   if (phase !== 'sends') return (ms) => atOnce(ask, payload, Number(phase), ms, usage);
-  // Not every stack tells its sender to wait, so the last rate sets the number of sends.
+  // Not every library applies backpressure, so the number of sends is derived from the last
+  // measured rate.
   const burst = BURST[name.split('-')[0]];
   let perMs = 0;
   return async (ms) => {
@@ -195,7 +196,10 @@ async function warmUp(run, usage, seconds) {
   while ((await usage()).cpu - cpu < seconds);
 }
 
-/** Compares some answers with the expected answers, so missing work does not count. */
+/**
+ * Wraps `ask` so that it checks a sample of the answers, because a variant that skipped its work
+ * would look fast.
+ */
 function checked(peer, name) {
   let asked = 0;
   return async (payload) => {

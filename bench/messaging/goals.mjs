@@ -44,7 +44,10 @@ const GOALS = [
   ]),
 ];
 
-/** The results for the measured variants. Empty when each process has its own core. */
+/**
+ * Judges the goals of the measured variants. The goals apply only if both processes share one core,
+ * so the result is otherwise empty.
+ */
 export function goalsOf(rows, isPinned) {
   const figures = new Map(
     rows.map(({ payload, variant, medians }) => [`${payload}: ${variant}`, medians]),

@@ -5,7 +5,10 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { assign, fromTransition, setup } from 'xstate';
 import { createTestCluster } from '../../dist/testing/index.js';
 
-/** Number of starts at the same time, like a program without a wait after each start. */
+/**
+ * The number of actors that are started concurrently, as by a program that does not await each
+ * start.
+ */
 const AT_ONCE = 1_000;
 const WARM_UPS = 20;
 const HOUR_MS = 3_600_000;

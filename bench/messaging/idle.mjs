@@ -16,8 +16,8 @@ const { rounds, json } = readOptions({
 /** Heap memory of an idle state machine. */
 const GOAL_BYTES = 4_096;
 /**
- * Ratio of the time per actor with many actors to the time with few actors. A higher ratio means
- * growth, a lower ratio is noise.
+ * The highest allowed ratio of the time per actor among many actors to that among few. A ratio up
+ * to this counts as noise, and a higher one as real growth.
  */
 const GOAL_GROWTH = 1.5;
 const FEW = 10_000;

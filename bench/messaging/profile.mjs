@@ -24,9 +24,12 @@ const { ms, top, target, payload, phase, caller, secret, entities, load, json } 
   /** Profiles the sending side instead of the answering side. */
   caller: flag,
   secret: flag,
-  /** The other options for messages then have no effect. */
+  /** Profiles a node that serves entities. The options for messages then have no effect. */
   entities: flag,
-  /** What the node of --entities does. A job is posted, and waits for a limit. */
+  /**
+   * The workload for --entities. A job is created with `wait: false`, and runs under a concurrency
+   * limit.
+   */
   load: text('ask', 'ask, workflow or job', (name) => /^(?:ask|workflow|job)$/.test(name)),
   json: text(undefined, 'the name of a file', (name) => name !== ''),
 });

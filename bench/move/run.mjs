@@ -91,7 +91,8 @@ async function multiply(client, copies) {
     await client.query(`insert into ${table} select ${names.map((name) => changed[name] ?? name)}
       from generate_series(1, ${copies}) n cross join (${real}) e`);
   }
-  // As autovacuum and the checkpointer have long done to old rows.
+  // In a real database, autovacuum and the checkpointer would long since have processed rows this
+  // old.
   await client.query('vacuum analyze');
   await client.query('checkpoint');
 }

@@ -31,7 +31,10 @@ const values = readOptions({
 const goalOf = (payload, metric) => (payload === 'small' && metric === 'x64 asks/s' ? 5 : 1);
 /** Larger payloads have no goal: their speed depends mostly on when V8 collects. */
 const JUDGED_PAYLOADS = ['small', '1k'];
-/** The least share of the small asks of an earlier commit. Runs of one code differ by a tenth. */
+/**
+ * The lowest allowed rate of small asks, as a fraction of that of an earlier commit. Runs of the
+ * same code differ by a tenth.
+ */
 const SHARE_OF_EARLIER = 0.9;
 const JUDGED = ['x64 asks/s', 'sends/s'];
 const METRICS = ['one p50 us', 'x64 asks/s', 'sends/s', 'x64 cpu s/M'];

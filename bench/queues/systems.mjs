@@ -1,7 +1,7 @@
-// The compared systems. Each has a `worker`, which passes each job to `work`, and a `producer`, which
-// adds a batch of jobs and tells whether all are stored as finished. `slots` bounds the running jobs
-// of all workers, and `ownSlots` is one worker's share. The rivals use that, which spares them
-// a global limit.
+// The compared systems. Each has a `worker`, which passes each job to `work`, and a `producer`,
+// which adds a batch of jobs and reports whether all are stored as finished. `slots` bounds the
+// running jobs of all workers, and `ownSlots` is one worker's share. The other libraries use
+// `ownSlots`, so they need not enforce a global limit.
 import pg from 'pg';
 import { freePort } from '../../harness/free-port.mjs';
 
@@ -75,7 +75,7 @@ async function startBoss({ load, url }) {
 }
 
 const pgBoss = {
-  /** It fetches and completes whole batches, so a crash repeats a batch. */
+  /** pg-boss fetches and completes whole batches, so a crash repeats a batch. */
   async worker(options, work) {
     const boss = await startBoss(options);
     const batchSize = options.jobMs > 0 ? 100 : 500;
@@ -105,7 +105,10 @@ const pgBoss = {
 };
 
 const graphile = {
-  /** Batching is off by default. Its page on performance recommends it. */
+  /**
+   * Turns batching on. It is off by default, but Graphile Worker's page on performance recommends
+   * it.
+   */
   async worker({ load, url, ownSlots, jobMs }, work) {
     const { Logger, run } = await load('graphile-worker');
     const localQueue = { size: jobMs > 0 ? 50 : 500 };

@@ -1,4 +1,4 @@
-// A node with rooms of 2 kB, each with a pending delay. Its parent sends the orders.
+// A node with rooms of 2 kB, each with a pending delay. It runs the commands of its parent process.
 import { EventEmitter, once } from 'node:events';
 import { assign, createMachine } from 'xstate';
 
@@ -22,7 +22,7 @@ const machine = createMachine({
   }),
   after: { 3600000: {} },
   on: {
-    // A line counts as seven values.
+    // Each line counts as seven values: the object, its three keys and their values.
     fill: {
       actions: [
         assign({

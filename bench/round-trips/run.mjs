@@ -42,8 +42,9 @@ showGoals(
 );
 
 /**
- * `prepare` gets a new key, and is not counted. `run` gets its result. The count ends when `run`
- * resolves, unless it resolves to a `depth` of its own. `requests` also has those that follow.
+ * Counts the sequential round trips of one path. `prepare` gets a new key, and is not counted.
+ * `run` gets its result. The count ends when `run` resolves, unless it resolves to a `depth` of its
+ * own. `requests` also includes the requests that are sent after that.
  */
 async function count(proxy, { name, goal, prepare = (key) => key, run }) {
   const [depths, requests] = [[], []];

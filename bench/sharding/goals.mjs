@@ -1,7 +1,7 @@
 // Goals for keyed requests, all with 64 requests in flight.
 import { judged } from '../support/goals.mjs';
 
-/** The published rate of clstr-go for its requests over NATS. */
+/** The requests per second over NATS that the Go library clstr-go has published. */
 const CLSTR_GO = 27_000;
 
 /**
@@ -17,7 +17,7 @@ const GOALS = [
   { variant: 'memory, local', of: 'release, memory', goal: 0.9 },
 ];
 
-/** The results for the measured variants. */
+/** Judges the goals of the measured variants. */
 export function goalsOf(rows) {
   const rates = new Map(
     rows.map(({ payload, variant, medians }) => [`${payload} ${variant}`, medians['x64 asks/s']]),

@@ -1,5 +1,6 @@
-// Keyed requests over one of the carriers, to an owner in another process, or in this process with
-// `isLocal`. `parts` names the build, if it is not today's. With `isAssigned`, the shards can move.
+// Keyed requests over one transport (memory, mesh or NATS), to an owner in another process, or in
+// this process with `isLocal`. `parts` names the build, if it is not the current one. With
+// `isAssigned`, the shards are assigned automatically and can move.
 import { setTimeout as wait } from 'node:timers/promises';
 import { duel } from '../messaging/duel.mjs';
 import { startNatsServer } from '../support/nats-server.mjs';

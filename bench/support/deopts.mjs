@@ -1,7 +1,7 @@
 // Finds the functions whose optimized code V8 discards again and again. Each compilation costs CPU
 // time on another thread, which neither a profile nor a count of calls shows.
 
-/** A function that settles is deoptimized a few times at most. */
+/** A function whose optimized code becomes stable is deoptimized only a few times. */
 const MAX_DEOPTS = 20;
 const BAILOUT =
   /\[bailout \(kind: [^,]+, reason: (.*?)\): begin\. deoptimizing \S+ <JSFunction (.*?) ?\(sfi = (\w+)\)/g;

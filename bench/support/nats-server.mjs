@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { spawn } from '../../harness/child-process.mjs';
 
 const PROGRAM = 'nats-server';
-/** By default the server refuses 1 MiB, and drops a client with 64 of them under way. */
+/**
+ * By default the server refuses messages of 1 MiB, and drops a client that has 64 of them pending.
+ */
 const CONFIG = 'max_payload: 8MB\nmax_pending: 1GB\n';
 const LISTENING = /Listening for client connections on (\S+)/;
 

@@ -1,18 +1,21 @@
-// Reads profiles of V8: the time of each function for one of the messages or events.
+// Reads CPU profiles of V8, and computes the time of each function per message or event.
 import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** `dispatch` ends a profile that the process takes of itself. */
+/**
+ * Entries that are not work of the program. `dispatch` is the inspector call with which a process
+ * ends its own profile.
+ */
 const NO_WORK = ['(program)', '(idle)', 'dispatch'];
 const maps = new Map();
 
 /**
- * @param {object} profile As `--cpu-prof` writes it.
- * @param {number} count Of the messages, or events.
- * @param {number} sinceUs Earlier samples do not count.
- * @returns Nanoseconds for one of them: in all, and by function.
+ * @param {object} profile A profile as `--cpu-prof` writes it.
+ * @param {number} count The number of messages or events in the profile.
+ * @param {number} sinceUs Samples before this time do not count.
+ * @returns The nanoseconds per message or event, in total and by function.
  */
 export function costsIn({ nodes, samples, timeDeltas, startTime }, count, sinceUs = 0) {
   const names = new Map(nodes.map(({ id, callFrame }) => [id, nameOf(callFrame)]));

@@ -2,7 +2,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
 
-/** The variants with nodes of a release. None where the history lacks the release. */
+/**
+ * Returns copies of the variants that run on the build of a release, or none if the git history
+ * lacks that release.
+ */
 export function ofRelease(variants, release = '1a1867f') {
   if (variants.length === 0) return [];
   const problem = releaseProblem(release);

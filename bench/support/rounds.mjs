@@ -5,7 +5,7 @@ import { spawn } from '../../harness/child-process.mjs';
 
 /** The core shared by both processes and their child processes. */
 const CORE = '0';
-/** A slice must be long beside the time that 64 asks take. */
+/** A time slice must be long compared with the time that 64 asks take. */
 const sliceMsOf = (payload) => (payload.startsWith('1m') ? 500 : 100);
 
 export const METRICS = {

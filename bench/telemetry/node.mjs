@@ -1,5 +1,6 @@
-// Two nodes in this process talk over TCP. Prints the processor time of a small ask and of a stored
-// event, in microseconds. Argument: `none`, or what is done with OpenTelemetry before.
+// Two nodes in this process talk over TCP. Prints the CPU time of a small ask and of a stored
+// event, in microseconds. The argument is `none` (no OpenTelemetry), `registered` (its SDKs are
+// registered) or `measured` (`telemetry` is also called for the nodes).
 import { setup } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../dist/durable/index.js';
 import { reply } from '../../dist/index.js';
@@ -8,7 +9,10 @@ import { LocalCluster, systemPorts } from '../../dist/parts.js';
 const [, , use] = process.argv;
 const IN_FLIGHT = 64;
 const KEYS = 1_000;
-/** Until V8 has compiled all, and then the best of several blocks: other programs only add time. */
+/**
+ * Warm-up blocks run until V8 has compiled everything. Of the measured blocks the fastest counts,
+ * because other programs can only add time.
+ */
 const WARM_UPS = 8;
 const BLOCKS = 8;
 const SIZES = { message: 20_000, event: 1_500 };
@@ -17,7 +21,7 @@ const machine = setup({ actions: { tell: reply(({ event }) => event.id) } }).cre
   on: { ask: { actions: 'tell' } },
 });
 
-// The store takes no time, which would hide that of the measurement.
+// The store is in memory, because the time of a real database would hide the overhead of telemetry.
 const store = memoryStore();
 
 async function start(nodeName) {

@@ -9,7 +9,10 @@ import { machine } from '../support/machine.mjs';
 const { rounds } = readOptions({ rounds: whole(3, { max: 100 }) });
 const NODE = fileURLToPath(new URL('node.mjs', import.meta.url));
 const USES = { none: 'no API', registered: 'SDKs, not measured', measured: 'measured' };
-/** Of the processor time without the API. Smaller differences are noise. */
+/**
+ * The highest allowed CPU time, as a multiple of that without OpenTelemetry. Smaller differences
+ * are noise.
+ */
 const GOAL = 1.1;
 
 const found = Object.fromEntries(Object.keys(USES).map((use) => [use, []]));

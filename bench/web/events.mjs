@@ -23,7 +23,10 @@ const COLYSEUS = [
 /** The first `warm` rounds do not count, since the compiler's threads still take CPU time. */
 const TABLES = { rooms: 50, seats: 8, senders: 8, frames: 4, warm: 8, maxBytes: 1_000 };
 const AUDIENCE = { rooms: 1, seats: 500, senders: 1, frames: 10, warm: 4, maxBytes: 60_000 };
-/** A round covers one whole cycle of a stream that tries changes and returns to whole views. */
+/**
+ * A round covers one whole cycle of a stream that tries to send patches, and then falls back to
+ * sending whole views.
+ */
 const SCORES = { rooms: 1, senders: 1, frames: 34, warm: 2 };
 /** `beside` names the other servers of a load, each with the goal for the ratio of CPU times. */
 export const LOADS = {
@@ -99,7 +102,8 @@ export async function compareEvents(rounds, loads, others) {
       table[name]["today's CPU time beside it"] = short(ratio.measured);
       const atMost = load.beside[name];
       if (!atMost) continue;
-      // A goal above 1 accepts a cost, so only the others can show a regression.
+      // A goal above 1 allows the current build to be slower, so only the other goals can show a
+      // regression.
       const bound = { atMost, ofRelease: name in RELEASES && atMost <= 1 };
       goals.push(judged(`CPU time beside ${name}, ${load.name}`, ratio, bound));
     }

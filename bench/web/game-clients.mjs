@@ -5,7 +5,10 @@ import { Agent, request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { patched } from '../../dist/parts.js';
 
-/** Bare requests, since hundreds of whole clients would take the processor from the server. */
+/**
+ * Joins with plain HTTP requests, because hundreds of full clients would take CPU time away from
+ * the server.
+ */
 export async function joinWeb({ port, key, seat, changes }) {
   const agent = new Agent({ keepAlive: true });
   const headers = { user: `${key}/${seat}`, 'content-type': 'application/json' };

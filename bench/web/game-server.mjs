@@ -55,7 +55,10 @@ async function serveGames(games, rules) {
   await once(server.on('request', toNode(api)).listen(0, '127.0.0.1'), 'listening');
 }
 
-/** Each move waits until all viewers have the one before, so no frame needs to be ended. */
+/**
+ * Serves the game with a table of scores. Each move waits until all viewers have received the
+ * previous one, so no frame needs to be ended.
+ */
 async function serveScores() {
   const { systemPorts } = await built('parts.js');
   const { defineKind, entities, memoryStore } = await built('durable/index.js');

@@ -63,7 +63,7 @@ await once(server.listen(0, '127.0.0.1'), 'listening');
 
 const COMMANDS = {
   create: (keys) => inTurns(keys, (key) => counters.create(key, undefined, PATIENT)),
-  /** One step of each entity. Resolves with the times of their commits. */
+  /** Sends one event to each entity. Resolves with the times of their commits. */
   async step(keys) {
     await inTurns(keys, (key) => counters.get(key).ask({ type: 'add' }, PATIENT));
     return keys.map((key) => committedAt.get(key));

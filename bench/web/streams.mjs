@@ -1,6 +1,7 @@
-// What open streams of `chartmesh/web` cost, all on one entity and each on its own. This process
-// holds the streams, each of another caller, and a new server process serves each case. In a round
-// each entity takes one step. The goal: ten times the streams cost at most ten times as much.
+// Measures the cost of open streams of `chartmesh/web`, once with all streams on one entity, and
+// once with each on its own entity. This process holds the streams, each as a different caller, and
+// a new server process serves each case. In a round, each entity processes one event. The goal is
+// that ten times the streams cost at most ten times as much.
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
@@ -112,7 +113,10 @@ async function measureOn(server, streams, count, isShared, rounds) {
   };
 }
 
-/** A bare request, since the time of 10,000 whole clients would hide that of the server. */
+/**
+ * Opens a stream with a plain HTTP request, because the CPU time of 10,000 full clients would hide
+ * that of the server.
+ */
 function openStream(port, user, key) {
   const headers = { user, 'content-type': 'application/json' };
   const target = { host: '127.0.0.1', port, path: '/watch' };

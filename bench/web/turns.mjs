@@ -2,7 +2,7 @@
 
 const AT_ONCE = 100;
 
-/** By the monotonic clock of the system, which is the same in all its processes. */
+/** The time on the system's monotonic clock, which is the same in all processes. */
 export const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
 /** Does the work for each item, for 100 at a time. */

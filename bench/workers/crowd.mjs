@@ -1,5 +1,5 @@
-// Twenty simulated workers drain a backlog. As in PostgreSQL, each swap locks the limit's row until
-// its commit, even if it loses.
+// Twenty simulated workers drain a backlog. As in PostgreSQL, each compare-and-swap of the limit's
+// row locks that row until its commit, even if the comparison fails.
 import { defineKind, entities, limit, load, sequence } from '../support/build.mjs';
 import { aroundSwaps } from './swaps.mjs';
 
@@ -12,10 +12,13 @@ const JOB_MS = 500;
 const COMMIT_MS = 4;
 const WARM_UP_MS = 3_000;
 const WATCH_MS = 4_000;
-/** So many that no worker's queue runs empty. */
+/** Enough jobs that no worker's queue becomes empty. */
 const JOBS = 4_400;
 
-/** The share of the ideal rate, which keeps all slots busy, and the swaps for each job. */
+/**
+ * Returns the achieved fraction of the ideal rate, which keeps all slots busy, and the number of
+ * compare-and-swaps per job.
+ */
 export async function drainOnCrowd(seed, options) {
   const random = seededRandom(seed);
   const calls = new Map();

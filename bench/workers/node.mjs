@@ -24,7 +24,8 @@ async function countWrite(send, { tag }) {
 
 runCommands({
   async start(config, postgres, { jobMs, hasGroups, ...options }, kinds) {
-    // A lost lease or an interrupted attempt explains a repeated job.
+    // Prints errors, because a lost lease or an interrupted attempt would explain why a job ran
+    // twice.
     cluster.events$.subscribe(({ type, error }) => {
       if (error) console.error(`${config.nodeName}: ${type}: ${error.message}`);
     });
@@ -47,7 +48,7 @@ runCommands({
     }
     await Promise.all(handles.map(({ started }) => started));
   },
-  /** Queues jobs under a pause. */
+  /** Pauses the limit, and queues jobs behind it. */
   async add(prefix, length) {
     await limits(cluster).pause(LIMIT);
     const inputs = Array.from({ length }, (_, n) => ({ key: `${prefix}-${n}`, n }));

@@ -1,4 +1,6 @@
-/** A store whose swaps of a limit's row go through `around(send, swap)`. */
+/**
+ * Wraps a store, so that each compare-and-swap of a limit's row goes through `around(send, swap)`.
+ */
 export function aroundSwaps(store, around) {
   return withMethod(store, 'open', async (...args) => {
     const session = await store.open(...args);

@@ -53,7 +53,10 @@ async function inFolder(use) {
   }
 }
 
-/** Measures the rate and the CPU time of workflows. V8 still compiles after 6,000 of them. */
+/**
+ * Measures the rate and the CPU time of workflows. The warm-up is long, because V8 is still
+ * compiling after 6,000 workflows.
+ */
 export function measureWorkflows(programs, options) {
   const more = ['serverCpuUs', 'totalCpuUs'];
   return onOwnServers(programs, (all) =>

@@ -11,7 +11,7 @@ const LOOK_MS = 10;
 export class AskEnd {
   #actors = new Actors();
   #cluster = createTestCluster({ actors: this.#actors });
-  /** The lives of the connected nodes. */
+  /** The id and the uid of each run of a node that has connected. */
   #lives = [];
 
   constructor() {
@@ -36,7 +36,10 @@ export class AskEnd {
     return this.#cluster.actors.spawn('answer', { on: id });
   }
 
-  /** The objects kept in an idle process: as text, and as bytes after a garbage collection. */
+  /**
+   * Measures what the idle process retains: a list of its open asks, handles and listeners, and its
+   * heap bytes after a garbage collection.
+   */
   async look() {
     let left = '';
     for (let stable = 0; stable < STABLE_LOOKS; ) {

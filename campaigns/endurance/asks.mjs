@@ -19,14 +19,20 @@ const values = readOptions({
 });
 if (!globalThis.gc) throw new Error('run it with node --expose-gc');
 const { count, inFlight } = values;
-/** At least one later pause to compare with the first. */
+/**
+ * The asks between two measurements. It is capped, so that there is at least one measurement to
+ * compare with the first.
+ */
 const every = Math.min(values.every, Math.floor(count / 2));
 const JUDGED_SHARE = 0.8;
 const MAX_SLOPE_BYTES = 1_024;
 /** With fewer samples, a slope is noise. The short form then reports the total growth. */
 const MIN_SAMPLES = 20;
 const MAX_GROWTH_BYTES = 256 * 1_024;
-/** Long enough for a busy machine. Each pause waits for the timers of this limit. */
+/**
+ * The timeout of an ask, long enough for a busy machine. Each measurement first waits this long, so
+ * that the timers of all asks have ended.
+ */
 const TIMEOUT_MS = 1_000;
 
 const startedAt = performance.now();
@@ -131,7 +137,7 @@ function countsOf(text) {
   );
 }
 
-/** Measures while no ask is under way, so all found memory is kept memory. */
+/** Measures while no ask is pending, so that all memory in use is memory that was retained. */
 async function rest() {
   await wait(TIMEOUT_MS + 50);
   const listeners = getEventListeners(signal, 'abort').length;

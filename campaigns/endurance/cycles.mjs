@@ -17,7 +17,10 @@ const values = readOptions({
 });
 if (!globalThis.gc) throw new Error('run it with node --expose-gc');
 const { count } = values;
-/** At least one later pause to compare with the first. */
+/**
+ * The sessions between two measurements. It is capped, so that there is at least one measurement to
+ * compare with the first.
+ */
 const every = Math.min(values.every, Math.floor(count / 2));
 const JUDGED_SHARE = 0.8;
 const MAX_SLOPE_BYTES = 1_024;
@@ -26,7 +29,10 @@ const MAX_PERCENT_PER_HOUR = 1;
 const MIN_SAMPLES = 20;
 const MAX_GROWTH_BYTES = 256 * 1_024;
 const SETTLE_MS = 5_000;
-/** The kinds of twenty cycles. A cut opens two sessions and counts twice. */
+/**
+ * How the session ends in each of twenty consecutive cycles. A cut opens two sessions, and counts
+ * twice.
+ */
 const MODES = [...Array(14).fill('call'), ...Array(3).fill('cut'), ...Array(3).fill('restart')];
 const WEIGHT = { call: 1, cut: 2, restart: 1 };
 
@@ -108,7 +114,10 @@ async function cycleUntil(target) {
   );
 }
 
-/** Measures without a session or any other work, so all found memory is kept memory. */
+/**
+ * Measures while there is no session or other work, so that all memory in use is memory that was
+ * retained.
+ */
 async function quietState(wanted) {
   const resources = await resourcesWithin(SETTLE_MS, wanted);
   globalThis.gc();

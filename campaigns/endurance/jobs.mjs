@@ -22,7 +22,10 @@ const { count, release } = readOptions({
 });
 const CALLERS = 200;
 const SAMPLES = 50;
-/** The bounded caches fill during the first half. */
+/**
+ * Only the second half of the samples is judged, because the bounded caches fill during the first
+ * half.
+ */
 const JUDGED_SHARE = 0.5;
 /** The jobs in flight make a sample vary by about a megabyte. One kept job takes over 10 kB. */
 const MAX_BYTES_PER_JOB = 100;

@@ -18,14 +18,14 @@ function violationsOf(path: string, ...lines: readonly string[]): readonly strin
   return violationsIn(new Map([[path, `${lines.join('\n')}\n`]]));
 }
 
-test('the source tree keeps to its architecture', () => {
+test('no file in `src/` violates a rule of the architecture', () => {
   const files = filesIn('src');
   expect(files.size).toBeGreaterThan(10);
   expect(violationsIn(files).join('\n')).toBe('');
 });
 
-describe('the habits of intermittent tests', () => {
-  test('are in no test', () => {
+describe('code patterns that make tests flaky', () => {
+  test('appear in no file in `test/`', () => {
     const found = [...filesIn('test')].flatMap(([path, text]) => intermittentHabits(path, text));
     expect(found.join('\n')).toBe('');
   });
@@ -41,7 +41,7 @@ describe('the habits of intermittent tests', () => {
     ['await vi.waitFor(() => check(1, 2));', 'use expect.poll or until'],
     ["expect(await page.locator('a').count()).toBe(1);", 'read the page with expect.poll'],
     ["expect(await textsOf(page, 'a')).toEqual([]);", 'read the page with expect.poll'],
-  ])('include %s', (code, advice) => {
+  ])('are reported with advice for the line: %s', (code, advice) => {
     expect(intermittentHabits('a.ts', code)).toEqual([`a.ts:1: ${advice}`]);
   });
 });
@@ -54,7 +54,7 @@ describe('the folders of the tests', () => {
   const problemOf = (path: string, text = '') =>
     mirrorProblems(new Map([[path, text]]), sources).join('\n');
 
-  test('mirror those of the sources', () => {
+  test('mirror the folders of `src/`', () => {
     const tests = filesIn('test');
     expect(tests.size).toBeGreaterThan(10);
     const paths = [...filesIn('src').keys(), ...filesIn('src', '.tsx').keys()];
@@ -64,23 +64,26 @@ describe('the folders of the tests', () => {
   test.each([
     ['a folder higher', 'test/node/members.test.ts', 'src/node/view'],
     ['in another folder', 'test/console/drawing/page.test.ts', 'src/console/browser'],
-  ])('a test %s than its source is found', (_, path, home) => {
-    expect(problemOf(path)).toContain(`${path}: the source of that name lies in ${home}: move`);
-  });
+  ])(
+    'a test that is not in the folder that mirrors its source file (%s) is reported',
+    (_, path, home) => {
+      expect(problemOf(path)).toContain(`${path}: the source of that name lies in ${home}: move`);
+    },
+  );
 
-  test('a test in another part is found when it imports the source of its name', () => {
+  test('a test in another top-level folder is reported only if it imports the source file of the same name', () => {
     const path = 'test/api/members.test.ts';
     expect(problemOf(path, "import { x } from '../../src/node/view/members.ts';")).toContain(path);
     expect(problemOf(path, "import { x } from '../../src/index.ts';")).toBe('');
   });
 
-  test('a folder without a counterpart is found, unless it is listed', () => {
+  test('a test folder with no counterpart in `src/` is reported, unless it is a listed exception', () => {
     expect(problemOf('test/node/views/a.test.ts')).toContain('there is no src/node/views');
     expect(problemOf('test/support/deep/members.test.ts')).toBe('');
   });
 });
 
-describe('a planted violation is found:', () => {
+describe('the architecture check, given a line that breaks a rule,', () => {
   const planted: readonly (readonly [name: string, path: string, line: string, says: string])[] = [
     ['an import upwards', 'src/wire/codec.ts', "import { x } from '../node/x.ts';", 'stands above'],
     ['a type upwards', 'src/node/a.ts', "import type { X } from '../api/x.ts';", 'stands above'],
@@ -181,31 +184,34 @@ describe('a planted violation is found:', () => {
     ['code behind a regular expression', 'src/api/a.ts', 'x(/["\'`/*]/); Date.now();', 'Clock'],
   ];
 
-  test.each(planted)('%s', (_name, path, line, says) => {
-    const found = violationsOf(path, line);
-    expect(found).toHaveLength(1);
-    expect(found[0]).toContain(path);
-    expect(found[0]).toContain(says);
-  });
+  test.each(planted)(
+    'reports exactly one violation for the case: %s',
+    (_name, path, line, says) => {
+      const found = violationsOf(path, line);
+      expect(found).toHaveLength(1);
+      expect(found[0]).toContain(path);
+      expect(found[0]).toContain(says);
+    },
+  );
 });
 
-describe('folders inside one part:', () => {
+describe('imports between the subfolders of one top-level folder', () => {
   const names = ['src/actors/names/a.ts', "import type { X } from '../refs/b.ts';"];
 
-  test('a cycle is found, types included', () => {
+  test('are reported if they form a cycle, even if they import only types', () => {
     const refs = ['src/actors/refs/b.ts', "import type { Y } from '../names/a.ts';"];
     const found = violationsIn(new Map([names, refs] as [string, string][]));
     expect(found).toHaveLength(2);
     expect(found[0]).toContain('src/actors/names imports src/actors/refs, which leads back');
   });
 
-  test('one direction is allowed', () => {
+  test('are allowed if they go in one direction only', () => {
     const above = ['src/actors/c.ts', "import type { Y } from './names/a.ts';"];
     expect(violationsIn(new Map([names, above] as [string, string][]))).toEqual([]);
   });
 });
 
-test('a cycle of files in one folder is found, types included', () => {
+test('an import cycle between files of one folder is reported, even if one import is type-only', () => {
   const a = ['src/actors/a.ts', "import { b } from './b.ts';"] as const;
   const b = ['src/actors/b.ts', "import type { A } from './a.ts';"] as const;
   expect(violationsIn(new Map([a]))).toEqual([]);
@@ -214,7 +220,7 @@ test('a cycle of files in one folder is found, types included', () => {
   expect(found[0]).toContain('src/actors/a.ts: imports src/actors/b.ts, which leads back');
 });
 
-describe('what is meant to be allowed is not reported:', () => {
+describe('the architecture check, given a line that the rules allow,', () => {
   const allowed: readonly (readonly [name: string, path: string, line: string])[] = [
     ['downwards', 'src/api/a.ts', "import { x } from '../node/x.ts';"],
     ['several floors down', 'src/testing/a.ts', "import { x } from '../limits.ts';"],
@@ -259,7 +265,7 @@ describe('what is meant to be allowed is not reported:', () => {
     ['a method called any', 'src/api/a.ts', 'const a = AbortSignal.any([]); const b = v.enum(x);'],
   ];
 
-  test.each(allowed)('%s', (_name, path, line) => {
+  test.each(allowed)('reports no violation for the case: %s', (_name, path, line) => {
     expect(violationsOf(path, line)).toEqual([]);
   });
 });

@@ -16,18 +16,20 @@
 import type { Place } from './kinds.mjs';
 import type { Member, Scene } from './member.ts';
 
-/** The argument of a program. It has the modules of its build, with today's types. */
+/** The argument of a program. It contains the modules of the process's build, typed as today's. */
 export interface AppScene extends Scene {
   /** The name that the test gave this process. */
   readonly name: string;
   readonly isGuest: boolean;
-  /** A further handle of the cluster's store, as `check` needs. */
+  /** Opens another handle to the cluster's store, which `check` needs. */
   newStore(): ReturnType<Scene['openStore']>;
-  /** Appends to `site.effects()`, which has one order for all processes, and survives a kill. */
+  /**
+   * Appends an entry to `site.effects()`, a log that all processes share and that survives a kill.
+   */
   record(what: string, key: string): void;
 }
 
-/** `input` is the option of that name, and undefined without it. */
+/** A test's program. `input` is the `input` option with which it was started, if any. */
 export type AppProgram<T, TInput = never> = (scene: AppScene, input?: TInput) => T;
 
 export interface App<T> {

@@ -1,4 +1,7 @@
-/** A backfill waits while 0.2.0 serves the kind. After a rollback, 0.2.0 consumes its entries. */
+/**
+ * A backfill waits while a node of 0.2.0 serves the kind. After a rollback, 0.2.0 can consume the
+ * feed entries that the backfill has written.
+ */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
 import { describeRelease } from './release.ts';
@@ -21,9 +24,9 @@ function program({ cluster, durable, xstate }: AppScene, feeds: readonly string[
   return { carts, seen, consume };
 }
 
-describeRelease(OLD, 'backfill and release', () => {
+describeRelease(OLD, 'the backfill of a feed, in a cluster with release', () => {
   describeStores((openSite) => {
-    test('an old owner holds a backfill up, and an old consumer reads its entries', async () => {
+    test('`backfill` fails while an old node serves the kind, and after a rollback an old node consumes the backfilled entries', async () => {
       const site = await openSite();
       const old = await site.startApp(OLD, 'old', program, { input: [] });
       await old.call(

@@ -1,4 +1,7 @@
-/** Programs that work on 0.5.0, and are nearest to the rules for bursts, turns and long queues. */
+/**
+ * Programs that work on 0.5.0 must keep working. These are the ones most likely to be broken by
+ * today's handling of bursts of creations, of permits shared between nodes, and of long queues.
+ */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { freePort } from '../../harness/free-port.mjs';
@@ -41,7 +44,7 @@ const add = (count) =>
   Promise.all(upTo(count).map((n) => jobs.create('j' + n, Object.assign(input, { n }))));
 `;
 
-describeRelease(OLD, 'backlogs and release', () => {
+describeRelease(OLD, 'programs with a backlog of jobs, written for release', () => {
   describe.each([OLD, 'today'])('on %s', (build) => {
     /** Runs the program in the build, and returns its constant `result`. */
     function resultOf(program: string): unknown {
@@ -52,7 +55,7 @@ describeRelease(OLD, 'backlogs and release', () => {
       return JSON.parse(execFileSync(process.execPath, args, options));
     }
 
-    test('a pause holds short jobs back for its whole time', () => {
+    test('no job starts while its limit is paused, even if the jobs are short', () => {
       const result = resultOf(`${simulation()}
         await sim.settle(add(60));
         await sim.until(() => ran.length > 0);
@@ -65,7 +68,7 @@ describeRelease(OLD, 'backlogs and release', () => {
       expect(result).toEqual({ during: 0, total: 60 });
     });
 
-    test('the urgent job of another node gets the next permit', () => {
+    test('a high-priority job on another node overtakes the backlog and is among the first three to run', () => {
       const result = resultOf(`${simulation({ nodes: 2 })}
         await sim.settle(add(60));
         await sim.until(() => ran.length > 0);
@@ -88,7 +91,7 @@ describeRelease(OLD, 'backlogs and release', () => {
       expect(result).toEqual(['active', 2_012, 2_012, ['a', 'c']]);
     });
 
-    test('posted and created jobs run in the order of their calls', () => {
+    test('jobs run in the order of their `create` calls, even if `wait` alternates between true and false', () => {
       const result = resultOf(`${simulation()}
         await sim.settle(limits(cluster).pause('api'));
         for (const n of upTo(6)) {
@@ -101,31 +104,37 @@ describeRelease(OLD, 'backlogs and release', () => {
       expect(result).toEqual([0, 1, 2, 3, 4, 5]);
     });
 
-    test('a stop stores a burst in a store that is 200 ms away', () => {
+    test('1,100 concurrent creations all succeed if the node stops at the same time and the store has a latency of 200 ms', () => {
       const result = resultOf(`${simulation({ latencyMs: 200 })}
         const [{ length: result }] = await sim.settle(Promise.all([add(1_100), cluster.stop()]));`);
       expect(result).toBe(1_100);
     });
 
-    test.for([true, false])('a burst keeps a short timeoutMs, with wait: %s', (wait) => {
-      const result = resultOf(`${simulation({ latencyMs: 100 })}
+    test.for([true, false])(
+      '1,600 concurrent creations all succeed within a short `timeoutMs`, with wait: %s',
+      (wait) => {
+        const result = resultOf(`${simulation({ latencyMs: 100 })}
         const options = { wait: ${wait}, timeoutMs: ${wait ? 1_100 : 550} };
         const calls = upTo(1_600).map((n) => jobs.create('j' + n, { n }, options));
         const { length: result } = await sim.settle(Promise.all(calls));`);
-      expect(result).toBe(1_600);
-    });
+        expect(result).toBe(1_600);
+      },
+    );
 
-    test.for([true, false])('a burst ends before its signal aborts, with wait: %s', (wait) => {
-      const result = resultOf(`${simulation({ latencyMs: 100 })}
+    test.for([true, false])(
+      '1,600 concurrent creations all succeed before their signal aborts, with wait: %s',
+      (wait) => {
+        const result = resultOf(`${simulation({ latencyMs: 100 })}
         const controller = new AbortController();
         sim.clock.setTimeout(() => controller.abort(), ${wait ? 1_100 : 550});
         const options = { wait: ${wait}, signal: controller.signal };
         const calls = upTo(1_600).map((n) => jobs.create('j' + n, { n }, options));
         const { length: result } = await sim.settle(Promise.all(calls));`);
-      expect(result).toBe(1_600);
-    });
+        expect(result).toBe(1_600);
+      },
+    );
 
-    test('a stop during a burst and an outage ends within ten seconds', () => {
+    test('a node with 600 pending creations stops within ten seconds while the store is unavailable', () => {
       const result = resultOf(`${simulation()}
         sim.store.cut();
         const began = sim.clock.now();
@@ -135,7 +144,7 @@ describeRelease(OLD, 'backlogs and release', () => {
     });
 
     describePostgresSites((openSite) => {
-      test('the creations of one tick follow their savepoint and transaction', async () => {
+      test('concurrent creations with `tx` are rolled back with their savepoint, or committed with their transaction', async () => {
         const result = resultOf(`
           import { createCluster } from 'chartmesh';
           import pg from 'pg';

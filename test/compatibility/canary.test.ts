@@ -12,7 +12,7 @@ const SHARING_MS = 4_000;
 
 describeRelease(OLD, 'new nodes beside those of release', () => {
   describeStores((openSite) => {
-    test('a canary runs no entity while one old node serves, and can be rolled back', async () => {
+    test('a single new node (a canary) runs no entity while an old node still serves the kind, and can be rolled back', async () => {
       const site = await openSite();
       const load = new Load();
       const [first, second] = [await site.start(OLD), await site.start(OLD)];
@@ -40,7 +40,7 @@ describeRelease(OLD, 'new nodes beside those of release', () => {
       expect(await ask(third, 'orders', 'resting', { type: 'add', text: 'a' })).toBe(1);
     });
 
-    test('an old node that comes after the last one runs no entity, but can ask', async () => {
+    test('an old node that starts after the upgrade is complete runs no entity, but its asks are answered', async () => {
       const site = await openSite();
       const load = new Load();
       const last = await site.start(OLD);
@@ -60,7 +60,7 @@ describeRelease(OLD, 'new nodes beside those of release', () => {
       expect(await load.judge(late)).toEqual(new Set([`${OLD} today`, 'today']));
     });
 
-    test('old senders reach receivers that were upgraded first', async () => {
+    test('messages from entities on old nodes reach entities of a kind that was upgraded first', async () => {
       const site = await openSite();
       const load = new Load();
       const tellers = await site.start(OLD, ['tellers']);
@@ -73,7 +73,7 @@ describeRelease(OLD, 'new nodes beside those of release', () => {
       expect(await load.judge(tellers)).toEqual(new Set([OLD, `${OLD} today`]));
     });
 
-    test('messages of senders that were upgraded first wait for their receivers', async () => {
+    test('messages from entities that were upgraded first arrive in order once the receiving kind is upgraded too', async () => {
       const site = await openSite();
       const ledgers = await site.start(OLD, ['ledgers']);
       const tellers = await site.start('today', ['tellers']);

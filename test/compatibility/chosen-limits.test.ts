@@ -1,5 +1,8 @@
 // @module-tag full
-/** Limits that steps choose, beside nodes and commands of 0.3.0, which know only fixed limits. */
+/**
+ * A step whose `limit` is a function, in a cluster with nodes and commands of 0.3.0, which supports
+ * only fixed limits.
+ */
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { AppScene } from './app.ts';
@@ -31,9 +34,9 @@ function program({ build, cluster, durable, machine, xstate, record }: AppScene)
   return { jobs, limits: durable.limits(cluster) };
 }
 
-describeRelease(OLD, 'chosen limits and release', () => {
+describeRelease(OLD, 'a step whose `limit` is a function, in a cluster with release', () => {
   describeSqlite('in SQLite', () => {
-    test('both builds share the limit, and its pause and queue outlast a rollback', async () => {
+    test('old and new nodes share the limit, and it stays paused and keeps its queue after a rollback', async () => {
       const site = sqliteSite();
       const [old, today] = await Promise.all([
         site.startApp(OLD, 'old', program, { config }),

@@ -50,7 +50,7 @@ describeRelease(RELEASE, 'the recipes of the cluster beside release', () => {
     { outage: 'short', endsAt: /peer\.suspect shop/, heartbeatMissThreshold: 20 },
     { outage: 'long', endsAt: /node\.down shop/, heartbeatMissThreshold: 8 },
   ])(
-    'the cache is right after a $outage outage of TCP',
+    'the cache returns the current values after a $outage TCP outage in which it missed invalidations',
     async ({ outage, endsAt, heartbeatMissThreshold }) => {
       const old = await startReleased();
       const folder = folderWith({ tea: '1', coffee: '1' });

@@ -1,4 +1,7 @@
-/** Programs on release 1a1867f use references to entities, which that release does not know. */
+/**
+ * Programs on release 1a1867f can use references to entities, although that release has no
+ * entities.
+ */
 import { expect, test } from 'vitest';
 import type { ReplyTo } from '../../src/index.ts';
 import { Member } from './member.ts';

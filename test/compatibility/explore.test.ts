@@ -1,4 +1,7 @@
-/** Searches that pass on 0.5.0, which tries no late successes. */
+/**
+ * Calls of `explore` that pass on 0.5.0 must still pass within the same `maxRuns`, although today's
+ * search also tries attempts that succeed after their timeout.
+ */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
@@ -40,10 +43,12 @@ function expectQuickSearches(options: { faults: number; maxRuns: number }): void
 }
 
 describeRelease(OLD, 'explore of today and of release', () => {
-  test('completes within the runs that the release needs', () =>
+  test('a search with two faults completes within the `maxRuns` that the release needs', () =>
     expectQuickSearches({ faults: 2, maxRuns: 1_131 }));
 
-  test('keeps the quick engine if one step is late twice', { tags: 'full', timeout: 600_000 }, () =>
-    expectQuickSearches({ faults: 3, maxRuns: 11_069 }),
+  test(
+    'a search with three faults, in which one step can be late twice, does not fall back to the slower engine',
+    { tags: 'full', timeout: 600_000 },
+    () => expectQuickSearches({ faults: 3, maxRuns: 11_069 }),
   );
 });

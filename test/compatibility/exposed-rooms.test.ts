@@ -1,4 +1,7 @@
-/** Today's handler beside an owner of 0.6.0, which knows neither conditions nor receipts. */
+/**
+ * Today's web handler with rooms on a node of 0.6.0, which supports neither conditional events nor
+ * the stored replies that deduplicate retries.
+ */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type * as webModule from '../../src/web/index.ts';
@@ -53,7 +56,7 @@ async function click(scene: Scene, path: string, once: string) {
 }
 
 describeRelease(OLD, 'exposed rooms beside release', () => {
-  test('are unavailable on the old node, which follows the others and returns its own', async () => {
+  test('rooms on the old node answer 503 until it stops and hands them back, and the old node can subscribe to all rooms', async () => {
     const path = join(folderOf('today'), 'dist/web/index.js');
     const today = await start('today', 'a');
     expect(await today.run(click, path, 'first')).toEqual(['200 1']);

@@ -1,4 +1,7 @@
-/** Failed and halted jobs beside release 0.6.0, which stores no key of a failed step. */
+/**
+ * Failed and halted jobs in a cluster with release 0.6.0, which does not store the idempotency key
+ * of a failed step.
+ */
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { App, AppScene } from './app.ts';
@@ -46,9 +49,9 @@ const retry = (node: Node, key: string) =>
     key,
   );
 
-describeRelease(OLD, 'failed jobs and release', () => {
+describeRelease(OLD, 'failed jobs, on today’s build and on release', () => {
   describeStores((newSite) => {
-    test('a rollback reads, continues and reopens them, and leaves no stale key', async () => {
+    test('after a rollback the release reads, continues and reopens failed jobs, and no later retry uses a stale idempotency key', async () => {
       const site = await newSite();
       const first = await site.startApp('today', 'a', program);
       for (const key of ['read', 'retried', 'reopened']) await run(first, key);
@@ -97,7 +100,7 @@ describeRelease(OLD, 'failed jobs and release', () => {
       return { site, old, today };
     }
 
-    test('an old owner refuses the retry, and the old --strict passes', async () => {
+    test('an old owner refuses `retry` with `failed: true`, and the old `ls --strict` passes despite failed jobs', async () => {
       const { site, old, today } = await startBoth();
       const keyOn = await site.keysOf('mails', [old, today]);
       const keys = [keyOn(old), keyOn(today)] as const;
@@ -109,7 +112,7 @@ describeRelease(OLD, 'failed jobs and release', () => {
       await command(OLD, today, ['ls', '--strict']);
     });
 
-    test('both run other work behind a resolved job, and repeat a job that is given up', async () => {
+    test('on both builds, a `replaceFinished` creation that waits behind a halted job runs after `resolve`, even with the same input if the job failed', async () => {
       const { site, old, today } = await startBoth();
       const keyOn = await site.keysOf('payouts', [old, today]);
       for (const owner of [old, today]) {

@@ -1,4 +1,7 @@
-/** 0.3.0 and today's build take turns on a store with children, permits and deferred events. */
+/**
+ * 0.3.0 and today's build replace each other on a store that contains child entities, permits and
+ * deferred events.
+ */
 import { expect, test } from 'vitest';
 import { jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
@@ -19,7 +22,7 @@ const NOTES = Array.from({ length: 120 }, (_, index) => `note ${index}`);
 describeRelease(OLD, 'the stored data of release', () => {
   describeStores((openSite) => {
     test.each(DEPLOYS)(
-      '%s leaves a used-up rate and deferred events in the inbox to %s',
+      'an exhausted rate limit and deferred events in the inbox, stored by %s, still apply on %s',
       async (first, second) => {
         const site = await openSite();
         const leaver = await site.startApp(first, 'a', jobsProgram, OPTIONS);
@@ -61,20 +64,25 @@ describeRelease(OLD, 'the stored data of release', () => {
       },
     );
 
-    test.each(DEPLOYS)('%s leaves a parent and its open child to %s', async (first, second) => {
-      const site = await openSite();
-      const leaver = await site.startApp(first, 'a', workflowsProgram);
-      await leaver.call(async ({ orders }) => void (await orders.create('o', { key: 's' })));
-      const formats = async () =>
-        [await bodyOf(site, 'orders', 'o'), await bodyOf(site, 'shipments', 's')].map((b) => b[1]);
-      await expect.poll(formats).toEqual([4, 4]);
+    test.each(DEPLOYS)(
+      'a parent that waits for its child entity, stored by %s, finishes on %s',
+      async (first, second) => {
+        const site = await openSite();
+        const leaver = await site.startApp(first, 'a', workflowsProgram);
+        await leaver.call(async ({ orders }) => void (await orders.create('o', { key: 's' })));
+        const formats = async () =>
+          [await bodyOf(site, 'orders', 'o'), await bodyOf(site, 'shipments', 's')].map(
+            (b) => b[1],
+          );
+        await expect.poll(formats).toEqual([4, 4]);
 
-      await leaver.kill();
-      const next = await site.startApp(second, 'a', workflowsProgram, { replaces: leaver });
-      await next.call(({ shipments }) => shipments.get('s').post({ type: 'deliver' }));
-      await expect
-        .poll(() => next.call(({ orders }) => orders.get('o').snapshot()))
-        .toMatchObject({ output: `ended on ${second}` });
-    });
+        await leaver.kill();
+        const next = await site.startApp(second, 'a', workflowsProgram, { replaces: leaver });
+        await next.call(({ shipments }) => shipments.get('s').post({ type: 'deliver' }));
+        await expect
+          .poll(() => next.call(({ orders }) => orders.get('o').snapshot()))
+          .toMatchObject({ output: `ended on ${second}` });
+      },
+    );
   });
 });

@@ -1,4 +1,7 @@
-/** Programs that work on 0.5.0, and are nearest to the waits and warnings of `handOver`. */
+/**
+ * Programs that work on 0.5.0 must keep working. These are the ones most likely to be broken by the
+ * waits and warnings that `handOver` has today.
+ */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
@@ -142,15 +145,18 @@ const PROGRAMS: readonly [name: string, body: string, result: unknown, config?: 
   ],
 ];
 
-describeRelease(OLD, 'release', () => {
-  test.for(PROGRAMS)('and today’s build %s', ([, body, result, config = {}]) => {
-    const program = `const config = ${JSON.stringify(config)}; ${PRELUDE}
+describeRelease(OLD, 'keyed actors with `handOver`, on release', () => {
+  test.for(PROGRAMS)(
+    'and on today’s build, give the same result when they must %s',
+    ([, body, result, config = {}]) => {
+      const program = `const config = ${JSON.stringify(config)}; ${PRELUDE}
       console.log(JSON.stringify(await (async () => { ${body} })()));`;
-    for (const cwd of [releaseFolder(OLD), '.']) {
-      const args = ['--input-type=module', '--eval', program];
-      const run = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
-      const expected = [0, `${JSON.stringify(result)}\n`];
-      expect.soft([run.status, run.stdout], `${cwd}: ${run.stderr}`).toEqual(expected);
-    }
-  });
+      for (const cwd of [releaseFolder(OLD), '.']) {
+        const args = ['--input-type=module', '--eval', program];
+        const run = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
+        const expected = [0, `${JSON.stringify(result)}\n`];
+        expect.soft([run.status, run.stdout], `${cwd}: ${run.stderr}`).toEqual(expected);
+      }
+    },
+  );
 });

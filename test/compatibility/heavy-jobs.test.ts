@@ -1,4 +1,7 @@
-/** Programs that work on 0.5.0, and are nearest to the pauses after crashes and the long lease. */
+/**
+ * Programs that work on 0.5.0 must keep working. These are the ones most likely to be broken by the
+ * backoff after repeated crashes, or by the longer lease after a blocked event loop.
+ */
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -108,12 +111,15 @@ function expectResult(cwd: string, body: string, result: unknown): void {
   expect.soft([run.status, run.stdout], `${cwd}: ${run.stderr}`).toEqual(expected);
 }
 
-describeRelease(OLD, 'release', () => {
-  test.for(PROGRAMS)('and today’s build %s', ([, body, result]) => {
+describeRelease(OLD, 'long-running jobs and crashes: release', () => {
+  test.for(PROGRAMS)('and today’s build both %s', ([, body, result]) => {
     for (const cwd of [releaseFolder(OLD), '.']) expectResult(cwd, body, result);
   });
 
-  /** All machines fail, and a node of the old release opens their store at the same time of day. */
+  /**
+   * Returns code in which the host of the node fails, and a node of the old release opens the same
+   * store at the same simulated time.
+   */
   const rollBack = (name: string) => `
     const now = sim.clock.now();
     sim.kill('n1', { power: false });
@@ -121,7 +127,7 @@ describeRelease(OLD, 'release', () => {
     starts = 0;
     await begin([{ name: '${name}' }], 0, { afterMs: now });`;
 
-  test('keeps the pauses that follow crashes, and finishes their jobs', () => {
+  test('honours the backoffs that today’s build stored after repeated crashes, and then finishes those jobs', () => {
     const body = `store = memoryStore();
       await begin(1, 20);
       await restart(3);
@@ -132,7 +138,7 @@ describeRelease(OLD, 'release', () => {
     expectResult('.', body, [true, 20, 20]);
   });
 
-  test('waits for a lengthened lease, and then takes over', () => {
+  test('waits until a lease that today’s build has lengthened expires, and then takes over the jobs', () => {
     const body = `store = memoryStore();
       await begin(2, 10);
       const isPrompt = await isReplacedPromptlyAfter(8000, true);

@@ -1,4 +1,7 @@
-/** History entries have the ids of their edges, which 0.3.0 ignores and does not write. */
+/**
+ * History entries contain the ids of the statechart edges that were taken. 0.3.0 ignores these ids
+ * and does not write them.
+ */
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { Build } from './member.ts';
@@ -8,9 +11,9 @@ import { haltPayment, paymentAt, workflowsProgram } from './workflows.ts';
 
 const OLD = 'e7da767b';
 
-describeRelease(OLD, 'the edges in a history and release', () => {
+describeRelease(OLD, 'history entries with `edgeIds`, and release', () => {
   describeSqlite('deploys', () => {
-    test('each build reads and continues the entries of the other', async () => {
+    test('each build reads the history that the other has written, and appends to it', async () => {
       const site = sqliteSite();
       let app = await site.startApp('today', 'a', workflowsProgram, { config: {} });
       const deploy = async (build: Build) => {

@@ -1,4 +1,7 @@
-/** What works on 0.6.0 beside the fixes for incidents, and today's commands with its workers. */
+/**
+ * A program with crashes, cancellations and long errors behaves as on 0.6.0, and today's commands
+ * work with workers of 0.6.0.
+ */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
@@ -68,7 +71,7 @@ const worker = async ({ cluster, durable, machine: { limit, sequence } }: AppSce
 };
 
 describeRelease(OLD, 'release', () => {
-  test('and today’s build agree on a crash, a result, a cancel, long errors and `check`', () => {
+  test('and today’s build behave alike for a crashed step, a class instance as result, a cancellation, long errors and `check`', () => {
     for (const cwd of [releaseFolder(OLD), '.']) {
       const args = ['--input-type=module', '--eval', PROGRAM];
       const printed = execFileSync(process.execPath, args, { cwd, encoding: 'utf8' });
@@ -83,7 +86,7 @@ describeRelease(OLD, 'release', () => {
   });
 
   describeStores((open) => {
-    test('obeys a pause from its downtime, and has its queued jobs cleared', async () => {
+    test('obeys a `chartmesh pause` that was issued while no node ran, and `chartmesh forget` removes its queued jobs', async () => {
       const site = await open();
       const { host, user, database } = fieldsOf(site.store);
       const store = host ? `postgres://${user}@/${database}?host=${host}` : String(site.store);
@@ -102,7 +105,8 @@ describeRelease(OLD, 'release', () => {
         .poll(() => second.call(({ limits }) => limits.list()))
         .toMatchObject([{ running: 0, queued: 4, paused: { until: null } }]);
       expect((await cli('ls')).stdout).toMatch(/entity:mails +send +4/);
-      // The old node answers the check of b1 and b2 with a1 and a2.
+      // When the command checks b1 and b2, the old node ignores the key filter and returns a1 and
+      // a2.
       const cleared = await cli('forget', 'mails', '--status=queued', '--key-prefix=b', '--yes');
       expect(cleared).toMatchObject({ stdout: '2 of 2 entities done\n', code: 0 });
       const left = await second.call(async ({ mails }) =>

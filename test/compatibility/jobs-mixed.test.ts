@@ -33,54 +33,58 @@ function testJobs(release: Release): void {
   ];
 
   describeStores((openSite) => {
-    test.each(orders)('%s holds all permits, and %s waits for them', async (first, second) => {
-      const site = await openSite();
-      const { a, b, keyOn } = await startBoth(site, [first, second]);
-      const [viaA, viaB] = [jobsAt(a), jobsAt(b)];
-      for (const node of [a, b]) await node.call(({ consume }) => consume());
-      const [held, alsoHeld, queued] = [keyOn(a), keyOn(a), keyOn(b)];
+    test.each(orders)(
+      'while steps on %s hold all permits of a limit, a step on %s waits for one',
+      async (first, second) => {
+        const site = await openSite();
+        const { a, b, keyOn } = await startBoth(site, [first, second]);
+        const [viaA, viaB] = [jobsAt(a), jobsAt(b)];
+        for (const node of [a, b]) await node.call(({ consume }) => consume());
+        const [held, alsoHeld, queued] = [keyOn(a), keyOn(a), keyOn(b)];
 
-      // Each call goes through the build that does not run the entity.
-      for (const [cents, key] of [held, alsoHeld].entries()) {
-        await viaB.create(key, cents);
-        await viaB.ask(key, 'work');
-        await expect.poll(() => viaB.step(key)).toMatchObject({ progress: `begun by ${first}` });
-      }
-      await b.call(({ open }) => open());
-      await viaA.create(queued, 2);
-      await viaA.ask(queued, 'work');
-      const [viaOther, keys] = [[viaB, viaA] as const, [held, queued] as const];
-      for (const index of [0, 1] as const) await viaOther[index].note('post', keys[index], 'early');
-      await postsTaken(site);
-      const answers = Promise.all([
-        viaB.note('ask', held, 'asked'),
-        viaA.note('ask', queued, 'asked'),
-      ]);
-      const results = Promise.all([viaB.result(held), viaA.result(queued)]);
+        // Each call goes through the build that does not run the entity.
+        for (const [cents, key] of [held, alsoHeld].entries()) {
+          await viaB.create(key, cents);
+          await viaB.ask(key, 'work');
+          await expect.poll(() => viaB.step(key)).toMatchObject({ progress: `begun by ${first}` });
+        }
+        await b.call(({ open }) => open());
+        await viaA.create(queued, 2);
+        await viaA.ask(queued, 'work');
+        const [viaOther, keys] = [[viaB, viaA] as const, [held, queued] as const];
+        for (const index of [0, 1] as const)
+          await viaOther[index].note('post', keys[index], 'early');
+        await postsTaken(site);
+        const answers = Promise.all([
+          viaB.note('ask', held, 'asked'),
+          viaA.note('ask', queued, 'asked'),
+        ]);
+        const results = Promise.all([viaB.result(held), viaA.result(queued)]);
 
-      // The fourth mail exceeds the rate. Meanwhile `queued` would start if it could.
-      const mails = [keyOn(b), keyOn(a), keyOn(a), keyOn(b)] as const;
-      for (const [index, key] of mails.entries()) {
-        await viaA.create(key, -1 - index);
-        await viaA.ask(key, 'mail');
-        if (index < 3) await expect.poll(() => viaA.log(key)).toHaveLength(1);
-      }
-      expect(await viaA.step(queued)).toMatchObject({ status: 'queued', attempt: 0 });
+        // The fourth mail exceeds the rate. Meanwhile `queued` would start if it could.
+        const mails = [keyOn(b), keyOn(a), keyOn(a), keyOn(b)] as const;
+        for (const [index, key] of mails.entries()) {
+          await viaA.create(key, -1 - index);
+          await viaA.ask(key, 'mail');
+          if (index < 3) await expect.poll(() => viaA.log(key)).toHaveLength(1);
+        }
+        expect(await viaA.step(queued)).toMatchObject({ status: 'queued', attempt: 0 });
 
-      await a.call(({ open }) => open());
-      expect(await answers).toEqual([3, 3]);
-      for (const key of keys) await viaA.ask(key, 'close');
-      expect(await results).toEqual(
-        [first, second].map((build) => [`whole, ended by ${build}`, 'early', 'asked']),
-      );
-      expect(peakOf(site)).toBe(2);
-      expect(await viaA.step(mails[3])).toMatchObject({ status: 'queued', attempt: 0 });
+        await a.call(({ open }) => open());
+        expect(await answers).toEqual([3, 3]);
+        for (const key of keys) await viaA.ask(key, 'close');
+        expect(await results).toEqual(
+          [first, second].map((build) => [`whole, ended by ${build}`, 'early', 'asked']),
+        );
+        expect(peakOf(site)).toBe(2);
+        expect(await viaA.step(mails[3])).toMatchObject({ status: 'queued', attempt: 0 });
 
-      const page = await viaA.dearest(2);
-      expect(page.keys).toEqual([queued, alsoHeld]);
-      expect((await viaB.dearest(9, page.cursor)).keys).toEqual([held, ...mails]);
-      await expectAuditOfJobs(site, b);
-    });
+        const page = await viaA.dearest(2);
+        expect(page.keys).toEqual([queued, alsoHeld]);
+        expect((await viaB.dearest(9, page.cursor)).keys).toEqual([held, ...mails]);
+        await expectAuditOfJobs(site, b);
+      },
+    );
 
     test('a guest of each build calls the entities of both, and posts while no node runs', async () => {
       const site = await openSite();
@@ -110,7 +114,7 @@ function testJobs(release: Release): void {
   });
 
   describePostgresSites((openSite) => {
-    test('nodes of both builds link through the store', async () => {
+    test('nodes of both builds reach each other’s entities with links through PostgreSQL', async () => {
       const { a, b, keyOn } = await startBoth(await openSite(), [release, 'today'], {
         links: 'store',
       });
@@ -123,35 +127,38 @@ function testJobs(release: Release): void {
   });
 
   describeSqlite('the commands that 0.2.0 added', () => {
-    test.each(orders)('work from %s with an entity on %s', async (caller, owner) => {
-      const site = sqliteSite();
-      const node = await site.startApp(owner, 'a', jobsProgram);
-      const jobs = jobsAt(node);
-      await jobs.create('j');
-      await node.call(({ jobs }) => jobs.get('j').post({ type: 'close' }));
-      await jobs.note('post', 'j', 'late');
-      await postsTaken(site);
-      expect(await command(caller, node, ['ls', 'dead-letters', 'jobs'])).toMatchObject([
-        { reason: 'finished' },
-      ]);
+    test.each(orders)(
+      'work when the command line of %s is used with a node of %s',
+      async (caller, owner) => {
+        const site = sqliteSite();
+        const node = await site.startApp(owner, 'a', jobsProgram);
+        const jobs = jobsAt(node);
+        await jobs.create('j');
+        await node.call(({ jobs }) => jobs.get('j').post({ type: 'close' }));
+        await jobs.note('post', 'j', 'late');
+        await postsTaken(site);
+        expect(await command(caller, node, ['ls', 'dead-letters', 'jobs'])).toMatchObject([
+          { reason: 'finished' },
+        ]);
 
-      await jobs.create('w');
-      await jobs.ask('w', 'work');
-      await jobs.note('post', 'w', 'early');
-      await postsTaken(site);
-      await expect.poll(() => jobs.step('w')).toHaveProperty('progress');
-      const work = [{ name: 'work', status: 'running', progress: `begun by ${owner}` }];
-      expect(await command(caller, node, ['show', 'jobs/w'])).toMatchObject([
-        { state: 'working', invocations: [{ work }], deferred: [{ event: 'note' }] },
-      ]);
+        await jobs.create('w');
+        await jobs.ask('w', 'work');
+        await jobs.note('post', 'w', 'early');
+        await postsTaken(site);
+        await expect.poll(() => jobs.step('w')).toHaveProperty('progress');
+        const work = [{ name: 'work', status: 'running', progress: `begun by ${owner}` }];
+        expect(await command(caller, node, ['show', 'jobs/w'])).toMatchObject([
+          { state: 'working', invocations: [{ work }], deferred: [{ event: 'note' }] },
+        ]);
 
-      await node.kill();
-      const adopt = ['adopt', 'staging', '--store', String(site.store), '--yes'];
-      expect(await command(caller, node, adopt)).toMatchObject([{ environment: 'staging' }]);
-      const start = (environment: string) =>
-        site.startApp(owner, 'a', jobsProgram, { config: { environment }, replaces: node });
-      await expect(start('production')).rejects.toThrow('staging');
-      expect(await jobsAt(await start('staging')).history('j')).toHaveLength(2);
-    });
+        await node.kill();
+        const adopt = ['adopt', 'staging', '--store', String(site.store), '--yes'];
+        expect(await command(caller, node, adopt)).toMatchObject([{ environment: 'staging' }]);
+        const start = (environment: string) =>
+          site.startApp(owner, 'a', jobsProgram, { config: { environment }, replaces: node });
+        await expect(start('production')).rejects.toThrow('staging');
+        expect(await jobsAt(await start('staging')).history('j')).toHaveLength(2);
+      },
+    );
   });
 }

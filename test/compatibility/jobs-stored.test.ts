@@ -1,5 +1,8 @@
 // @module-tag full
-/** A release and today's build take turns on a store with format 3, limits, progress and sorts. */
+/**
+ * A release and today's build replace each other on a store that contains records of format 3,
+ * limits, progress reports and sort fields.
+ */
 import { expect, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';
 import { expectAuditOfJobs, type JobsApp, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
@@ -63,7 +66,8 @@ function testJobs(release: Release): void {
           stepKeys.map((key) => ({ key })),
         );
         expect(await Promise.all(keys.map(jobs.history))).toEqual(histories);
-        // Cursors name their sort since 0.4.0, so a list begins again after a rollback beyond it.
+        // Since 0.4.0, a cursor includes the name of its sort. After a rollback to an earlier
+        // release, the cursor is rejected and the listing has to start again.
         const beginsAgain = ['121bcbef', 'e7da767b'].includes(next);
         if (beginsAgain) await expect(jobs.dearest(2, page.cursor)).rejects.toThrow('cursor');
         const { cursor } = beginsAgain ? await jobs.dearest(1) : page;

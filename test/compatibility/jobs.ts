@@ -137,7 +137,7 @@ export function jobsAt({ call }: JobsApp) {
       ),
     result: (key: string) => call(({ jobs }, id) => jobs.get(id).result(), key),
     history: (key: string) => call(({ jobs }, id) => jobs.get(id).history(), key),
-    /** A page of the keys, dearest first. */
+    /** Returns one page of keys, sorted by descending `cents`. */
     dearest: (limit: number, after?: string) =>
       call(
         async ({ jobs }, page) => {
@@ -158,7 +158,9 @@ export async function expectAuditOfJobs(site: Site, app: JobsApp): Promise<void>
   await expectAudit(site, histories.flat());
 }
 
-/** Resolves when the entities have taken all posts, and so have stored those that they defer. */
+/**
+ * Resolves when the entities have processed all posts, which means that deferred ones are stored.
+ */
 export async function postsTaken(site: Site): Promise<void> {
   const posts = () => site.query(`select key from chartmesh_inbox where kind = 'jobs'`);
   await expect.poll(posts).toEqual([]);

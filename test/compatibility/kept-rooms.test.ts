@@ -39,7 +39,9 @@ async function serve({ cluster, sharding, xstate }: Scene, { isBroken, ...option
   await games.list();
 }
 
-/** Resolves to the reason of a failure. */
+/**
+ * Sends the event to the room. If the ask fails, resolves to the reason and the name of its cause.
+ */
 async function ask(_: Scene, type: string) {
   const games: Rooms = Reflect.get(globalThis, 'games');
   const game = await games.create('key', undefined);
@@ -76,9 +78,9 @@ async function refusedOnce() {
   return member;
 }
 
-describeRelease(OLD, 'rooms that throw beside release', () => {
+describeRelease(OLD, 'rooms whose machine throws, in a cluster with release', () => {
   test(
-    'a retry moves to the release, succeeds there, and the room moves back',
+    'a room whose delayed transition threw moves to the release, retries it there successfully, and moves back',
     PATIENT,
     async () => {
       const old = await deploy(OLD, { isBroken: false }, await refusedOnce());
@@ -88,24 +90,32 @@ describeRelease(OLD, 'rooms that throw beside release', () => {
     },
   );
 
-  test('a retry that throws on the release ends the room, as any delay does', PATIENT, async () => {
-    const old = await deploy(OLD, { isBroken: true }, await refusedOnce());
-    await expect.poll(() => old.run(stateOf), PATIENT).toBe('gone');
-    expect(await old.run(attempts)).toBe(1);
-  });
+  test(
+    'a delayed transition that throws again after the room has moved to the release ends the room',
+    PATIENT,
+    async () => {
+      const old = await deploy(OLD, { isBroken: true }, await refusedOnce());
+      await expect.poll(() => old.run(stateOf), PATIENT).toBe('gone');
+      expect(await old.run(attempts)).toBe(1);
+    },
+  );
 
-  test('a room of the release gains the option when it moves', PATIENT, async () => {
-    const old = await deploy(OLD, { isBroken: true });
-    await old.run(ask, 'deal');
-    const next = await deploy('today', { isBroken: true, ifThrows: 'keep' }, old);
-    expect(await next.run(stateOf)).toBe('lobby 1');
-    await next.run(ask, 'begin');
-    await expect.poll(() => next.run(attempts)).toBeGreaterThan(0);
-    expect(await next.run(stateOf)).toBe('asking 1');
-  });
+  test(
+    'a room created on the release survives a throw after it has moved to a node with `ifThrows` set to keep',
+    PATIENT,
+    async () => {
+      const old = await deploy(OLD, { isBroken: true });
+      await old.run(ask, 'deal');
+      const next = await deploy('today', { isBroken: true, ifThrows: 'keep' }, old);
+      expect(await next.run(stateOf)).toBe('lobby 1');
+      await next.run(ask, 'begin');
+      await expect.poll(() => next.run(attempts)).toBeGreaterThan(0);
+      expect(await next.run(stateOf)).toBe('asking 1');
+    },
+  );
 
   test.each([OLD, 'today'] as const)(
-    'without the option, a throw frees the key on %s',
+    'without `ifThrows`, a room ends when its delayed transition throws, on %s',
     PATIENT,
     async (build) => {
       const member = await deploy(build, { isBroken: true });

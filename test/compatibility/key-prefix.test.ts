@@ -1,4 +1,4 @@
-/** `keyPrefix` beside a node that does not know it. */
+/** The filter `keyPrefix` in a cluster with a node that does not support it. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
@@ -22,7 +22,7 @@ async function start(build: Build, file: string) {
 
 describeRelease('e7da767b', 'lists with release', () => {
   describeSqlite('in SQLite', () => {
-    test('its node refuses later filters as not served, and answers without them', async () => {
+    test('an old node refuses filters of later releases with `not_served`, and answers a query without them', async () => {
       const file = newFile();
       const old = await start('e7da767b', file);
       const kind = old.defineKind({ name: 'orders', machine: createMachine({}) });

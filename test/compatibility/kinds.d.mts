@@ -17,7 +17,7 @@ export interface Effect {
   readonly key: string;
 }
 
-/** An ask of the load, with its answer. */
+/** An ask that the load generator has sent, with its answer. */
 export interface Asked {
   readonly teller: string;
   readonly event: { readonly type: string; readonly n: number; readonly to: string };
@@ -28,10 +28,13 @@ export interface Asked {
 }
 
 export interface Kinds {
-  /** Serves these kinds, and only asks the others. */
+  /** Serves the named kinds on this node. For the other kinds, the node is only a caller. */
   serve(place: Place, names: readonly KindName[]): Promise<void>;
   of(name: KindName): Entities<AnyStateMachine>;
-  /** Each lane asks one event after the other, and begins with this number. */
+  /**
+   * Starts a lane (a loop that sends one ask after another) for each entry. The entry's value is
+   * the number of the lane's first event.
+   */
   startLoad(lanes: Readonly<Record<string, number>>): void;
   /** How many asks the slowest lane has finished here, and the asks that have failed. */
   progress(): { readonly count: number; readonly failed: readonly Asked[] };

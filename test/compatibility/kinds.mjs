@@ -1,11 +1,13 @@
-// The entities of the tests of an upgrade, and a load for them. Each build runs this same program,
-// which uses only the public API.
+// The entities for the upgrade tests, and a load generator for them. Each build runs this same
+// program, which uses only the public API.
 import { appendFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const LEDGERS = 7;
 const TELLERS_OF_A_LANE = 3;
-/** Leaves the cores to the nodes that start and stop meanwhile. */
+/**
+ * The pause between two asks, which leaves CPU time for the nodes that start and stop meanwhile.
+ */
 const PAUSE_MS = 50;
 /** Only an ask that hangs needs so long, even on a busy machine. */
 const ASK_LIMIT_MS = 30_000;
@@ -44,7 +46,7 @@ function machinesOf({ build, chartmesh: { reply }, durable, xstate }, place, of)
     if (isRelease) process.kill(process.pid, 'SIGKILL');
   };
 
-  /** `builds` has each build that has run an event of the entity. */
+  /** Adds this build to `builds`, the list of all builds that have run an event of the entity. */
   const sign = assign({ builds: ({ context }) => [...new Set([...context.builds, build])] });
 
   /** A teller passes each event on to the ledger `to`, and notes its number. */
@@ -206,7 +208,10 @@ function machinesOf({ build, chartmesh: { reply }, durable, xstate }, place, of)
   return { tellers, ledgers, orders };
 }
 
-/** The lanes alternate between messages and passed-on questions, with and without `once`. */
+/**
+ * The load generator. Each lane (a loop of asks) alternates between events that the teller answers
+ * and events that it forwards for the ledger to answer, with and without `once`.
+ */
 function loadOn(of) {
   const asked = [];
   let counts = [];

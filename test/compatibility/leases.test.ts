@@ -1,4 +1,6 @@
-/** Earlier releases ignore the stored lease time, and today's build notices that they do. */
+/**
+ * Earlier releases ignore the lease duration that a node stores, and today's build warns of that.
+ */
 import { expect, test } from 'vitest';
 import { describeRelease } from './release.ts';
 import { ask, describeStores } from './site.ts';
@@ -6,7 +8,7 @@ import { ask, describeStores } from './site.ts';
 for (const release of ['66eb89d5', '1e0283a1'] as const) {
   describeRelease(release, 'a node with leaseMs beside release', () => {
     describeStores((openSite) => {
-      test('warns, and is taken over after 4 s all the same', async () => {
+      test('warns that the old node ignores `leaseMs`, and loses its entities to that node after a freeze despite the long lease', async () => {
         const site = await openSite();
         const old = await site.start(release);
         const today = await site.start('today', undefined, { leaseMs: 600_000 });

@@ -40,7 +40,7 @@ describeRelease(OLD, 'progress reports with release', () => {
       ['today', OLD, OLD],
       ['today', 'today', OLD],
     ] as const)(
-      'go from the owner %s through the handler %s to the client %s',
+      'travel from an entity on %s through a web handler on %s to a client of %s',
       async (...builds) => {
         const [ofOwner, ofHandler, ofClient] = builds;
         const file = newFile();

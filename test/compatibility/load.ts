@@ -4,14 +4,20 @@ import type { Asked } from './kinds.mjs';
 import type { Member } from './member.ts';
 import { ask, snapshot } from './site.ts';
 
-/** After so many asks, a lane has given each of its tellers each kind of ask. */
+/**
+ * After this many asks, a lane (a loop of asks) has sent each variant of ask to each of its
+ * tellers.
+ */
 const ROUND = 12;
 
 export class Load {
   readonly #asked: Asked[] = [];
   readonly #running = new Set<Member>();
 
-  /** Each letter is a lane. A lane goes on with the entities and numbers that it had before. */
+  /**
+   * Starts one lane for each letter of `lanes`. A lane that has run before continues with the same
+   * entities and the next event number.
+   */
   async start(member: Member, lanes: string): Promise<void> {
     const firsts = [...lanes].map((lane) => {
       const before = this.#asked.filter(({ teller }) => teller.startsWith(lane));

@@ -16,7 +16,7 @@ const RECIPES = [
   ...['agent', 'approval', 'child-workflows', 'debounce', 'erasure', 'fan-out', 'pause'],
   ...['retry', 'saga', 'schedule', 'webhook'],
 ];
-/** 0.3.0 has these, too. */
+/** The recipes that need PostgreSQL. The manual contains them since 0.3.0. */
 const POSTGRES_RECIPES = ['archive', 'own-tables', 'reports'];
 
 const SERVER = `
@@ -70,7 +70,9 @@ function testManual(release: Release): void {
 
   // Since 0.4.0, the recipe of the agent shows only parts of an example.
   const recipes = RECIPES.filter((name) => name !== 'agent' || !isSince('fb84526c', release));
-  test.each(recipes)('its recipe %s prints the same', (name) => expectRecipe(name));
+  test.each(recipes)('its recipe %s prints the documented output on today’s package', (name) =>
+    expectRecipe(name),
+  );
 
   if (release === '121bcbef') {
     beforeAll(() => {
@@ -79,9 +81,10 @@ function testManual(release: Release): void {
       }
     });
 
-    test('its recipe upgrading prints the same', () => expectRecipe('upgrading'));
+    test('its recipe for upgrading prints the documented output on today’s package', () =>
+      expectRecipe('upgrading'));
 
-    test('its sorted list prints the same', async () => {
+    test('its example of a sorted list prints the documented output on today’s package', async () => {
       expect(await outputOf(releasedBlock('lists', 'js', 'cups tea'))).toBe('cups tea\n');
     });
 
@@ -96,12 +99,15 @@ function testManual(release: Release): void {
     });
   } else {
     describePostgres('on PostgreSQL', () => {
-      test.each(POSTGRES_RECIPES)('its recipe %s prints the same', async (name) => {
-        const server = await PostgresServer.start();
-        onTestFinished(() => server.stop());
-        const { host, user } = server.options;
-        await expectRecipe(name, { PG_URL: `postgres://${user}@/postgres?host=${host}` });
-      });
+      test.each(POSTGRES_RECIPES)(
+        'its recipe %s prints the documented output on today’s package',
+        async (name) => {
+          const server = await PostgresServer.start();
+          onTestFinished(() => server.stop());
+          const { host, user } = server.options;
+          await expectRecipe(name, { PG_URL: `postgres://${user}@/postgres?host=${host}` });
+        },
+      );
     });
   }
 
@@ -109,17 +115,18 @@ function testManual(release: Release): void {
   test.each([
     ['kinds', { include: ['types'], exclude: ['types/machine.ts'] }],
     ['machines', { include: ['types/machine.ts', 'types/mistake.ts'] }],
-  ])('its tests of the types of %s compile', (_, files) => {
+  ])('its type tests for %s compile against today’s package', (_, files) => {
     cpSync(join(folder, 'test/types'), join(consumer.folder, 'types'), { recursive: true });
     consumer.write('types/mistake.ts', 'export default unknownName;');
     const config = { extends: join(folder, 'tsconfig.json'), compilerOptions: { paths: {} } };
     consumer.write('tsconfig.json', JSON.stringify({ ...config, exclude: [], ...files }));
-    // TS2578 marks a line that the release refused. Accepting it breaks no program.
+    // TS2578 (an unused `@ts-expect-error`) marks a line that the release rejected and today's
+    // types accept. That breaks no program.
     const errors = consumer.tsc().filter((line) => !line.includes('TS2578'));
     expect(errors).toEqual([expect.stringContaining("'unknownName'")]);
   });
 
-  test('its web handler answers the three routes as before', async () => {
+  test('its example web handler answers `create`, `ask` and `watch` on today’s package as it did in the release', async () => {
     cpSync(join(folder, 'examples/frameworks/api.mjs'), join(consumer.folder, 'api.mjs'));
     const [PORT, CLUSTER_PORT] = [`${await freePort()}`, `${await freePort()}`];
     await start(SERVER, { PORT, CLUSTER_PORT }).until(/^listening$/m);

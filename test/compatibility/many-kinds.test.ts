@@ -43,7 +43,7 @@ async function program({ cluster, durable, machine, record, name, build }: AppSc
 
 describeRelease(OLD, '100 kinds beside release', () => {
   describePostgresSites((openSite) => {
-    test('a rolling upgrade and a rollback share all kinds evenly, and run each job once', async () => {
+    test('during a rolling upgrade and a rollback, the shards of every kind are spread evenly and each job runs once', async () => {
       const site = await openSite();
       // On a busy machine, a shorter lease could expire and repeat a step.
       const start = (build: Build, name: string) =>

@@ -38,7 +38,7 @@ export interface Scene {
   readonly durable: typeof durable;
   /** The entities of the tests of an upgrade. */
   readonly kinds: Kinds;
-  /** The kinds of `defineKind`, which the releases before 1e0283a1 cannot serve. */
+  /** Kinds that are declared with `defineKind`, which the releases before 1e0283a1 cannot serve. */
   readonly shop: Shop;
   /** The machine of the behavior `counter`. */
   readonly counter: xstate.AnyStateMachine;
@@ -123,7 +123,7 @@ export class Member {
     if (ending !== null) throw new Error(`the process has ended with ${ending}\n${this.#log}`);
     this.#tasks += 1;
     const replied = this.#reply(this.#tasks, String(task));
-    // A process that ends fails the reply, so the error of the channel adds nothing.
+    // If the process has ended, the pending reply rejects anyway, so a send error can be ignored.
     this.#process.send({ number: this.#tasks, task: String(task), args }, () => {});
     return (await replied) as Awaited<TResult>;
   }

@@ -4,7 +4,9 @@ import type { ClusterConfig } from '../../src/index.ts';
 import { type Build, Member } from './member.ts';
 import { describeReleases } from './release.ts';
 
-/** Two shapes of exactly 1,024 bytes: the longest value, and many names. */
+/**
+ * Two metadata objects of exactly 1,024 bytes: one with a single long value, one with many keys.
+ */
 const LONG = { note: `😀${'x'.repeat(1_016)}` };
 const MANY = Object.fromEntries(
   Array.from({ length: 512 }, (_, index) => [String.fromCodePoint(0x100 + index), '']),
@@ -17,7 +19,7 @@ async function start(build: Build, config: ClusterConfig) {
 }
 
 describeReleases('1 KiB of metadata beside release', (release) => {
-  test('the nodes form one cluster, and the release has no metadata', async () => {
+  test('old and new nodes form one cluster, in which the old node appears with empty metadata', async () => {
     const a = await start('today', { nodeName: 'a', metadata: LONG });
     const old = await start(release, { nodeName: 'old', seeds: [a.id] });
     const b = await start('today', { nodeName: 'b', seeds: [old.id], metadata: MANY });

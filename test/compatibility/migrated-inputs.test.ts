@@ -61,7 +61,7 @@ console.log(JSON.stringify({
 `;
 
 describeRelease(OLD, 'release', () => {
-  test('and today’s build give a waiting step the same input', () => {
+  test('and today’s build pass the same input to a step that is retried after a migration', () => {
     for (const cwd of [releaseFolder(OLD), '.']) {
       const args = ['--input-type=module', '--eval', PROGRAM];
       const inputs = JSON.parse(execFileSync(process.execPath, args, { cwd, encoding: 'utf8' }));

@@ -33,8 +33,13 @@ describeReleases('entities in one cluster with release', testEntities, { since: 
 
 function testEntities(release: Release): void {
   describeStores((openSite) => {
-    test('the release starts first, and is killed later', () => shareOrders(release));
-    test('today starts first, and is killed later', { tags: 'full' }, () => shareOrders('today'));
+    test('both builds share a kind, and today’s node takes over when the old node, which started first, is killed', () =>
+      shareOrders(release));
+    test(
+      'both builds share a kind, and the old node takes over when today’s node, which started first, is killed',
+      { tags: 'full' },
+      () => shareOrders('today'),
+    );
 
     async function shareOrders(first: Build): Promise<void> {
       const site = await openSite();
@@ -128,7 +133,7 @@ function testEntities(release: Release): void {
   });
 
   describeSqlite('the options of `retry`', () => {
-    test('an owner that runs the release accepts those that it has, and refuses others', async () => {
+    test('an old owner accepts the options that its release supports, and refuses newer ones with `not_served`', async () => {
       const { b, keys } = await startBoth(sqliteSite(), release);
       const retry = (key: string, options: object) =>
         b.run(

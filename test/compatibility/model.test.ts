@@ -8,7 +8,9 @@ import { describeRelease } from './release.ts';
 
 const CAMPAIGN = fileURLToPath(new URL('../../campaigns/model/run.mjs', import.meta.url));
 
-/** The lines of the campaign about that seed. */
+/**
+ * Runs the campaign with this seed, and returns the lines of its output that report on the seed.
+ */
 async function linesOf(seed: number): Promise<readonly string[]> {
   const args = ['--package', releaseFolder('66eb89d5'), '--seeds', `${seed}`];
   const program = new Program([CAMPAIGN, ...args]);
@@ -23,11 +25,11 @@ describeRelease('66eb89d5', 'the model campaign against release', () => {
     [334, 'doubling: a message ran twice'],
     [3, 'overflow: a healthy entity halted'],
     [58, 'stalling: own work never ended'],
-  ])('seed %i finds a fault of %s', async (seed, finding) => {
+  ])('seed %i finds a known bug of the release (%s)', async (seed, finding) => {
     expect(await linesOf(seed)).toContainEqual(expect.stringContaining(`seed ${seed}: ${finding}`));
   });
 
-  test('a seed reproduces exactly', async () => {
+  test('two runs with the same seed report the same findings and hashes', async () => {
     const [first, second] = await Promise.all([linesOf(334), linesOf(334)]);
     expect(first[0]).toMatch(/ hash [\da-f]{12}$/);
     expect(second).toEqual(first);

@@ -1,4 +1,4 @@
-/** `chartmesh move` and its nodes as real processes, which are killed, frozen or of 0.2.0. */
+/** `chartmesh move` with real processes that are killed or frozen, or that run an older release. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
@@ -102,7 +102,9 @@ async function program(scene: AppScene, target?: Place['store']) {
     troubles,
     fed: [] as number[],
     parcels: durable.entities(cluster, parcelKind),
-    /** Resolves to the message of the refusal, if there is one. */
+    /**
+     * Serves `parcels` from that store. Resolves to 'served', or to the error if the store refuses.
+     */
     serve: async (where: 'source' | 'target') => {
       await app.parcels.stop();
       app.parcels = durable.entities(
@@ -227,7 +229,7 @@ describePostgresSites((openSite) => {
     });
   }
 
-  test('a node that was frozen during the move stops the kind, and says why', async () => {
+  test('a node that was frozen during `chartmesh move` stops serving the kind, and reports where it has moved', async () => {
     const [from, to] = [await openSite(), await openSite()];
     const config = { leaseMs: 3_000 };
     const node = await from.startApp('today', 'a', program, { input: to.store, config });
@@ -282,7 +284,7 @@ describePostgresSites((openSite) => {
   });
 
   describeRelease('121bcbef', 'beside release', () => {
-    test('move waits until its nodes have stopped, whichever kind they serve', async () => {
+    test('`chartmesh move` is refused while an old node uses either store, whichever kind that node serves', async () => {
       const [from, to] = [await openSite(), await openSite()];
       const serve = async ({ cluster, durable, xstate }: AppScene, name = '') => {
         const kind = durable.defineKind({ name, machine: xstate.createMachine({}) });

@@ -46,8 +46,8 @@ const add = (member: Member, key: string) =>
     return client.key(own).request(sharding.message('add'), { by: 1 });
   }, key);
 
-describeRelease(OLD, 'moves beside release', () => {
-  test('a machine keeps its child in both directions, and one that it cannot restore is reported', async () => {
+describeRelease(OLD, 'machines that move between nodes, in a cluster with release', () => {
+  test('a machine keeps its child when it moves to or from the release, and a state that the release cannot restore is reported as lost', async () => {
     const a = await serve(OLD, 'a');
     expect(await add(a, 'plain')).toBe(1);
     const b = await replace(a, 'today', 'b');
@@ -60,7 +60,7 @@ describeRelease(OLD, 'moves beside release', () => {
     expect(warning).toMatchObject({ message: expect.stringContaining('"linked" is lost') });
   });
 
-  test('rooms run beside an old node, which gets none of them', async () => {
+  test('rooms can be created and listed in a cluster with an old node that does not support rooms', async () => {
     const b = await serve('today', 'b', [(await serve(OLD, 'a')).id]);
     const listed = await b.run(async ({ cluster, counter, sharding }) => {
       const counters = sharding.rooms(cluster, { name: 'counters', machine: counter });

@@ -108,7 +108,9 @@ async function play(_: Scene, name: string, isNew: boolean, events: { type: stri
 }
 
 describeRelease(OLD, 'rooms that move beside release', () => {
-  test('generated machines continue in both directions', { timeout: 180_000 }, async () => {
+  test('rooms of randomly generated machines behave like plain XState while they move to and from the release', {
+    timeout: 180_000,
+  }, async () => {
     const [bundled] = buildSync({
       entryPoints: ['campaigns/moves/plain.ts'],
       bundle: true,
@@ -145,12 +147,15 @@ describeRelease(OLD, 'rooms that move beside release', () => {
     [OLD, 'today'],
     ['today', OLD],
     ['today', 'today'],
-  ] as const)('a deploy that works on the release works from %s to %s', async (from, to) => {
-    const deploy = deploys();
-    const first = await deploy(from, (next) => next.run(serveTable, false));
-    await first.run(play, 'tables', true, [{ type: 'leave' }]);
-    const second = await deploy(to, (next) => next.run(serveTable, true));
-    const events = ['leave', 'peek', 'save', 'read'].map((type) => ({ type }));
-    expect((await second.run(play, 'tables', false, events)).reply).toEqual([7, 'saved']);
-  });
+  ] as const)(
+    'a room keeps its children in a deploy that adds an invocation and a delay to its machine, from %s to %s',
+    async (from, to) => {
+      const deploy = deploys();
+      const first = await deploy(from, (next) => next.run(serveTable, false));
+      await first.run(play, 'tables', true, [{ type: 'leave' }]);
+      const second = await deploy(to, (next) => next.run(serveTable, true));
+      const events = ['leave', 'peek', 'save', 'read'].map((type) => ({ type }));
+      expect((await second.run(play, 'tables', false, events)).reply).toEqual([7, 'saved']);
+    },
+  );
 });

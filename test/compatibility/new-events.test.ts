@@ -1,4 +1,7 @@
-/** A new event at version 1, while a node of 0.4.0 serves the kind too. */
+/**
+ * A deploy adds an event to a machine without raising its version, while a node of 0.4.0 serves the
+ * kind too.
+ */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
 import { describeRelease } from './release.ts';
@@ -25,7 +28,7 @@ async function program({ cluster, durable, xstate }: AppScene, knowsHold = false
 
 describeRelease('fb84526c', 'new events beside release', () => {
   describeStores((openSite) => {
-    test('only the node of today yields, and no shard moves back and forth', async () => {
+    test('of two nodes whose machine lacks the event, only the one of today’s build gives up its shards, and no shard moves back and forth', async () => {
       const site = await openSite();
       const released = await site.startApp('fb84526c', 'a', program);
       const old = await site.startApp('today', 'b', program);

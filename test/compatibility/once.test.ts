@@ -1,4 +1,7 @@
-/** `resolve` and `atMostOnce` beside nodes of 0.3.0, which know neither the key nor the option. */
+/**
+ * `resolve` and `atMostOnce` in a cluster with nodes of 0.3.0, which support neither `atMostOnce`
+ * nor the `idempotencyKey` option of `resolve`.
+ */
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { AppScene } from './app.ts';
@@ -66,7 +69,7 @@ async function startBoth(input: Parameters<typeof program>[1] = {}) {
           node.call((app, call, given) => Reflect.get(app, call)(...given), String(name), args),
     });
   const halt = async (kind: 'orders' | 'payments', owner: typeof old) => {
-    // A higher version takes all shards, and needs no choice of a key.
+    // The node with the higher version takes all shards, so any key belongs to it.
     const key = input?.version ? 'k' : (await site.keysOf(kind, [old, today]))(owner);
     await on(today).create(kind, key);
     await expect.poll(async () => (await on(today).state(kind, key)).halted).toBeDefined();
@@ -79,7 +82,7 @@ async function startBoth(input: Parameters<typeof program>[1] = {}) {
 
 describeRelease(OLD, 'calls that cannot be undone, and release', () => {
   describeSqlite('in SQLite', () => {
-    test('the caller compares the key, and refuses what an old owner would repeat', async () => {
+    test('with an old owner, the caller of `resolve` checks `idempotencyKey` itself, and refuses if the owner would repeat another step', async () => {
       const { nodes, today, halt, calls } = await startBoth();
       const payment = await halt('payments', nodes.old);
       const { stepKey } = await today.state('payments', payment);
@@ -101,21 +104,26 @@ describeRelease(OLD, 'calls that cannot be undone, and release', () => {
       expect(calls(order)).toEqual(before);
     });
 
-    test('an old node continues an entity that a resolution has left halted', FULL, async () => {
-      const { nodes, old, today, halt, calls } = await startBoth({ atMostOnce: true });
-      const order = await halt('orders', nodes.today);
-      // An old caller confirms no call, so it repeats nothing.
-      await old.retry('orders', order).catch(() => {});
-      await old.resolve('orders', order, 'bob');
-      await today.stop();
-      expect(await old.state('orders', order)).toMatchObject({
-        value: { ann: 'paying', bob: 'paid' },
-        halted: expect.stringContaining('the step "ann" is unknown'),
-      });
-      await old.resolve('orders', order, 'ann');
-      expect((await old.state('orders', order)).value).toEqual({ ann: 'paid', bob: 'paid' });
-      expect(calls(order)).toEqual(['ann', 'bob']);
-    });
+    test(
+      'an entity that is still halted after one of its two steps was resolved can be resolved further on an old node',
+      FULL,
+      async () => {
+        const { nodes, old, today, halt, calls } = await startBoth({ atMostOnce: true });
+        const order = await halt('orders', nodes.today);
+        // An old caller cannot confirm that an `atMostOnce` call may be repeated, so this retry
+        // repeats nothing.
+        await old.retry('orders', order).catch(() => {});
+        await old.resolve('orders', order, 'bob');
+        await today.stop();
+        expect(await old.state('orders', order)).toMatchObject({
+          value: { ann: 'paying', bob: 'paid' },
+          halted: expect.stringContaining('the step "ann" is unknown'),
+        });
+        await old.resolve('orders', order, 'ann');
+        expect((await old.state('orders', order)).value).toEqual({ ann: 'paid', bob: 'paid' });
+        expect(calls(order)).toEqual(['ann', 'bob']);
+      },
+    );
 
     test('a higher version keeps an old node from repeating an atMostOnce call', FULL, async () => {
       const { site, nodes, old, today, halt, calls } = await startBoth({

@@ -27,7 +27,10 @@ function program({ cluster, durable, machine, build, record }: AppScene) {
   };
 }
 
-/** Version 1 halts in its step. Version 2 has `context` and `inputs`; 3 has one after the other. */
+/**
+ * Version 1 halts in its step. Version 2 migrates `context` and `inputs` together, and version 3
+ * does so in two successive migrations.
+ */
 function payouts({ cluster, durable, machine }: AppScene, version = 1) {
   const payout = machine
     .sequence<{ amount: number }>()
@@ -57,7 +60,7 @@ describeStores((openSite) => {
       return { site, old, today, keyOn: await site.keysOf(kind, [old, today]) };
     }
 
-    test('refuses `outputs`, and an upgraded owner uses the output that it has kept', async () => {
+    test('refuses `retry` with `outputs`, and after an upgrade the new owner uses the step output that the release has stored', async () => {
       const { site, old, today, keyOn } = await mixed('orders');
       const key = keyOn(old);
       await today.call(async ({ bills }, id) => void (await bills.create(id)), key);
@@ -84,7 +87,7 @@ describeStores((openSite) => {
       expect(site.effects()).toHaveLength(1);
     });
 
-    test('awaits its own attempt despite `abort`, and passes that field on', async () => {
+    test('ignores `abort: true` when it cancels its own job, but forwards the field to a job on a new node', async () => {
       const { site, old, today, keyOn } = await mixed('uploads');
       const keys = [keyOn(old), keyOn(today)];
       for (const key of keys)
@@ -104,7 +107,7 @@ describeStores((openSite) => {
       ['today', 2],
       ['today', 3],
     ] as const)(
-      'has a job that `inputs` converts once on %s, at version %i',
+      'halts a job whose step input is then migrated exactly once on %s, at version %i',
       async ([build, version]) => {
         const site = await openSite();
         const old = await site.startApp(OLD, 'a', payouts);

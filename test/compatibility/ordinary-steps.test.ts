@@ -1,4 +1,7 @@
-/** Jobs that work on 0.5.0, and are nearest to the rules for late calls, inputs and results. */
+/**
+ * Jobs that work on 0.5.0 must keep working. These are the ones most likely to be broken by today's
+ * handling of attempts that outlast their timeout, of mutated inputs, and of results.
+ */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
@@ -28,7 +31,7 @@ console.log(JSON.stringify((await sim.settle(job.snapshot())).context.results));
 `;
 
 describeRelease(OLD, 'release', () => {
-  test('and today’s build give a job the same results', () => {
+  test('and today’s build store the same results for steps that time out, hang or mutate their input', () => {
     for (const cwd of [releaseFolder(OLD), '.']) {
       const args = ['--input-type=module', '--eval', PROGRAM];
       const results = JSON.parse(execFileSync(process.execPath, args, { cwd, encoding: 'utf8' }));

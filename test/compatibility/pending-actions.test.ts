@@ -1,5 +1,7 @@
 // @module-tag full
-/** A process dies in an inline action, and another release runs what it has left. */
+/**
+ * A process dies during an inline action, and another release runs the actions that were pending.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { type Release, releaseFolder } from '../../harness/release.mjs';
 import { ROOT } from '../package/packed.ts';
@@ -8,7 +10,10 @@ import { describePostgres, PostgresServer } from '../support/postgres-server.ts'
 import { Program } from '../support/program.ts';
 import { describeReleases } from './release.ts';
 
-/** A reply to a plain actor is a pending action, too, and its source code is the release's. */
+/**
+ * The reply to a plain actor is stored as a pending action too. Its function belongs to chartmesh,
+ * so its source code depends on the release.
+ */
 const PROGRAM = `
   import { Cluster, reply } from 'chartmesh';
   import { entities, postgresStore } from 'chartmesh/durable';
@@ -55,7 +60,9 @@ describePostgres('pending inline actions', () => {
 });
 
 function testDeploys(release: Release): void {
-  test('run after an upgrade', () => expectToContinue(releaseFolder(release), ROOT));
+  test('that a crash of the release has left behind run on today’s build', () =>
+    expectToContinue(releaseFolder(release), ROOT));
   if (release === '66eb89d5') return;
-  test('run after a rollback', () => expectToContinue(ROOT, releaseFolder(release)));
+  test('that a crash of today’s build has left behind run on the release', () =>
+    expectToContinue(ROOT, releaseFolder(release)));
 }

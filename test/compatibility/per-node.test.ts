@@ -1,5 +1,5 @@
 // @module-tag full
-/** A limit that gains `perNode` in a deploy, beside a node of 0.5.0 and through a rollback. */
+/** A deploy adds `perNode` to a limit while a node of 0.5.0 still runs, and is then rolled back. */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
 import { command } from './command.ts';
@@ -10,7 +10,7 @@ const OLD = 'e189fb79';
 /** On a busy machine, a shorter lease or grace could give a permit to two nodes. */
 const config = { leaseMs: 600_000 };
 
-/** The calls of a node last until its `release`. */
+/** The steps on a node keep running until the test calls that node's `release`. */
 function program({ build, cluster, durable, machine, record }: AppScene) {
   const perNode = build === 'today' && { perNode: 1 };
   const limit = machine.limit('cpu', { concurrency: 3, graceMs: 600_000, ...perNode });
@@ -30,9 +30,9 @@ function program({ build, cluster, durable, machine, record }: AppScene) {
   return { jobs, release, limits: durable.limits(cluster) };
 }
 
-describeRelease(OLD, 'perNode and release', () => {
+describeRelease(OLD, 'a limit with `perNode`, in a cluster with release', () => {
   describePostgresSites((openSite) => {
-    test('jobs move between new nodes, share the ledger, and outlast a rollback', async () => {
+    test('jobs move to a new node with free capacity, both builds share the `concurrency`, and queued jobs survive a rollback', async () => {
       const site = await openSite();
       const [old, full, free] = await Promise.all([
         site.startApp(OLD, 'old', program, { config }),

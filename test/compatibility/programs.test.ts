@@ -41,7 +41,10 @@ type New = { ask(options: { timeoutMs: number }): void };
 export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 `;
 
-/** Programs get these handles from `entities()`. */
+/**
+ * Added methods that break no program, because programs get these handles from `entities()` and do
+ * not implement them.
+ */
 const NEW_METHODS = ['Entities.reopen', 'EntitiesOf.reopen'];
 
 /**
@@ -55,14 +58,17 @@ const ADDED_FIELDS: Partial<Record<Release, readonly string[]>> = {
 
 /** An application with compiler options and tests of its own. */
 const SHOP = 'examples/shop';
-/** Another one. Only its folder `lib` compiles without Next.js. */
+/** Another such application. Only its folder `lib` compiles without Next.js. */
 const NEXT = 'examples/next';
-/** Since 0.7.0, this one has pages, and compiler options of its own. */
+/** Since 0.7.0, this example has web pages, and compiler options of its own. */
 const ROOMS = 'examples/rooms';
-/** This one compiles only with the AI SDK. */
+/** This example compiles only with the AI SDK. */
 const AGENT = 'examples/agent';
 
-/** The tests of the releases run this example without SQLite. Here it has to do its work. */
+/**
+ * The expected output of the example `orders`. The releases' own tests run it without SQLite, so
+ * the lines that they expect do not show that it works.
+ */
 const ORDERS = ['the service was killed', 'the bank has taken 420 cents'];
 
 /** Reads the expected lines of each example from the tests of the release. */
@@ -144,7 +150,7 @@ describeReleases('programs written for release', (release) => {
     return consumer.tsc();
   }
 
-  test('find every name that it exports', async () => {
+  test('find every name that it exports in today’s package', async () => {
     const isFrozen = isSince('e189fb79', release);
     const added = isFrozen ? [] : (ADDED_FIELDS[release] ?? null);
     const program = await namesProgram(folder, OLD_NAME, added, isFrozen);
@@ -157,7 +163,9 @@ describeReleases('programs written for release', (release) => {
   });
 
   if (release === PREVIOUS) {
-    test('would not meet a planted required field unnoticed', async ({ onTestFinished }) => {
+    test('are protected by a type check that detects a required field added to today’s declarations', async ({
+      onTestFinished,
+    }) => {
       const path = 'node_modules/chartmesh/dist/actors/actors.d.ts';
       const text = readFileSync(join(consumer.folder, path), 'utf8');
       onTestFinished(() => void consumer.write(path, text));
@@ -170,22 +178,25 @@ describeReleases('programs written for release', (release) => {
       ['errors/steps.d.ts', 'keyof typeof STEP_ADVICE.hints', 'StepError.reason: planted'],
       ['durable/versions/report.d.ts', "'duplicate_id'", 'Finding.reason: planted'],
       ['durable/sequence/sequence-types.d.ts', "'cancelled'", 'outcome: planted'],
-    ] as const)('would notice a new value in %s', async ([file, value, error], context) => {
-      const path = `node_modules/chartmesh/dist/${file}`;
-      const text = readFileSync(join(consumer.folder, path), 'utf8');
-      context.onTestFinished(() => void consumer.write(path, text));
-      consumer.write(path, text.replaceAll(value, `${value} | 'planted'`));
-      consumer.write('names.ts', await namesProgram(folder, OLD_NAME, [], true));
-      expect(compile('names.ts').join()).toContain(error);
-    });
+    ] as const)(
+      'are protected by a type check that detects a new reason or outcome added to %s',
+      async ([file, value, error], context) => {
+        const path = `node_modules/chartmesh/dist/${file}`;
+        const text = readFileSync(join(consumer.folder, path), 'utf8');
+        context.onTestFinished(() => void consumer.write(path, text));
+        consumer.write(path, text.replaceAll(value, `${value} | 'planted'`));
+        consumer.write('names.ts', await namesProgram(folder, OLD_NAME, [], true));
+        expect(compile('names.ts').join()).toContain(error);
+      },
+    );
   }
 
-  test('compile, like its examples', () => {
+  test('compile against today’s package: the release’s examples', () => {
     expect(compile('examples')).toEqual([]);
   });
 
   if (release !== '1a1867f') {
-    test('find each of its commands and flags', () => {
+    test('find each of the release’s commands and flags in today’s `chartmesh --help`', () => {
       const commands = commandsOf(folder);
       expect(commands).toEqual(expect.arrayContaining(['ls entities', '--json']));
       const today = commandsOf(join(consumer.folder, 'node_modules/chartmesh'));
@@ -194,19 +205,19 @@ describeReleases('programs written for release', (release) => {
   }
 
   if (existsSync(join(folder, NEXT))) {
-    test('compile, like the entities of its Next.js example', () => {
+    test('compile against today’s package: the entities of the Next.js example', () => {
       expect(compile(`${NEXT}/lib`, `${NEXT}/tsconfig.json`)).toEqual([]);
     });
   }
 
   if (hasPages) {
-    test('compile, like its rooms and their pages', () => {
+    test('compile against today’s package: the rooms example and its web pages', () => {
       expect(compile(ROOMS, `${ROOMS}/tsconfig.json`)).toEqual([]);
     });
   }
 
   if (existsSync(join(folder, SHOP))) {
-    test('compile and pass their tests, like its shop', () => {
+    test('compile and pass their tests with today’s package: the shop example', () => {
       expect(compile(SHOP, `${SHOP}/tsconfig.json`)).toEqual([]);
       consumer.bundle(`${SHOP}/shop.test.ts`, 'built/shop.js', ['chartmesh', 'xstate']);
       const { status, stdout } = consumer.node('built/shop.js', '--test-reporter=tap');
@@ -218,22 +229,26 @@ describeReleases('programs written for release', (release) => {
   for (const [name, lines] of readExamples(folder)) {
     if (isUnchanged(release, name)) continue;
     const options = { concurrent: true };
-    test(`behave as before, like its example ${name}`, options, async (context) => {
-      const { expect, onTestFinished, skip } = context;
-      if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
-      // Node.js 22 prints a warning about its built-in SQLite.
-      const quiet = '--disable-warning=ExperimentalWarning';
-      const example = new Program([quiet, join(consumer.folder, 'built', `${name}.js`)]);
-      onTestFinished(() => example.dispose());
-      expect(await example.exit(), example.log).toBe(0);
-      // Since 0.2.0, this example has the default log, which reports the process that it kills.
-      const logged = name === 'orders' && isSince('121bcbef', release);
-      // Since 0.7.0, that log also reports a step that the kill has interrupted.
-      const log = /^chartmesh \[NODE_DOWN] .*\n(chartmesh \[STEP_FAILED_INTERRUPTED] .*\n)?$/;
-      expect(example.stderr).toMatch(logged ? log : /^$/);
-      const missing = [...(name === 'orders' ? ORDERS : lines)];
-      for (const line of example.stdout.split('\n')) if (line === missing[0]) missing.shift();
-      expect(missing, example.log).toEqual([]);
-    });
+    test(
+      `print the same lines with today’s package: the example ${name}`,
+      options,
+      async (context) => {
+        const { expect, onTestFinished, skip } = context;
+        if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
+        // Node.js 22 prints a warning about its built-in SQLite.
+        const quiet = '--disable-warning=ExperimentalWarning';
+        const example = new Program([quiet, join(consumer.folder, 'built', `${name}.js`)]);
+        onTestFinished(() => example.dispose());
+        expect(await example.exit(), example.log).toBe(0);
+        // Since 0.2.0, this example has the default log, which reports the process that it kills.
+        const logged = name === 'orders' && isSince('121bcbef', release);
+        // Since 0.7.0, that log also reports a step that the kill has interrupted.
+        const log = /^chartmesh \[NODE_DOWN] .*\n(chartmesh \[STEP_FAILED_INTERRUPTED] .*\n)?$/;
+        expect(example.stderr).toMatch(logged ? log : /^$/);
+        const missing = [...(name === 'orders' ? ORDERS : lines)];
+        for (const line of example.stdout.split('\n')) if (line === missing[0]) missing.shift();
+        expect(missing, example.log).toEqual([]);
+      },
+    );
   }
 });

@@ -25,7 +25,7 @@ async function start(build: Build, file: string) {
 
 describeRelease(OLD, 'a worker of release', () => {
   describeSqlite('in SQLite', () => {
-    test('runs early jobs, obeys a direct pause, and refuses the new statuses', async () => {
+    test('runs jobs created before it started, obeys a pause set while it was not serving, and refuses to list by the status `queued`', async () => {
       const file = newFile();
       const { cluster, store, entities, limits } = await start('today', file);
       const mails = entities<Durable.AnyKind>(cluster, { name: 'mails' }, { store });

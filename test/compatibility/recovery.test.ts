@@ -1,5 +1,6 @@
 /**
- * Kept outputs and reopened entities, across `kill -9`, a rollback to 0.4.0 and a mixed cluster.
+ * The step outputs that a halted entity keeps, and reopened entities, after `kill -9`, after a
+ * rollback to 0.4.0, and in a mixed cluster.
  */
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
@@ -126,7 +127,7 @@ const callsOf = (site: Site) =>
 const countKeys = (site: Site) => new Set(site.effects().map(({ key }) => key)).size;
 
 describeStores((openSite) => {
-  test('kept outputs survive kill -9, and the retry makes no second call', async () => {
+  test('the step outputs that a halted entity keeps survive kill -9, so `retry` does not call the steps again', async () => {
     const site = await openSite();
     expect(await resultAfterFix(site, 'today')).toEqual({
       charge: 'charge of the buggy process',
@@ -136,7 +137,7 @@ describeStores((openSite) => {
   });
 
   describeRelease(OLD, 'release', () => {
-    test('ignores kept outputs, and repeats the calls with their keys', async () => {
+    test('ignores the step outputs that a halted entity keeps, and repeats the calls with the same idempotency keys', async () => {
       const site = await openSite();
       expect(await resultAfterFix(site, OLD)).toEqual({
         charge: `charge of ${OLD}`,
@@ -151,7 +152,7 @@ describeStores((openSite) => {
       expect(countKeys(site)).toBe(2);
     });
 
-    test('runs a reopened entity, and preserves the receipt of the reopening', async () => {
+    test('runs an entity that today’s build has reopened, and a repeated `reopen` after the next upgrade is not applied again', async () => {
       const site = await openSite();
       const today = await site.startApp('today', 'a', program);
       await decline(today, 'c');
@@ -172,7 +173,7 @@ describeStores((openSite) => {
       expect(await reopen(await replace(site, old, 'today'), 'c')).toBe(false);
     });
 
-    test('refuses to reopen its entity, which an upgraded owner then reopens', async () => {
+    test('refuses `reopen` for an entity that it owns, and the call succeeds once a new node owns the entity', async () => {
       const site = await openSite();
       const old = await site.startApp(OLD, 'a', program);
       const today = await site.startApp('today', 'b', program);

@@ -1,4 +1,7 @@
-/** A refused creation of a child between 0.3.0 and today's build reaches the parent, and is kept. */
+/**
+ * If the creation of a child entity is refused, the parent is notified. If the parent or the child
+ * runs on 0.3.0, the creation is also kept as a dead letter.
+ */
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import { describeRelease } from './release.ts';
@@ -11,7 +14,9 @@ const config = { leaseMs: 600_000 };
 
 describeRelease(OLD, 'a child whose key is taken, with release', () => {
   describeSqlite('on one store', () => {
-    test('is a dead letter unless both run on today’s build', { tags: 'full' }, async () => {
+    test('the parent gets the error `exists`, and the creation is also a dead letter unless parent and child both run on today’s build', {
+      tags: 'full',
+    }, async () => {
       const site = sqliteSite();
       const old = await site.startApp(OLD, 'old', workflowsProgram, { config });
       const today = await site.startApp('today', 'today', workflowsProgram, { config });

@@ -9,8 +9,9 @@ export function isSince(first: Release, release: Release): boolean {
 }
 
 /**
- * Skips the tests and prints the reason if the git history is missing; in the gate they fail. Tests
- * with any release but the previous one get the tag `full`.
+ * Declares tests that need the build of a release, whose commit is appended to the title. If the
+ * git history is missing, the tests are skipped with the reason printed, except in the gate (the
+ * full CI run), where they fail. Tests with any release but the previous one get the tag `full`.
  */
 export function describeRelease(release: Release, name: string, tests: () => void): void {
   const tags = release === PREVIOUS ? [] : ['full'];

@@ -60,7 +60,7 @@ export class ReleasedSuite {
     const vitest = new Program([...args, '--tagsFilter=!slow && !full'], { cwd: this.folder, env });
     await vitest.exit(RUN_LIMIT_MS).finally(() => vitest.dispose());
     const { log } = vitest;
-    // The report omits errors outside all files.
+    // The JSON report omits unhandled errors, so they are read from the log.
     const unhandled = [
       ...log.matchAll(/This error originated in "(.+?)".*\s+The latest test .*? is "(.+)"\. /g),
     ].map(([, file, test]) => ({ id: `${file} > ${test} (unhandled error)`, message: log }));

@@ -1,4 +1,7 @@
-/** 0.3.0 ignores the remembered retention, and today's nodes notice that it has served. */
+/**
+ * Today's nodes record the retention periods of a kind in the store, and delay a shortening by a
+ * day. 0.3.0 ignores that record, and today's nodes notice that 0.3.0 has served in between.
+ */
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
 import { describeRelease } from './release.ts';
@@ -7,7 +10,7 @@ import { describeStores, type Site, stop } from './site.ts';
 const OLD = 'e7da767b';
 const DAY_MS = 86_400_000;
 const LONG_MS = 90 * DAY_MS;
-/** On a busy machine, a shorter lease could end that of the other node. */
+/** On a busy host, a shorter lease could expire while its node still runs. */
 const config = { leaseMs: 600_000 };
 
 async function program({ cluster, durable, xstate }: AppScene, keepMs?: number) {
@@ -50,16 +53,16 @@ async function remembered(site: Site) {
   return { ...schedules, historyMs: Number(rows.find(({ kind }) => kind === '')?.at) };
 }
 
-/** Makes the columns by which a shortening is planned a month older. */
+/** Moves the stored timestamps a month back, so that a shorter retention would delete the rows. */
 async function age(site: Site) {
   const month = 30 * DAY_MS;
   await site.query(`update chartmesh_history set at = at - ${month} where kind = 'orders'`);
   await site.query(`update chartmesh_entity set since = since - ${month}, due = due - ${month}`);
 }
 
-describeRelease(OLD, 'the remembered retention and release', () => {
+describeRelease(OLD, 'the retention periods that are recorded in the store, with release', () => {
   describeStores((openSite) => {
-    test('a rollback serves everything, and the next typo gets a new day', async () => {
+    test('a rollback during a pending shortening loses no data, and the next upgrade restarts the one-day delay', async () => {
       const site = await openSite();
       const first = await site.startApp(OLD, 'a', program, { config, input: LONG_MS });
       await close(first, 'o-1', 'o-2');
@@ -93,20 +96,25 @@ describeRelease(OLD, 'the remembered retention and release', () => {
     test.each([
       [OLD, 'today'],
       ['today', OLD],
-    ] as const)('%s and %s share a kind, and the longer value applies', async (long, short) => {
-      const site = await openSite();
-      const keeper = await site.startApp(long, 'a', program, { config, input: LONG_MS });
-      await close(keeper, 'old');
-      await age(site);
-      const canary = await site.startApp(short, 'b', program, { config, input: DAY_MS });
-      const keyOn = await site.keysOf('orders', [keeper, canary]);
-      await close(canary, keyOn(keeper), keyOn(canary));
-      // 0.3.0 writes its own retention for the history, which today's node corrects.
-      const expected = { entities: { keepMs: LONG_MS }, historyMs: LONG_MS };
-      await expect.poll(() => remembered(site)).toMatchObject(expected);
-      expect(await historiesOn(keeper)).toEqual([2, 2, 2]);
-      const kept = (await site.list('orders')).map(({ since, due }) => Number(due) - Number(since));
-      expect(kept).toEqual([LONG_MS, LONG_MS, LONG_MS]);
-    });
+    ] as const)(
+      'if a node of %s has a longer retention than a node of %s, the longer one applies',
+      async (long, short) => {
+        const site = await openSite();
+        const keeper = await site.startApp(long, 'a', program, { config, input: LONG_MS });
+        await close(keeper, 'old');
+        await age(site);
+        const canary = await site.startApp(short, 'b', program, { config, input: DAY_MS });
+        const keyOn = await site.keysOf('orders', [keeper, canary]);
+        await close(canary, keyOn(keeper), keyOn(canary));
+        // 0.3.0 writes its own retention for the history, which today's node corrects.
+        const expected = { entities: { keepMs: LONG_MS }, historyMs: LONG_MS };
+        await expect.poll(() => remembered(site)).toMatchObject(expected);
+        expect(await historiesOn(keeper)).toEqual([2, 2, 2]);
+        const kept = (await site.list('orders')).map(
+          ({ since, due }) => Number(due) - Number(since),
+        );
+        expect(kept).toEqual([LONG_MS, LONG_MS, LONG_MS]);
+      },
+    );
   });
 });

@@ -1,4 +1,7 @@
-/** 0.2.0 announces no retention, and goes by the deadlines that today's nodes store. */
+/**
+ * Nodes of 0.2.0 do not announce their retention periods. They delete entities by the deadlines
+ * that today's nodes store.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
@@ -6,7 +9,7 @@ import { describeRelease } from './release.ts';
 import { describeStores, type Site, stop } from './site.ts';
 
 const OLD = '121bcbef';
-/** On a busy machine, a shorter lease could end that of the old node. */
+/** On a busy host, a shorter lease could expire while the old node still runs. */
 const config = { leaseMs: 600_000 };
 /** Longer than a node takes to begin its sweep. */
 const SWEEP_MS = 12_000;
@@ -42,7 +45,9 @@ const keysIn = async (site: Site) => (await site.list('orders')).map(({ key }) =
 
 describeRelease(OLD, 'retention and release', () => {
   describeStores((openSite) => {
-    test('old entities are swept only once no old node serves', { timeout: 120_000 }, async () => {
+    test('entities that finished before `forgetAfterMs` was set are deleted only once no old node serves the kind', {
+      timeout: 120_000,
+    }, async () => {
       const site = await openSite();
       const first = await site.startApp(OLD, 'a', program, { config });
       const ancient = Array.from({ length: 20 }, (_, n) => `ancient-${n}`).sort();
@@ -65,7 +70,7 @@ describeRelease(OLD, 'retention and release', () => {
       expect(await site.query(`select key from chartmesh_field where field <> ''`)).toEqual([]);
     });
 
-    test('after a rollback, an entity that finished today still expires', async () => {
+    test('an entity that finished on today’s build still expires after a rollback', async () => {
       const site = await openSite();
       const today = await site.startApp('today', 'a', program, { config, input: 3_000 });
       await close(today, 'o-17');

@@ -1,4 +1,4 @@
-/** A release and today's build take turns on one store, and finish each other's work. */
+/** A release and today's build replace each other on one store, and finish each other's work. */
 import { expect, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';
 import type { Build, StartedMember } from './member.ts';
@@ -124,7 +124,7 @@ function testDeploys(release: Release): void {
 
 describeRelease('1e0283a1', 'stored format 3 and release', () => {
   describeStores((openSite) => {
-    test('blocks a rollback only while deferred events wait, which then survive', async () => {
+    test('an entity is unreadable after a rollback only if it has deferred events, and those survive until the next upgrade', async () => {
       const site = await openSite();
       let member = await site.startShop('1e0283a1', 'first');
       const deploy = async (build: Build) => {

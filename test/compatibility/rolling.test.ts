@@ -9,7 +9,7 @@ const OLD = '66eb89d5';
 
 describeRelease(OLD, 'a rolling upgrade from release', () => {
   describeStores((openSite) => {
-    test('five nodes are replaced one by one, and no ask or message is affected', async () => {
+    test('while five nodes are replaced one by one, every ask is answered and every message runs once and in order', async () => {
       const site = await openSite();
       const load = new Load();
       const places = [];

@@ -1,4 +1,7 @@
-/** Programs with rooms that work on 0.6.0, and come closest to the defaults that have changed. */
+/**
+ * Programs with rooms that work on 0.6.0 must keep working. These are the ones most likely to be
+ * broken by the defaults that have changed since.
+ */
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { MachineContext } from 'xstate';
@@ -47,7 +50,7 @@ async function serve(member: Member) {
 
 describeRelease(OLD, 'programs with rooms of release', () => {
   describe.for([OLD, 'today'] as const)('on %s', (build) => {
-    test('a room keeps an instance or an event, looks alive to a sweep, and stays finished', async () => {
+    test('a room can hold a WeakMap or an event in its context without being listed as gone, and `create` does not restart it once finished', async () => {
       const run = await serve(await start(build, 'a'));
       const seen = await run(async (games) => {
         const game = await games.create('g');
@@ -64,7 +67,7 @@ describeRelease(OLD, 'programs with rooms of release', () => {
       expect(seen).toEqual([false, 'late', 'finished']);
     });
 
-    test('an owner keeps its played room when a stale one arrives', async () => {
+    test('when two separate nodes with the same room keys join, rooms that have processed events are not all replaced by untouched ones', async () => {
       const [a, b] = [await start(build, 'a'), await start(build, 'b')];
       const [onA, onB] = [await serve(a), await serve(b)];
       await onA(async (games) => {
@@ -76,12 +79,12 @@ describeRelease(OLD, 'programs with rooms of release', () => {
       });
       await start(build, 'c', [a.id, b.id]);
       const played = () => onA(async (games) => (await games.list({ in: 'over' })).length);
-      // On 0.6.0, only the keys that b owns keep their played rooms.
+      // On 0.6.0, the room that has processed an event survives only for the keys that b owns.
       await expect.poll(played).toBeGreaterThan(build === OLD ? 0 : 39);
     });
   });
 
-  test('large rooms move to the old node and back, and it refuses replaceFinished', async () => {
+  test('large rooms move to an old node and back, and the old node refuses `create` with `replaceFinished`', async () => {
     const a = await start('today', 'a');
     await (await serve(a))(async (games) => {
       for (const key of ['done', 'live'])

@@ -1,4 +1,6 @@
-/** Moves of shards and singletons beside nodes of 0.4.0, which take part in neither. */
+/**
+ * Shards with `handOver`, and singletons, in a cluster with nodes of 0.4.0, which support neither.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { type Build, Member } from './member.ts';
 import { describeRelease } from './release.ts';
@@ -46,7 +48,7 @@ const addTo = (member: Member, by: number) =>
   }, by);
 
 describeRelease(OLD, 'rooms and singletons beside release', () => {
-  test('a state moves between new nodes, and is reported if an old node takes its shard', async () => {
+  test('the state of a keyed actor is handed over between new nodes, and is reported as lost if an old node takes its shard', async () => {
     const a = await start(OLD, 'a');
     const [b, c] = [await start('today', 'b', [a.id]), await start('today', 'c', [a.id])];
     for (const member of [a, b, c]) await serve(member);
@@ -61,7 +63,7 @@ describeRelease(OLD, 'rooms and singletons beside release', () => {
     expect(await addTo(c, 1)).toEqual(['a 1', 'a 2', 'c 2']);
   });
 
-  test('a candidate waits while an old node has the name, which then finds the singleton', async () => {
+  test('a singleton does not start while an actor on an old node holds its name, and the old node can find it once it has started', async () => {
     const a = await start(OLD, 'a');
     await a.run(async ({ actors }) =>
       actors.register('counter', await actors.spawn('counter', { input: { from: 100 } })),

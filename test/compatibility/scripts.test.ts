@@ -77,7 +77,7 @@ describeRelease(OLD, 'scripts of release', () => {
         expect(await left).toEqual(['room', 'room']);
       });
 
-      test('--strict passes after an interrupted step and a failed job', async () => {
+      test('`doctor --strict` and `ls --strict` exit with 0 after an interrupted step and a failed job', async () => {
         const site = sqliteSite();
         const crashed = await site.startApp(build, 'a', worker);
         await crashed.call(async ({ mails }) => void (await mails.create('a', { fails: false })));

@@ -38,7 +38,7 @@ async function startWorker(
 function testServices(release: Release): void {
   const hasDrain = isSince('fb84526c', release);
 
-  test('a start resolves with their names and groups, before the join timeout', async () => {
+  test('`start` resolves without waiting for the join timeout, and the names and groups of the old nodes are known by then', async () => {
     const a = await startWorker(release, 'a');
     await startWorker(release, 'b', [a.id]);
     const joiner = await Member.fork('today');
@@ -53,7 +53,7 @@ function testServices(release: Release): void {
     expect(known).toEqual([['a', 'b'], 2]);
   });
 
-  test('a stop finishes their running asks, and refuses later ones as not delivered', async () => {
+  test('a stopping node answers the running asks of an old node, and refuses later ones as not delivered', async () => {
     const a = await startWorker(release, 'a');
     await startWorker('today', 'b', [a.id]);
     const outcomes = await a.run(async ({ actors, until }) => {
@@ -69,7 +69,7 @@ function testServices(release: Release): void {
     expect(outcomes).toEqual(['b', [hasDrain ? 'stopping' : 'stopped', 'no'], 'a']);
   });
 
-  test('an ask that their stop cuts off is reported as in doubt', async () => {
+  test('an ask that is cut off when an old node stops fails with `node_down`, and its `delivered` is `maybe`', async () => {
     const a = await startWorker(release, 'a', [], 500);
     const b = await Member.start('today', { nodeName: 'b', seeds: [a.id], joinTimeoutMs: 30_000 });
     onTestFinished(() => b.kill());

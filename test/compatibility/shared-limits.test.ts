@@ -1,4 +1,7 @@
-/** Programs that work on 0.7.0, and are nearest to the rules for backlogs and waiting creations. */
+/**
+ * Programs that work on 0.7.0 must keep working. These are the ones most likely to be broken by
+ * today's handling of backlogs that share a limit, and of creations that wait in the inbox.
+ */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
@@ -7,7 +10,10 @@ import { describeRelease } from './release.ts';
 import { describeStores } from './site.ts';
 
 const OLD = '3e7ea980';
-/** Two nodes, of which `serve` gets the name and the cluster. */
+/**
+ * Code for a simulation of two nodes. `serve` is an expression that each node evaluates at its
+ * start, with its `name` and `cluster` in scope.
+ */
 const simulation = (serve: string) => `
 import { defineKind, entities } from 'chartmesh/durable';
 import { limit, sequence } from 'chartmesh/machine';
@@ -90,7 +96,7 @@ describeRelease(OLD, 'shared limits and release', () => {
   });
 
   describeStores((newSite) => {
-    test('it shares a limit with a node whose lease names the limits of its steps', async () => {
+    test('an old node and a new node, whose lease also lists the limits of its steps, finish all jobs under one shared limit', async () => {
       const site = await newSite();
       const today = await site.startApp('today', 'a', mailer);
       const old = await site.startApp(OLD, 'b', mailer);

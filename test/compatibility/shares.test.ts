@@ -1,4 +1,7 @@
-/** Programs that work on 0.6.0, and are nearest to the rules for kept shares and held-back steps. */
+/**
+ * Programs that work on 0.6.0 must keep working. These are the ones most likely to be broken
+ * because a node now and then keeps its share of a limit's permits, or holds back a step.
+ */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
@@ -28,7 +31,7 @@ const add = (jobs, tenant, length) =>
   sim.settle(Promise.all(Array.from({ length }, (_, n) => jobs.create(tenant + n, { tenant }))));
 `;
 
-describeRelease(OLD, 'shares of a limit and release', () => {
+describeRelease(OLD, 'permits of a limit that two nodes share, in programs for release', () => {
   describe.each([OLD, 'today'])('on %s', (build) => {
     function resultOf(program: string): unknown {
       const args = [
@@ -42,7 +45,7 @@ describeRelease(OLD, 'shares of a limit and release', () => {
       );
     }
 
-    test('a backlog yields to another service, and to a pause', () => {
+    test('a node with a backlog lets a job of another node run, and starts nothing once the limit is paused', () => {
       const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
         await add(on.n1, 'bulk', 30);
         await sim.advance(1_000);
@@ -55,7 +58,7 @@ describeRelease(OLD, 'shares of a limit and release', () => {
       expect(result).toEqual({ hasYielded: true, during: 0 });
     });
 
-    test('a backlog yields to a step that a holder of the limit waits for', () => {
+    test('a node with a backlog gives up a permit to a step for which a running step of another node waits', () => {
       const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
         await add(on.n2, 'outer', 1);
         await sim.advance(100);
@@ -70,8 +73,11 @@ describeRelease(OLD, 'shares of a limit and release', () => {
     test.each([
       [0, 1_000],
       [2, 3_000],
-    ])('so it does for a step that is added at once, behind %i others', (others, withinMs) => {
-      const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
+    ])(
+      'a step for which a running step waits gets a permit despite a backlog, if it is added right after that step starts, behind %i others',
+      (others, withinMs) => {
+        const result =
+          resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
         await add(on.n1, 'bulk', 60);
         await sim.advance(900);
         await add(on.n2, 'outer', 1);
@@ -80,10 +86,11 @@ describeRelease(OLD, 'shares of a limit and release', () => {
         await add(on.n2, 'inner', 1);
         await sim.advance(${withinMs});
         const result = ran.includes('inner');`);
-      expect(result).toBe(true);
-    });
+        expect(result).toBe(true);
+      },
+    );
 
-    test('so it does for a step that was queued before the holder started', () => {
+    test('a step for which a running step waits gets a permit despite a backlog, if it was queued before that step started', () => {
       const result = resultOf(`${simulation('name', "{ limit: limit('api', { concurrency: 2 }) }")}
         await add(on.n1, 'bulk', 60);
         await sim.advance(900);
@@ -96,7 +103,7 @@ describeRelease(OLD, 'shares of a limit and release', () => {
       expect(result).toEqual([false, true]);
     });
 
-    test('a tenant at its cap drains one job at a time', () => {
+    test('the jobs of a tenant with `perGroup: 1` run one after another, without idle time between them', () => {
       const options = "{ limit: limit('cpu', { perNode: 1, perGroup: 1 }), group: () => 'big' }";
       const result = resultOf(`${simulation("'jobs'", options)}
         await add(on.n1, 'big', 10);

@@ -91,7 +91,10 @@ export class Site {
     );
   }
 
-  /** Starts today's build with the name and port of an ended node, so it need not wait for that. */
+  /**
+   * Starts today's build with the name and port of an ended node, so that it need not wait for that
+   * node's lease to expire.
+   */
   upgrade(ended: StartedMember): Promise<StartedMember> {
     const { name, port } = NodeId.components(ended.id);
     return this.#start('today', { nodeName: name, port }, ALL);
@@ -222,7 +225,10 @@ export async function stop(member: Member): Promise<void> {
   await member.kill();
 }
 
-/** The stored format defines this: the 8-byte digest as a big-endian number, modulo 256. */
+/**
+ * The shard of a key, as the stored format defines it: the 8-byte BLAKE2b digest as a big-endian
+ * number, modulo 256.
+ */
 function shardOf(key: string): number {
   return Number(blake2b(Buffer.from(key), { dkLen: 8 }).at(-1));
 }

@@ -1,4 +1,7 @@
-/** Programs of 0.6.0 nearest to the changes in counts, rooms, inspection and the console. */
+/**
+ * The programs for 0.6.0 that are most likely to be broken by the later changes in counts, rooms,
+ * inspection and the console.
+ */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { folderOf } from './member.ts';
@@ -97,7 +100,10 @@ const result = [{ problems, machines }, await overview(['tickets'])];
 `;
 const EMPTY = { problems: [], machines: [] };
 
-/** More kinds than are counted at once. */
+/**
+ * Reads the overview of six kinds, which is more than the console counts concurrently. Each count
+ * takes `countMs`.
+ */
 const overviewOfKinds = (countMs: number) => `${CONSOLE}
 const changed = (target, changes) => new Proxy(target, {
   get: (_, name) => changes[name] ?? target[name]?.bind?.(target) ?? target[name],
@@ -125,7 +131,7 @@ describeRelease(OLD, 'a program of release', () => {
     ['reads an empty overview, also as a user of one kind', EMPTY_OVERVIEW, [EMPTY, EMPTY]],
     ['reads all counts from its first overview', overviewOfKinds(50), [false, Array(6).fill(1)]],
     ['finds a silent store in the overview', overviewOfKinds(600_000), [true, Array(6).fill(null)]],
-  ])('that %s has the same result today', (_, program, expected) => {
+  ])('that %s has the same result on today’s build', (_, program, expected) => {
     const args = [
       '--input-type=module',
       '-e',

@@ -39,7 +39,7 @@ async function start(build: Build, file: string) {
 
 describeRelease(OLD, 'lists and creations with release', () => {
   describeSqlite('in SQLite', () => {
-    test('its node honours ifExists, and refuses the sort orders that it does not know', async () => {
+    test('an old node honours `ifExists`, and refuses `sort` and `descending`, which it does not support', async () => {
       const file = newFile();
       await (await start(OLD, file)).serve().started;
       const orders = (await start('today', file)).use();
@@ -52,7 +52,7 @@ describeRelease(OLD, 'lists and creations with release', () => {
       await expect(orders.get('a').history({ descending: true })).rejects.toThrow('descending');
     });
 
-    test('a write after a rollback makes a sorted list outdated until migrateAll', async () => {
+    test('after the release has written an entity, a sorted list fails with `outdated` until `migrateAll` has run', async () => {
       const file = newFile();
       const first = await start('today', file);
       for (const [key, total] of Object.entries({ a: 1, b: 2 })) {

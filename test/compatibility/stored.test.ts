@@ -16,7 +16,10 @@ function eventually(member: Member, kind: KindName, key: string) {
   return expect.poll(() => snapshot(member, kind, key));
 }
 
-/** A further request takes the same path, so a duplicate would arrive before its reply. */
+/**
+ * Expects the teller and the ledger to have exactly these numbers. It first sends one more request
+ * along the same path, because a duplicate would arrive before that request's reply.
+ */
 async function expectLedger(member: Member, numbers: readonly number[]): Promise<void> {
   const last = { type: 'question', n: 99, to: 'l' };
   expect(await ask(member, 'tellers', 't', last)).toEqual({ n: 99, by: 'today' });
@@ -25,9 +28,9 @@ async function expectLedger(member: Member, numbers: readonly number[]): Promise
   expect(await snapshot(member, 'ledgers', 'l')).toMatchObject({ context: { got: { t: all } } });
 }
 
-describeRelease(OLD, 'what was stored by release', () => {
+describeRelease(OLD, 'today’s build, on the data stored by release', () => {
   describeStores((openSite) => {
-    test('delays fire by themselves and once, and a long one keeps its due time', async () => {
+    test('stored delays fire once without any call to the entity, and a long delay keeps its due time', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       await ask(old, 'orders', 'long', { type: 'reserve' });
@@ -48,7 +51,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       expect((await site.list('orders'))[0]).toEqual(reserved);
     });
 
-    test('an interrupted action runs again with its key', async () => {
+    test('an interrupted action runs again with the same idempotency key', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       askInVain(old, 'orders', 'o', { type: 'remind', crash: true });
@@ -83,7 +86,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       });
     });
 
-    test('running invocations restart by themselves, with their keys', async () => {
+    test('interrupted invocations restart without any call to the entity, with the same idempotency keys', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       await ask(old, 'orders', 'parent', { type: 'pay' });
@@ -149,7 +152,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       },
     );
 
-    test('a forwarded request that its receiver keeps open is answered', async () => {
+    test('a forwarded ask whose `replyTo` the receiver has stored can still be answered', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       const question = { type: 'keep', n: 1, to: 'l' };

@@ -27,11 +27,11 @@ async function swarm(build: Build, ...args: string[]) {
   return { status, verdicts, stdout: program.stdout };
 }
 
-describeRelease(OLD, 'the swarm against release', () => {
+describeRelease(OLD, 'the randomized test campaign `swarm`, run against release', () => {
   test.each([
     ['41', 'a resumed job runs a second time'],
     ['43', 'jobs wait beside an idle worker'],
-  ])('seed %s finds that %s, and passes today', async (seed, rule) => {
+  ])('seed %s finds the known bug that %s, and passes on today’s build', async (seed, rule) => {
     expect(await swarm(OLD, '--seeds', seed)).toMatchObject({ status: 1, verdicts: [rule] });
     expect(await swarm('today', '--seeds', seed)).toMatchObject({
       status: 0,
@@ -39,7 +39,7 @@ describeRelease(OLD, 'the swarm against release', () => {
     });
   });
 
-  test('a plan shrinks to the operations that its failure needs', async () => {
+  test('`--shrink` reduces a failing plan to the operations that cause the failure', async () => {
     const plan = JSON.parse(readFileSync(SECOND_PAYMENT, 'utf8'));
     plan.operations.push({ ...plan.operations[0], type: 'watch' });
     const file = join(folderWith({ 'plan.json': JSON.stringify(plan) }), 'plan.json');
@@ -51,7 +51,7 @@ describeRelease(OLD, 'the swarm against release', () => {
     ]);
   });
 
-  test('a seed with pages has the same trace in each run', async () => {
+  test('a seed that includes browser clients prints the same trace in each run', async () => {
     const trace = async () => (await swarm('today', '--seeds', '32', '--trace')).stdout;
     const first = await trace();
     expect(first).toContain('hears click');

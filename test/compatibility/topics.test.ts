@@ -1,4 +1,7 @@
-/** Released nodes skip topics and `about`, and programs near these features keep working. */
+/**
+ * Nodes of earlier releases ignore topic messages and metadata updates (the message `about`), and
+ * programs that these features could affect keep working.
+ */
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterConfig } from '../../src/index.ts';
@@ -12,7 +15,7 @@ async function start(build: Build, config: ClusterConfig) {
 }
 
 describeReleases('topics and changed metadata beside release', (release) => {
-  test('the old node keeps its session, and reads the goodbye', async () => {
+  test('an old node stays connected after topic messages and a metadata update, and then sees the new node leave gracefully', async () => {
     const old = await start(release, { nodeName: 'old' });
     const today = await start('today', { nodeName: 'today', seeds: [old.id] });
     await today.run(async ({ actors, cluster, until }, on) => {
@@ -105,7 +108,7 @@ describeRelease(OLD, 'a program of release', () => {
       STOP_BY_SIGNAL,
       'roles:\nroles:api\nanswered while running\nroles:\n',
     ],
-  ])('that %s prints the same today', (_, program, expected) => {
+  ])('that %s prints the same output on today’s build', (_, program, expected) => {
     const printed = ([OLD, 'today'] as const).map((build) =>
       execFileSync(process.execPath, ['--no-warnings', '--input-type=module', '-e', program], {
         cwd: folderOf(build),

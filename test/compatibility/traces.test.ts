@@ -1,4 +1,7 @@
-/** Traces and `retry` with `now`, beside release 0.7.0, which knows neither. */
+/**
+ * The stored trace of a job's attempts, and `retry` with `now: true`, in a cluster with release
+ * 0.7.0, which supports neither.
+ */
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { App, AppScene } from './app.ts';
@@ -42,9 +45,9 @@ const snapshot = (node: Node, key: string) =>
 const count = (node: Node, status: 'done' | 'delayed' | 'halted') =>
   node.call(({ mails }, wanted) => mails.count({ status: wanted }), status);
 
-describeRelease(OLD, 'traces and release', () => {
+describeRelease(OLD, 'the stored trace of a job’s attempts, with release', () => {
   describeStores((newSite) => {
-    test('a rollback reads and continues traced jobs, whose trace is unknown afterwards', async () => {
+    test('after a rollback the release reads and continues traced jobs, and the jobs that it has written have an empty trace', async () => {
       const site = await newSite();
       const keys = ['succeeds', 'fails', 'halts', 'waits'];
       const snapshots = (node: Node) => Promise.all(keys.map((key) => snapshot(node, key)));
@@ -86,7 +89,7 @@ describeRelease(OLD, 'traces and release', () => {
   });
 
   describeSqlite('in one cluster', () => {
-    test('a worker of 0.7.0 refuses now, and its job keeps its backoff', async () => {
+    test('a worker of 0.7.0 refuses `retry` with `now: true`, and its job stays in its backoff', async () => {
       const site = sqliteSite();
       const [old, today] = await Promise.all([
         site.startApp(OLD, 'old', program, { config }),

@@ -1,4 +1,7 @@
-/** Changes of views need both ends. With a client or a handler of 0.6.0, views travel whole. */
+/**
+ * A view is sent as a patch only if both ends support patches. With a client or a handler of 0.6.0,
+ * each update contains the whole view.
+ */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openBoard, TEXT } from '../web/board.ts';
@@ -15,25 +18,28 @@ describeRelease(OLD, 'large views with release', () => {
     [OLD, 'today', 6],
     ['today', OLD, 6],
     ['today', 'today', 1],
-  ] as const)('go from the handler %s to the client %s', async (handler, client, wholeViews) => {
-    const entries = await Promise.all(
-      ['testing', 'durable', 'web'].map((entry) => load(handler, entry)),
-    );
-    const { sim, settle, page } = await openBoard({}, Object.assign({}, ...entries));
-    const { connect } = await load(client, 'client');
-    const [ann, bob] = [page('ann', connect), page('bob', connect)];
-    await sim.advance(500);
-    for (let round = 1; round <= 5; round += 1) {
-      const view = { round, data: [round], text: TEXT };
-      await settle(ann.actor.ask({ type: 'set', json: `[${round}]` }));
-      expect(ann.actor.getSnapshot().context).toMatchObject(view);
+  ] as const)(
+    'stay up to date from a handler of %s to a client of %s, and are sent as patches only if both are new',
+    async (handler, client, wholeViews) => {
+      const entries = await Promise.all(
+        ['testing', 'durable', 'web'].map((entry) => load(handler, entry)),
+      );
+      const { sim, settle, page } = await openBoard({}, Object.assign({}, ...entries));
+      const { connect } = await load(client, 'client');
+      const [ann, bob] = [page('ann', connect), page('bob', connect)];
       await sim.advance(500);
-      expect(bob.actor.getSnapshot().context).toMatchObject(view);
-    }
-    expect(bob.line.received.split(TEXT).length - 1).toBe(wholeViews);
-  });
+      for (let round = 1; round <= 5; round += 1) {
+        const view = { round, data: [round], text: TEXT };
+        await settle(ann.actor.ask({ type: 'set', json: `[${round}]` }));
+        expect(ann.actor.getSnapshot().context).toMatchObject(view);
+        await sim.advance(500);
+        expect(bob.actor.getSnapshot().context).toMatchObject(view);
+      }
+      expect(bob.line.received.split(TEXT).length - 1).toBe(wholeViews);
+    },
+  );
 
-  test('the tags of answers do not lower the size of the largest event', async () => {
+  test('today’s client, whose requests also carry the tag of its view, can send events as large as the old client can', async () => {
     const { sim, settle, page } = await openBoard({ bodyBytes: 256 });
     const largest = [];
     for (const build of [OLD, 'today'] as const) {

@@ -111,7 +111,7 @@ describeRelease(OLD, 'a restart of the only seed beside release', () => {
 
 describeRelease(OLD, 'a short-lived publisher beside release', () => {
   test.for([OLD, 'today'] as const)(
-    'causes no gap on a node of %s that has met it',
+    'causes no `gaps$` event for a subscriber on %s that was connected to it',
     async (build) => {
       const start = async (of: Build, nodeName: string, seeds: string[]) => {
         const member = await Member.start(of, {

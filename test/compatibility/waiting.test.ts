@@ -58,7 +58,7 @@ function newFile(): string {
 
 describeRelease(OLD, 'waiting for an entity on a node of release', () => {
   describeSqlite('in SQLite', () => {
-    test('`result()` has the same outcomes', async () => {
+    test('`result()` resolves for a finished entity, and rejects with the usual reason for a halted, forgotten or missing one', async () => {
       const file = newFile();
       await (await start(OLD, file)).serve().started;
       const jobs = (await start('today', file)).use();
@@ -79,7 +79,7 @@ describeRelease(OLD, 'waiting for an entity on a node of release', () => {
       expect(await outcomeOf('done')).toBe('closed');
     });
 
-    test('the deadline of a request still applies after a rollback', async () => {
+    test('the `timeoutMs` of a pending `askEntity` still applies after a rollback', async () => {
       const file = newFile();
       const today = await start('today', file);
       await (await today.serve().create('a')).ask({ type: 'ask' });

@@ -10,7 +10,7 @@ import { describeReleases } from './release.ts';
 describeReleases('the browser client of release', testClient, { since: '1e0283a1' });
 
 function testClient(release: Release): void {
-  test('follows an entity whose steps report progress', async () => {
+  test('receives the states of an entity whose step reports progress from today’s handler', async () => {
     const { connect } = await import(join(folderOf(release), 'dist/client/index.js'));
     const chat = await Chat.open();
     await chat.report('Hello');

@@ -1,4 +1,7 @@
-/** The nearest working programs to the pause of a hidden page, and to the log of overloads. */
+/**
+ * The programs for 0.6.0 that are most likely to be broken by how today's client waits in a hidden
+ * page, or by how today's handler reports overloads.
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { DURABLE } from '../../src/limits/durable.ts';
@@ -71,7 +74,7 @@ async function open(build: Build) {
     document.hidden = true;
     document.dispatchEvent(new Event('visibilitychange'));
   }
-  /** Takes all of the node's open requests for 3 s. */
+  /** Occupies all of the node's slots for open requests for 3 s. */
   function overload() {
     const unserved = modules.entities(sim.node('n1').cluster, { name: 'unserved' }).get('key');
     for (let asks = 0; asks < DURABLE.maxOpenRequests; asks += 1)
@@ -118,7 +121,7 @@ describeRelease(OLD, 'pages with release', () => {
       expect(lamp.getSnapshot().value).toBe('off');
     });
 
-    test('an event outlasts an overload, which hides no other error', async () => {
+    test('an event sent during an overload is applied afterwards, and another error during the overload still reaches `onError`', async () => {
       const { sim, errors, watch, overload } = await open(build);
       const lamp = await watch('desk');
       overload();

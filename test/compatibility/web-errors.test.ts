@@ -1,4 +1,7 @@
-/** The nearest working programs to the changed reports of a web handler. */
+/**
+ * The programs for 0.6.0 that are most likely to be broken by the changes in how a web handler
+ * reports errors.
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import type { Build } from './member.ts';

@@ -1,4 +1,7 @@
-/** Clients and handlers of 0.7.0 with today's: frequent events, hidden tabs and long pages. */
+/**
+ * Clients and handlers of 0.7.0 combined with today's: frequent events, hidden tabs, and pages that
+ * watch too many entities.
+ */
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { draw, merge, openStudio } from '../client/studio.ts';
@@ -44,7 +47,7 @@ describeRelease(OLD, 'pages and handlers beside release', () => {
     });
 
     test.each(['poll', 'stream'] as const)(
-      'stays present and gets states with `whenHidden: %s`',
+      'keeps the user of a hidden tab present, and keeps receiving states, with `whenHidden: %s`',
       async (whenHidden) => {
         const { sim, openTab, tell, stored } = await open(client, handler);
         const tab = openTab('ann', { whenHidden });
@@ -75,7 +78,7 @@ describeRelease(OLD, 'pages and handlers beside release', () => {
       expect(statuses).toEqual(['connecting', 'polling']);
     });
 
-    test('reports a long page as `too_large`, and recovers when it drops an entity', async () => {
+    test('reports `too_large` when a page watches too many entities, and recovers when the page drops one', async () => {
       const { sim, openTab, create } = await open(client, handler);
       await create(['b', 'c']);
       const tab = openTab('ann');
@@ -93,7 +96,7 @@ describeRelease(OLD, 'pages and handlers beside release', () => {
       expect(tab.connection()).toEqual({ status: 'live' });
     });
 
-    test('reports arrivals in their order', async () => {
+    test('reports users to `trackPresence` in the order in which they joined', async () => {
       const { sim, openTab, stored } = await open(client, handler);
       for (const user of ['ann', 'bob', 'cem']) {
         openTab(user).watch();

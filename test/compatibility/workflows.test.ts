@@ -20,7 +20,7 @@ async function startBoth(site: Site) {
 
 describeRelease(OLD, 'composed workflows and release', () => {
   describeSqlite('calls', () => {
-    test('an old owner refuses resolutions and replacements, and takes a plain retry', async () => {
+    test('an old owner refuses `resolve`, `retry` with an event and `replaceFinished` without changing the record, and accepts a plain `retry`', async () => {
       const site = sqliteSite();
       const { old, today, keysOf } = await startBoth(site);
       const key = (await keysOf('payments'))(old);
@@ -63,7 +63,7 @@ describeRelease(OLD, 'composed workflows and release', () => {
   });
 
   describeStores((openSite) => {
-    test('an old owner refuses to be a child, and leaves format 4 unchanged', async () => {
+    test('an old owner refuses to create a child entity, and treats records of format 4 as unreadable without changing them', async () => {
       const site = await openSite();
       const { old, today, keysOf } = await startBoth(site);
       const [orderOn, shipmentOn] = [await keysOf('orders'), await keysOf('shipments')];
@@ -103,11 +103,12 @@ describeRelease(OLD, 'composed workflows and release', () => {
       await expect
         .poll(() => today.call(({ orders }, id) => orders.get(id).snapshot(), order))
         .toMatchObject({ output: 'ended on today' });
-      // Nothing is owed any more, so 0.2.0 can read both records again.
+      // Parent and child have no pending messages for each other, so both records are back in a
+      // format that 0.2.0 can read.
       expect((await bodies()).map((body) => body[1])).toEqual([2, 2]);
     });
 
-    test('notes and traces survive an upgrade, a rollback and another upgrade', async () => {
+    test('history notes and stored trace contexts survive an upgrade, a rollback and another upgrade', async () => {
       const site = await openSite();
       let app = await site.startApp(OLD, 'a', workflowsProgram, { config });
       const deploy = async (build: Build) => {

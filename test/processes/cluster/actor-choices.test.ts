@@ -6,7 +6,7 @@ import { otherProcess } from '../../support/other-process.ts';
 const both = otherProcess({ heartbeatIntervalMs: 200, heartbeatMissThreshold: 100 });
 const IDLE = () => null;
 
-test('the node with the fewest actors gets the next one, whichever that is', async () => {
+test('a spawn on `least` goes to the node with the fewest actors, whether that is the local or the remote one', async () => {
   const { here, actors, there } = both();
   actors.behaviors.register('silent', IDLE);
   const known = () => here.node.cluster.getNode(there)?.processCount;
@@ -14,7 +14,7 @@ test('the node with the fewest actors gets the next one, whichever that is', asy
   await actors.spawn('silent');
   expect((await actors.spawn('silent', { on: 'least' })).nodeId).toBe(there);
   for (let more = 0; more < 3; more += 1) await actors.spawn('silent', { on: there });
-  // Its next heartbeat reports the count.
+  // The other node reports its number of actors with its next heartbeat.
   await expect.poll(known).toBe(4);
   expect((await actors.spawn('silent', { on: 'least' })).nodeId).toBe(here.id);
 });
@@ -46,7 +46,7 @@ test('members of a group are asked round-robin, by fewest pending asks, or by ke
   );
   expect(new Set(keys)).toEqual(new Set(['near', 'far']));
 
-  // One of them does not answer now.
+  // The local member does not answer until `open` is called, so it keeps a pending ask.
   const waiting = [group.ask('wait'), group.ask('wait')];
   expect(await Promise.race(waiting)).toBe('wait');
   for (let next = 0; next < 4; next += 1) {

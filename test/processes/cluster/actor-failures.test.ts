@@ -18,10 +18,13 @@ test.each([
     { fails: 'no database' },
     { reason: 'failed', cause: { name: 'RangeError', message: 'no database' } },
   ],
-])('a behavior that is %s is not spawned', async (_, behavior, input, expected) => {
-  const { actors, there } = both();
-  await expect(actors.spawn(behavior, { on: there, input })).rejects.toMatchObject(expected);
-});
+])(
+  'a remote spawn rejects with the matching reason for the behavior: %s',
+  async (_, behavior, input, expected) => {
+    const { actors, there } = both();
+    await expect(actors.spawn(behavior, { on: there, input })).rejects.toMatchObject(expected);
+  },
+);
 
 test('a spawn on an unknown node fails', async () => {
   const on = NodeId.parse('nobody@127.0.0.1:1');
@@ -72,7 +75,7 @@ test('an ask fails with the error that the actor threw', async () => {
   });
 });
 
-test('an unanswered ask fails at its timeout, and when the actor is stopped', async () => {
+test('an unanswered ask fails when its timeout expires, or when the actor is stopped', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('silent', { on: there });
   await expect(ref.ask('x', { timeoutMs: 30 })).rejects.toMatchObject({
@@ -97,7 +100,7 @@ test('an actor with a full mailbox refuses further asks', async () => {
   expect(await Promise.all(kept)).toEqual(['stopped', 'stopped', 'stopped']);
 });
 
-test('an actor that always restarts is busy meanwhile, and ends after too many restarts', async () => {
+test('an actor that restarts whenever it ends refuses asks as `busy` during the restart, and ends after too many restarts', async () => {
   const { here, actors, there } = both();
   const ref = await actors.spawn('reborn', { on: there, input: { from: 7 } });
   const down = downOf(here, ref);
@@ -133,7 +136,7 @@ test('a local machine receives an event when a remote actor ends', async () => {
   watcher.stop();
 });
 
-test('a reference to an actor of an earlier process does not reach one of its successor', async () => {
+test('a reference to an actor of a killed process does not reach the actor with the same number in the restarted process', async () => {
   const former = await ChildNode.start({ nodeName: 'again' });
   const here = await startEnd('asker', { seeds: [former.id] });
   await here.node.journal.waitForUp(former.id, 5_000);

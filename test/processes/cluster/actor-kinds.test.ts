@@ -22,7 +22,7 @@ test('a remote machine supports spawn with an input, send, ask, snapshot and sto
   });
 });
 
-test('a machine here and one in another process send to each other', async () => {
+test('a local machine and a machine in another process can send events to each other', async () => {
   const { actors, there } = both();
   const counter = await actors.spawn('counter', { on: there, input: { from: 7 } });
   const asker = setup({
@@ -73,31 +73,34 @@ test.each([
   ['broken promise', { reason: 'error', error: { name: 'RangeError', message: 'it broke' } }],
   ['observable', { reason: 'normal' }],
   ['broken observable', { reason: 'error', error: { name: 'RangeError', message: 'it broke' } }],
-])('the end of a %s in another process is reported', async (behavior, end) => {
-  const { here, actors, there } = both();
-  let open = () => {};
-  const opened = new Promise<void>((resolve) => {
-    open = resolve;
-  });
-  actors.behaviors.register(`gate of ${behavior}`, () => opened);
-  const gate = await actors.spawn(`gate of ${behavior}`);
-  const ref = await actors.spawn(behavior, { on: there, input: { gate, value: 21 } });
-  const told = downOf(here, ref);
-  await (await actors.spawn('echo', { on: there })).ask('behind the monitor');
-  open();
-  expect(await told).toMatchObject(end);
-});
+])(
+  'a monitor receives the result or error when a %s actor in another process ends',
+  async (behavior, end) => {
+    const { here, actors, there } = both();
+    let open = () => {};
+    const opened = new Promise<void>((resolve) => {
+      open = resolve;
+    });
+    actors.behaviors.register(`gate of ${behavior}`, () => opened);
+    const gate = await actors.spawn(`gate of ${behavior}`);
+    const ref = await actors.spawn(behavior, { on: there, input: { gate, value: 21 } });
+    const told = downOf(here, ref);
+    await (await actors.spawn('echo', { on: there })).ask('behind the monitor');
+    open();
+    expect(await told).toMatchObject(end);
+  },
+);
 
 test.each([
   ['transition', undefined, { type: 'add', by: 2 }, 0],
   ['callback', 40, { type: 'add', by: 2 }, 42],
-])('a %s in another process answers', async (behavior, input, event, answer) => {
+])('a %s actor in another process answers an ask', async (behavior, input, event, answer) => {
   const { actors, there } = both();
   const ref = await actors.spawn(behavior, { on: there, input });
   expect(await ref.ask(event)).toBe(answer);
 });
 
-test('the states of a machine in another process are seen as they change, and its output at its end', async () => {
+test('`snapshots$` emits each state of a machine in another process, and a monitor receives its output when it ends', async () => {
   const { here, actors, there } = both();
   const counter = await actors.spawn('counter', { on: there });
   const states = firstValueFrom(counter.snapshots$.pipe(take(2), toArray()));

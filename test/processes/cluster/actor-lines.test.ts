@@ -35,7 +35,7 @@ async function settled(): Promise<void> {
   await (await actors.spawn('echo', { on: there })).ask('?');
 }
 
-test('a reference in a message works in the other process, and comes back as the same', async () => {
+test('an actor reference in a message works in the other process, and equals the original after it has crossed the link', async () => {
   const { actors, there } = both();
   const [counter, { ref, next }] = [await actors.spawn('counter', { on: there }), await mailbox()];
   counter.send({ type: 'pass', to: ref });
@@ -44,7 +44,7 @@ test('a reference in a message works in the other process, and comes back as the
   expect(await from.ask({ type: 'read' })).toBe(0);
 });
 
-test('a remote noex server keeps its state, and receives the notifications of monitors', async () => {
+test('a remote actor with `handleCall` and `handleCast` (a noex server) keeps its state, and can receive monitor notifications', async () => {
   const { actors, there } = both();
   const server = await actors.spawn('server', { on: there });
   const watched = await actors.spawn('counter', { on: there });
@@ -73,11 +73,14 @@ test.each([
   ['any node', () => 'any'],
   ['the one with the fewest actors', () => 'least'],
   ['what a function chooses', () => (nodes: readonly { readonly id: string }[]) => nodes[1]?.id],
-])('actors that only the other process knows are started there: on %s', async (_, where) => {
-  const { actors, there } = both();
-  const ref = await actors.spawn('counter', { on: where(there) as never });
-  expect(ref.nodeId).toBe(there);
-});
+])(
+  'a behavior that only the other process has registered is spawned there when `on` selects %s',
+  async (_, where) => {
+    const { actors, there } = both();
+    const ref = await actors.spawn('counter', { on: where(there) as never });
+    expect(ref.nodeId).toBe(there);
+  },
+);
 
 test.each([
   ['its time is over', () => ({ timeoutMs: 60 }), 'timeout'],
@@ -93,7 +96,7 @@ test.each([
     .toEqual({ begun: begun + 1, ended: ended + 1 });
 });
 
-test('a remote actor gets the output of its schema, and no message that the schema refuses', async () => {
+test('a remote actor with a schema receives the parsed message, and an invalid message is refused', async () => {
   const { actors, there } = both();
   const shout = await actors.spawn('shout', { on: there });
   expect(await shout.ask({ text: 'hello' })).toBe('HELLO');
@@ -160,7 +163,7 @@ test('names are registered, looked up and unregistered across processes', async 
   expect(await actors.whereis('its own', { on: there })).toBeUndefined();
 });
 
-test('a group over two processes is sent to, asked and left', async () => {
+test('a group with members in two processes supports `send`, `ask` and `leave`, and drops a member that stops', async () => {
   const { actors, there } = both();
   const [far, { ref: near, next }] = [await actors.spawn('server', { on: there }), await mailbox()];
   const group = actors.group('workers');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ChildNode } from '../../support/child-node.ts';
 import { waitForMesh } from '../../support/mesh.ts';
 
-test('a late process learns names and memberships, and a killed process loses its own', async () => {
+test('a process that joins later learns the registered names and group members, and those of a killed process are removed', async () => {
   const seed = await ChildNode.start({ nodeName: 'seed' });
   const holder = await ChildNode.start({ nodeName: 'holder', seeds: [seed.id] });
   await waitForMesh([seed, holder], 5_000);
@@ -29,7 +29,7 @@ test('a late process learns names and memberships, and a killed process loses it
   expect((await seed.known('leader', 'workers', late.id)).holder).toBe(next);
 });
 
-test('an observer of a group sees members join, and die with their process', async () => {
+test('an observer of a group is notified when a member joins, and when the process of a member is killed', async () => {
   const watcher = await ChildNode.start({ nodeName: 'watcher' });
   const one = await ChildNode.start({ nodeName: 'one', seeds: [watcher.id] });
   const two = await ChildNode.start({ nodeName: 'two', seeds: [watcher.id] });

@@ -1,6 +1,6 @@
 /**
- * Actors of another process as targets of XState and sources of RxJS, and what becomes of those
- * that fail.
+ * Actors of another process as targets of XState's `sendTo` and as sources of RxJS observables, and
+ * what happens when they fail.
  */
 import { lastValueFrom, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
@@ -32,7 +32,7 @@ test('a remote machine replies with sendTo, and has the id that it was spawned w
   expect(other.equals(ref)).toBe(false);
 });
 
-test('the name of a remote actor is refused to any other, and the error names its holder', async () => {
+test('registering a name that a remote actor holds fails with `NAME_TAKEN`, and the error names the holder', async () => {
   const { actors, there } = both();
   const [ref, other] = [
     await actors.spawn('courier', { on: there }),
@@ -118,7 +118,7 @@ test('a remote actor ends at its restart limit, and its monitor sees each failur
   await expect(ref.ask({ type: 'read' })).rejects.toMatchObject({ reason: 'no_actor' });
 });
 
-test('a remote actor that fails as often, but over a longer time, is restarted each time', async () => {
+test('a remote actor whose failures are further apart than the window of its restart limit is restarted each time', async () => {
   const { here, actors, there } = both();
   const ref = await actors.spawn('lasting', { on: there, input: { from: 7 } });
   const downs = new Downs();

@@ -20,7 +20,7 @@ test.each<readonly [string, unknown, unknown]>([
   ['bytes', Uint8Array.of(0, 255), null],
   ['a buffer, which arrives as bytes', Buffer.from('ab'), Uint8Array.of(0x61, 0x62)],
   ['one thing twice, which arrives twice', [shared, shared], [{ ...shared }, { ...shared }]],
-])('a round trip carries %s', async (_, sent, expected) => {
+])('a message to another process and back preserves this value: %s', async (_, sent, expected) => {
   expect(await (await echo()).ask(sent)).toEqual(expected ?? sent);
 });
 
@@ -46,14 +46,19 @@ test.each<readonly [string, unknown, string]>([
   ['a function', { on: { click: () => 1 } }, 'on.click'],
   ['a symbol', [0, Symbol('s')], '[1]'],
   ['what a class has made', { at: new Point() }, 'at'],
-])('%s is refused with the path to it, and the actor stays usable', async (_, sent, path) => {
-  const ref = await echo();
-  expect(() => ref.send(sent)).toThrow(expect.objectContaining({ code: 'NOT_SERIALIZABLE', path }));
-  await expect(ref.ask(sent)).rejects.toMatchObject({ code: 'NOT_SERIALIZABLE', path });
-  expect(await ref.ask('still here')).toBe('still here');
-});
+])(
+  'a message that contains %s is refused with the path of that value, and the actor stays usable',
+  async (_, sent, path) => {
+    const ref = await echo();
+    expect(() => ref.send(sent)).toThrow(
+      expect.objectContaining({ code: 'NOT_SERIALIZABLE', path }),
+    );
+    await expect(ref.ask(sent)).rejects.toMatchObject({ code: 'NOT_SERIALIZABLE', path });
+    expect(await ref.ask('still here')).toBe('still here');
+  },
+);
 
-test('bytes of any size survive a round trip, though the sender overwrites them at once', async () => {
+test('buffers of many sizes survive a round trip, even if the sender overwrites them right after sending', async () => {
   const ref = await echo();
   const borders = [64, 2_048, 4_096, 65_536, 73_728, 131_072, 262_144];
   const sizes = borders.flatMap((border) => [-45, -13, -1, 0, 1, 45].map((by) => border + by));

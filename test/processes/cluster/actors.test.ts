@@ -15,7 +15,7 @@ async function startAll(names: readonly string[], config = {}): Promise<readonly
   return nodes;
 }
 
-test('actors of two other processes answer, each to its own asks', async () => {
+test('concurrent asks to actors in two other processes each get their own answer', async () => {
   const [here, one, two] = await startAll(['here', 'one', 'two']);
   if (!here || !one || !two) throw new Error('three nodes were started');
   for (const other of [one, two]) {

@@ -6,7 +6,7 @@ import { measure } from '../../support/timing.ts';
 
 const QUICK = { reconnectBaseDelayMs: 100, reconnectMaxDelayMs: 500 };
 
-test('a killed process is down on every other, once, and up again after its restart', async () => {
+test('every other node reports a killed process as down exactly once, and as up after its restart', async () => {
   const first = await ChildNode.start({ nodeName: 'first' });
   const second = await ChildNode.start({ nodeName: 'second', seeds: [first.id] });
   const victim = await ChildNode.start({ nodeName: 'victim', seeds: [first.id] });

@@ -4,7 +4,7 @@ import { LocalNode } from '../../support/local-node.ts';
 import { waitForMesh } from '../../support/mesh.ts';
 import { measure } from '../../support/timing.ts';
 
-test('each peer reports a graceful shutdown once, and the process exits by itself', async () => {
+test('after `stop`, each peer reports `graceful_shutdown` once, and the process exits by itself', async () => {
   const first = await ChildNode.start({ nodeName: 'first' });
   const second = await ChildNode.start({ nodeName: 'second', seeds: [first.id] });
   const leaver = await ChildNode.start({ nodeName: 'leaver', seeds: [first.id] });
@@ -24,7 +24,7 @@ test('each peer reports a graceful shutdown once, and the process exits by itsel
   }
 });
 
-test('stop keeps to leaveTimeoutMs when a peer is frozen, and the process exits by itself', async () => {
+test('`stop` with a `leaveTimeoutMs` resolves although a peer is frozen, and the process exits by itself', async () => {
   const frozen = await ChildNode.start({ nodeName: 'frozen' });
   const leaver = await ChildNode.start({
     nodeName: 'leaver',

@@ -12,7 +12,7 @@ async function visit(config: GuestConfig) {
   return guest;
 }
 
-test('guests find actors in all processes, and are not reported as down', async () => {
+test('guests find named actors in all processes, and nodes do not report a guest that stops as down', async () => {
   const one = await ChildNode.start({ nodeName: 'one', clusterSecret, tls: true });
   const more = { clusterSecret, tls: true, seeds: [one.id] };
   const two = await ChildNode.start({ nodeName: 'two', ...more });
@@ -30,14 +30,15 @@ test('guests find actors in all processes, and are not reported as down', async 
   two.kill();
   const clerks = () => guests.map(({ actors }) => actors.whereis('clerk'));
   await expect.poll(clerks).toEqual(Array(4).fill(undefined));
-  // The node of their first link is gone, too: they find the last one.
+  // Kill the guests' seed too. They must then connect to the remaining node.
   one.kill();
   const connected = () => guests.map((guest) => guest.getConnectedNodes().map(({ id }) => id));
   await expect.poll(connected).toEqual(Array(4).fill([three.id]));
   const others = guests.map(({ actors }, at) => actors.whereis('other')?.ask(at));
   expect(await Promise.all(others)).toEqual([0, 1, 2, 3]);
   await Promise.all(guests.map((guest) => guest.stop()));
-  // The process reports this over its own channel, so guests may have noticed it earlier.
+  // The child process reports its events over IPC, so its report may arrive after the guests have
+  // noticed the loss.
   await three.journal.waitForDown(one.id, 2_000);
   expect((await three.getNodes()).map(({ id }) => id).sort()).toEqual([one.id, two.id].sort());
   expect(three.journal.downs().map(({ nodeId }) => nodeId)).toEqual([two.id, one.id]);

@@ -44,13 +44,13 @@ async function startBlocked(options: { leaseMs?: number; awaitsFirst?: boolean }
 }
 
 describeSqlite('with SQLite', () => {
-  test('a step that blocks within leaseMs runs once', async () => {
+  test('a step that blocks the event loop for less than `leaseMs` is not taken over, and runs once', async () => {
     const { blocked, rival, folder, release } = await startBlocked({ leaseMs: 120_000 });
     const database = await openDatabase(join(folder, 'exports.db'));
     onTestFinished(() => void database.close());
     database.exec('pragma busy_timeout = 30000');
-    // Twelve renewals of the second node take longer than the default lease, even with its quick
-    // first ones.
+    // Wait for twelve lease renewals of the second node. They take longer than the default lease,
+    // even though the first few follow each other quickly.
     const renewals = database.prepare('select 1 from chartmesh_life where beat >= 12');
     await expect.poll(() => renewals.all({}).length, PATIENCE).toBe(1);
     release();
@@ -63,7 +63,7 @@ describeSqlite('with SQLite', () => {
     ['before', false, /The step renderSheet blocked the event loop for \d+\.\d s/],
     ['after', true, /blocked, or the process paused, for \d+\.\d s while the step renderSheet was/],
   ])(
-    'a step that blocks %s its first await is reported by name after the takeover',
+    'a step that blocks the event loop %s its first await is reported by name after another node has taken over',
     async (_, awaitsFirst, message) => {
       const { blocked, rival, seed, release } = await startBlocked({ awaitsFirst });
       await rival.until(/attempt 2\ndone\n/);

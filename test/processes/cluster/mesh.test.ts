@@ -7,8 +7,8 @@ describe.each([
   ['without a secret', {}],
   ['with a secret', { clusterSecret: 'a secret of more than sixteen bytes' }],
   ['on the default interfaces', { host: '0.0.0.0', clusterSecret: 'sixteen bytes and more' }],
-])('three processes in a chain of seeds, %s', (_, options) => {
-  test('are up everywhere 300 ms after each start', async () => {
+])('three processes that each have the previous one as their seed, %s,', (_, options) => {
+  test('all report each other as up, and none as down', async () => {
     const first = await ChildNode.start({ nodeName: 'first', ...options });
     const second = await ChildNode.start({
       nodeName: 'second',

@@ -18,7 +18,7 @@ async function startAll() {
   return { one, two, there, spawn };
 }
 
-test("every monitor of a killed process's actors receives `node_down` once, and soon", async () => {
+test('every monitor of an actor in a killed process receives `node_down` exactly once', async () => {
   const { one, two, there, spawn } = await startAll();
   const refs = [];
   for (let n = 0; n < 50; n += 1) refs.push(await spawn(one, 'echo'));

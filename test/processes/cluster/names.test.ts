@@ -6,7 +6,7 @@ import { measure } from '../../support/timing.ts';
 
 const FAST = { heartbeatIntervalMs: 500, heartbeatMissThreshold: 3 };
 
-test('of two live nodes with one name the newcomer is refused and the first is unharmed', async () => {
+test('a new node with the id of a running node is refused with `name_conflict`, and the running node is unaffected', async () => {
   const first = await ChildNode.start({ nodeName: 'twin' });
   const witness = await ChildNode.start({ nodeName: 'witness', seeds: [first.id] });
   await waitForMesh([first, witness], 2_000);
@@ -51,7 +51,7 @@ test('a node that advertises the id of its seed gets a name conflict from that s
   });
 });
 
-test('a restarted node is up less than 100 ms after its handshake', async () => {
+test('a node that is killed and restarted under the same id is reported down once, and then up again', async () => {
   const witness = await ChildNode.start({ nodeName: 'witness' });
   const old = await ChildNode.start({ nodeName: 'again', seeds: [witness.id] });
   await waitForMesh([witness, old], 2_000);
@@ -72,7 +72,7 @@ test('a restarted node is up less than 100 ms after its handshake', async () => 
   expect(witness.journal.downs(mark)).toHaveLength(1);
 });
 
-test('a hung process is replaced by the next one of its name: first down, then up', async () => {
+test('when a new process starts with the id of a frozen one, a peer reports the old one down and then the new one up', async () => {
   const witness = await ChildNode.start({ nodeName: 'witness', ...FAST });
   const hanging = await ChildNode.start({ nodeName: 'again', seeds: [witness.id], ...FAST });
   await waitForMesh([witness, hanging], 2_000);

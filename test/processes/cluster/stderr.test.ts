@@ -43,7 +43,7 @@ test('a node without a logger prints to stderr, and nothing to stdout', async ()
   expect(program.stderr).toBe(line('a') + line('b') + line('c'));
 });
 
-test('a node outlives the reader of its stderr', async () => {
+test('a node keeps running when it logs to a stderr pipe that has been closed', async () => {
   const program = await startShop();
   program.child.stderr?.destroy();
   program.child.kill('SIGUSR2');

@@ -11,7 +11,7 @@ import { describeSqlite } from '../../support/sqlite.ts';
 const NODE = fileURLToPath(new URL('../../support/node-steps.mjs', import.meta.url));
 
 describeSqlite('with SQLite', () => {
-  test('a charge keeps its key through kill -9 during a backoff and during an attempt', async () => {
+  test('a step keeps its idempotency key after kill -9 during a backoff and during an attempt', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-steps-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const start = (port: number, ...seeds: readonly string[]) => {

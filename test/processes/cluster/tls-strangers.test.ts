@@ -1,4 +1,7 @@
-/** What a client without a certificate can cost a node that has one. */
+/**
+ * The resources that an unauthenticated client (a `Stranger`) can occupy on a node that uses TLS
+ * certificates are bounded.
+ */
 import { randomBytes } from 'node:crypto';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
@@ -52,7 +55,7 @@ test.each<readonly [string, (stranger: Stranger) => unknown]>([
     'finishes TLS and does not greet',
     (stranger) => speakTls(stranger, { key: good.key, cert: good.cert }),
   ],
-])('a stranger that %s is disconnected at the greeting timeout', async (_, act) => {
+])('a client that %s is disconnected after `helloTimeoutMs`', async (_, act) => {
   const node = await startNode();
   const startedAt = timeNow();
   const stranger = await Stranger.connect(node.port, { reads: false });
@@ -65,7 +68,7 @@ test.each<readonly [string, (stranger: Stranger) => unknown]>([
   });
 });
 
-test('slow strangers hold only the permitted handshake slots, and a later node gets one', async () => {
+test('stalled clients occupy at most `maxPendingHandshakes` slots, and a node can connect once they have timed out', async () => {
   const node = await startNode();
   const slow = await Promise.all(
     Array.from({ length: PENDING }, () => Stranger.connect(node.port, { reads: false })),
@@ -139,18 +142,21 @@ test.each<readonly [string, string, (stranger: Stranger) => void]>([
   ],
   ['HTTP', 'plaintext', (stranger) => stranger.say('GET / HTTP/1.1\r\nhost: localhost\r\n\r\n')],
   ['noise', 'plaintext', (stranger) => stranger.say(Buffer.alloc(65_536, 0x5a))],
-])('%s is reported as %s and costs one socket', async (_, reason, act) => {
-  const node = await startNode();
-  const stranger = await Stranger.connect(node.port, { reads: false });
-  act(stranger);
-  stranger.socket.resume();
-  await stranger.waitForClose(HELLO_TIMEOUT_MS + SLACK_MS);
-  expect(await node.journal.waitForEvent('peer.refused', SLACK_MS)).toMatchObject({ reason });
-  const friend = await startNode('friend');
-  expect(await friend.cluster.ping(node.id)).toBe(true);
-});
+])(
+  'a client that sends %s is disconnected and reported as %s, and the node stays reachable',
+  async (_, reason, act) => {
+    const node = await startNode();
+    const stranger = await Stranger.connect(node.port, { reads: false });
+    act(stranger);
+    stranger.socket.resume();
+    await stranger.waitForClose(HELLO_TIMEOUT_MS + SLACK_MS);
+    expect(await node.journal.waitForEvent('peer.refused', SLACK_MS)).toMatchObject({ reason });
+    const friend = await startNode('friend');
+    expect(await friend.cluster.ping(node.id)).toBe(true);
+  },
+);
 
-test('a link that cannot be bound to its TLS session fails authentication', async () => {
+test('a connection without TLS channel binding fails authentication', async () => {
   const node = await startNode();
   const network = tlsNetwork({ kind: 'certificates', certificates: good });
   const unbound = {

@@ -115,7 +115,7 @@ describe('a mesh with certificates', () => {
     expect(await node.getNodes()).toEqual([]);
   });
 
-  test('is refused by a node that trusts another CA, and both report it', async () => {
+  test('a node that trusts another CA fails to connect, and both sides report the reason `certificate`', async () => {
     const tls = { ...good, ca: foreign.cert };
     const other = await LocalNode.start(config('other', { tls }));
     const mark = node.journal.mark;
@@ -137,7 +137,7 @@ describe('a mesh with certificates', () => {
   });
 });
 
-describe('a middleman that terminates TLS', () => {
+describe('a man in the middle that terminates TLS', () => {
   const stolen = authority.issue('thief', LOOPBACK);
   test.each([
     ['with the public key', { tls: true, clusterSecret: SECRET }, { kind: 'anonymous' }],
@@ -164,7 +164,7 @@ describe('a middleman that terminates TLS', () => {
   });
 });
 
-test('a CA is replaced while no node goes down, and a node that trusts only the new one joins', async () => {
+test('the CA can be rotated with `setTls` without any node going down, and a node that trusts only the new CA can then join', async () => {
   const [old, next] = [new CertificateAuthority('old'), new CertificateAuthority('new')];
   const [before, after] = [old.issue('node', LOOPBACK), next.issue('node', LOOPBACK)];
   const both = [old.cert, next.cert];

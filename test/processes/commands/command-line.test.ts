@@ -20,7 +20,7 @@ const path = (name: string) => fileURLToPath(new URL(`../../../${name}`, import.
 const PROGRAM = path('dist/cli/main.js');
 const clusterSecret = 'a secret of more than sixteen bytes';
 
-describe('a shop of three processes', () => {
+describe('the command line, with a cluster of three processes:', () => {
   let shop: Shop;
   const env = () => shop.env;
 
@@ -36,7 +36,7 @@ describe('a shop of three processes', () => {
       .replace(/\b\d+ (?:s|min|h)\b/g, 'a while')
       .replace(/ +/g, ' ');
 
-  test('docs/production/commands.md shows a session as it is', async () => {
+  test('the shell session in docs/production/commands.md matches the real output', async () => {
     const [, exported = '', ...calls] = blockOf('docs/production/commands.md', '$ export').split(
       /^\$ /m,
     );
@@ -100,7 +100,7 @@ describe('a shop of three processes', () => {
   const lines = (text: string) => text.trimEnd().split('\n');
   const facts = (text: string) => lines(text).map((line) => JSON.parse(line));
 
-  test('entities are listed page by page, by state and age', async () => {
+  test('`ls entities` lists more entities than fit in one page, and filters by `--state` and `--older`', async () => {
     const guest = await createGuest({ seeds: env().CHARTMESH_SEEDS, clusterSecret });
     onTestFinished(() => guest.stop());
     const orders = entities(guest, { name: 'orders' });
@@ -192,13 +192,13 @@ describe('a shop of three processes', () => {
       'the machine has no transition for the event in its current state',
     ],
     [['ask', 'parcels/p-1', 'go'], 'entities of the kind parcels\nThey serve orders.\n'],
-  ])('%j fails with code 1', async (args, reason) => {
+  ])('the command %j exits with code 1 and prints the reason', async (args, reason) => {
     const { code, stdout, stderr } = await callProgram(args, env());
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
     expect(stderr).toContain(reason);
   });
 
-  // The last test of the shop.
+  // This test must come last, because it removes a node from the shared cluster.
   test('`drain --json` names the node that has left', async () => {
     const { code, stdout } = await callProgram(['drain', 'stock', '--json'], env());
     const left = { node: shop.ids[1], hasLeft: true };
@@ -206,7 +206,7 @@ describe('a shop of three processes', () => {
   });
 });
 
-test('exit code 3 and a remedy report that no node accepts the program', async () => {
+test('a command that cannot connect to any node exits with code 3 and suggests a remedy', async () => {
   const node = await ChildNode.start({ nodeName: 'one', clusterSecret });
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-secret-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -245,7 +245,7 @@ test("a guest's certificates can be given as files", async () => {
   expect({ code, ...JSON.parse(stdout) }).toMatchObject({ code: 0, id: node.id });
 });
 
-test('a command whose stdout is closed exits with its own code', async () => {
+test('a command whose stdout has been closed still exits with its normal exit code', async () => {
   const doctor = new Program([PROGRAM, 'doctor', '--seed', `127.0.0.1:${await freePort()}`]);
   onTestFinished(() => doctor.dispose());
   doctor.child.stdout?.destroy();

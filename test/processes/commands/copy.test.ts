@@ -69,7 +69,7 @@ describePostgres('copy', () => {
     };
   }
 
-  test('the last line names the schema that the nodes need', async () => {
+  test('the output says which `schema` the nodes must pass to `postgresStore`', async () => {
     const [file, { url }] = [await stoppedShop(), newTarget()];
     const { stdout } = await callProgram(['copy', file, url]);
     expect(stdout).toContain(` with postgresStore(pool, { schema: "Copy${schemas}" }), and none`);
@@ -150,7 +150,7 @@ describePostgres('copy', () => {
     expect(await pay(store, 'b-2')).toBe(2);
   });
 
-  test('a file of the first release is copied as it is, after its killed node has stayed silent', async () => {
+  test('a SQLite file of the first release is copied unchanged, although it contains the lease of a killed node', async () => {
     const [file, { url, rows }] = [newFile(), newTarget()];
     await runIn(file, sampleOf('sqlite'));
     expect(await callProgram(['copy', file, url])).toMatchObject({ code: 0 });
@@ -167,7 +167,7 @@ describePostgres('copy', () => {
     ]);
   });
 
-  test('a running cluster and a target with data are refused', async () => {
+  test('the command refuses a file on which a node still runs, and a target that contains data', async () => {
     const [running, used] = [newFile(), newTarget()];
     await serve(sqliteStore(running));
     expect(await callProgram(['copy', running, used.url])).toMatchObject({
@@ -190,16 +190,19 @@ describePostgres('copy', () => {
       'perform pg_terminate_backend(pg_backend_pid())',
       'the copy has failed',
     ],
-  ])('a target that %s keeps no row, and the copy can be repeated', async (_, fault, text) => {
-    const [file, { url, store, rows }] = [await stoppedShop(), newTarget()];
-    await sessionOf(store);
-    await rows(`create function fault() returns trigger language plpgsql as 'begin ${fault}; return new; end';
+  ])(
+    'if the target %s during the copy, it keeps no rows, and the copy can be repeated',
+    async (_, fault, text) => {
+      const [file, { url, store, rows }] = [await stoppedShop(), newTarget()];
+      await sessionOf(store);
+      await rows(`create function fault() returns trigger language plpgsql as 'begin ${fault}; return new; end';
       create trigger fault before insert on chartmesh_shard for each row execute function fault()`);
-    const stderr = expect.stringContaining(text);
-    expect(await callProgram(['copy', file, url])).toMatchObject({ code: 1, stderr });
-    expect(await rows('select key from chartmesh_entity')).toEqual([]);
-    await rows('drop trigger fault on chartmesh_shard');
-    expect(await callProgram(['copy', file, url])).toMatchObject({ code: 0 });
-    expect(await rows('select key from chartmesh_entity')).toEqual([['o-1']]);
-  });
+      const stderr = expect.stringContaining(text);
+      expect(await callProgram(['copy', file, url])).toMatchObject({ code: 1, stderr });
+      expect(await rows('select key from chartmesh_entity')).toEqual([]);
+      await rows('drop trigger fault on chartmesh_shard');
+      expect(await callProgram(['copy', file, url])).toMatchObject({ code: 0 });
+      expect(await rows('select key from chartmesh_entity')).toEqual([['o-1']]);
+    },
+  );
 });

@@ -1,4 +1,7 @@
-/** The tools with their default options, on many kinds and a database that is 20 ms away. */
+/**
+ * The commands and the console with their default options, on many kinds and a database with a
+ * round-trip time of 20 ms.
+ */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { CountingProxy } from '../../../harness/counting-proxy.mjs';
@@ -39,7 +42,7 @@ async function start() {
 }
 
 describePostgres('100 kinds in a distant database', () => {
-  test('`ls` counts all of them, and `doctor` finds no problem', LONG, async () => {
+  test('`ls` counts the entities of every kind, and `doctor` finds no problem', LONG, async () => {
     const { url } = await start();
     const { code, stdout, stderr } = await callProgram(['ls', '--store', url]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -48,22 +51,26 @@ describePostgres('100 kinds in a distant database', () => {
     expect(doctor.code, doctor.stdout).toBe(0);
   });
 
-  test('the console counts all of them, and again after a change', LONG, async () => {
-    const { cluster, addJobs } = await start();
-    const ops = consoleOf(cluster);
-    const overviewWith = (count: number) => async () => {
-      const { machines, problems } = await ops.view<Overview>('overview');
-      return { counted: machines.filter(({ total }) => total === count).length, problems };
-    };
-    const polling = { timeout: 120_000, interval: 1_000 };
-    await expect.poll(overviewWith(1), polling).toEqual({ counted: 100, problems: [] });
-    await addJobs('b');
-    await expect.poll(overviewWith(2), polling).toEqual({ counted: 100, problems: [] });
-    await expect
-      .poll(() => ops.view<MachineView>('machine', { machine: 'entity:k99' }))
-      .toMatchObject({ failures: [], page: { rows: [{ key: 'a' }, { key: 'b' }] } });
-    await expect
-      .poll(() => ops.view<LimitsView>('limits'))
-      .toMatchObject({ failures: [], limits: [{ name: 'smtp' }] });
-  });
+  test(
+    'the console counts the entities of every kind, and updates the counts after a change',
+    LONG,
+    async () => {
+      const { cluster, addJobs } = await start();
+      const ops = consoleOf(cluster);
+      const overviewWith = (count: number) => async () => {
+        const { machines, problems } = await ops.view<Overview>('overview');
+        return { counted: machines.filter(({ total }) => total === count).length, problems };
+      };
+      const polling = { timeout: 120_000, interval: 1_000 };
+      await expect.poll(overviewWith(1), polling).toEqual({ counted: 100, problems: [] });
+      await addJobs('b');
+      await expect.poll(overviewWith(2), polling).toEqual({ counted: 100, problems: [] });
+      await expect
+        .poll(() => ops.view<MachineView>('machine', { machine: 'entity:k99' }))
+        .toMatchObject({ failures: [], page: { rows: [{ key: 'a' }, { key: 'b' }] } });
+      await expect
+        .poll(() => ops.view<LimitsView>('limits'))
+        .toMatchObject({ failures: [], limits: [{ name: 'smtp' }] });
+    },
+  );
 });

@@ -37,7 +37,7 @@ function findingsIn({ code, stdout, stderr }: Called) {
   return { code, found: found.map(({ mistake, at }) => [mistake, at]) };
 }
 
-describe('no node accepts the program, and the exit code is 3:', () => {
+describe('`chartmesh doctor` exits with code 3 and names the cause when', () => {
   test('nothing listens on the port', async () => {
     const seed = `127.0.0.1:${await freePort()}`;
     expect(await findings('--seed', seed)).toEqual({ code: 3, found: [['port_shut', seed]] });
@@ -50,7 +50,7 @@ describe('no node accepts the program, and the exit code is 3:', () => {
     ]);
   });
 
-  test('another program has the port', async () => {
+  test('another program listens on the port', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void server.close());
     await once(server, 'listening');
@@ -68,7 +68,7 @@ describe('no node accepts the program, and the exit code is 3:', () => {
     });
     server.bind(0, '127.0.0.1');
     await once(server, 'listening');
-    // Only this server is asked, and never that of the machine.
+    // The program asks only this name server, and never that of the host.
     const setUp = `
       import dns from 'node:dns';
       import { syncBuiltinESMExports } from 'node:module';
@@ -90,12 +90,12 @@ describe('no node accepts the program, and the exit code is 3:', () => {
     ['another secret', 'secret', { clusterSecret }],
     ['another cluster', 'cluster', { clusterName: 'shop' }],
     ['TLS on one side', 'tls', { tls: true, clusterSecret }],
-  ] as const)('%s', async (_, mistake, config) => {
+  ] as const)('the node refuses the connection because of %s', async (_, mistake, config) => {
     const { id } = await ChildNode.start({ nodeName: 'stock', ...config });
     expect(await findings('--seed', id)).toEqual({ code: 3, found: [[mistake, id]] });
   });
 
-  test('another node answers at the address', async () => {
+  test('a node with another name answers at the address of the seed', async () => {
     const { port } = await ChildNode.start({ nodeName: 'stock' });
     const seed = `web@127.0.0.1:${port}`;
     expect(await findings('--seed', seed)).toEqual({ code: 3, found: [['address', seed]] });
@@ -116,8 +116,8 @@ describe('no node accepts the program, and the exit code is 3:', () => {
   });
 });
 
-describe('within a cluster, with exit code 1:', () => {
-  test('a healthy one has none of them', async () => {
+describe('`chartmesh doctor`, connected to a cluster,', () => {
+  test('exits with 0 and finds no problem if the cluster is healthy', async () => {
     const one = await ChildNode.start({ nodeName: 'one' });
     const two = await ChildNode.start({ nodeName: 'two', seeds: [one.id] });
     await expect.poll(async () => (await one.getNodes()).length).toBe(1);
@@ -127,7 +127,7 @@ describe('within a cluster, with exit code 1:', () => {
     });
   });
 
-  test('a lost node is listed, but not as a mistake', async () => {
+  test('lists a lost node, but still exits with 0', async () => {
     const one = await ChildNode.start({ nodeName: 'one' });
     const two = await ChildNode.start({ nodeName: 'two', seeds: [one.id] });
     await expect.poll(async () => (await one.getNodes()).length).toBe(1);
@@ -140,7 +140,7 @@ describe('within a cluster, with exit code 1:', () => {
     await expect.poll(() => doctor('--seed', one.id)).toEqual({ code: 0, stdout, stderr: '' });
   });
 
-  test('two nodes have one id', async () => {
+  test('exits with 1 and reports `same_name` if two nodes have the same id', async () => {
     const one = await ChildNode.start({ nodeName: 'one' });
     const more = { advertisePort: one.port, seeds: [one.id] };
     await ChildNode.start({ nodeName: 'one', ...more });
@@ -148,7 +148,7 @@ describe('within a cluster, with exit code 1:', () => {
     await expect.poll(twice).toEqual({ code: 1, found: [['same_name', one.id]] });
   });
 
-  test('a node advertises an address that does not lead to it', async () => {
+  test('reports `address` if a node advertises an address at which it cannot be reached', async () => {
     const one = await ChildNode.start({ nodeName: 'one', limits: { dialBackDelayMs: 1 } });
     const advertisePort = await freePort();
     const two = await ChildNode.start({ nodeName: 'two', advertisePort, seeds: [one.id] });
@@ -161,7 +161,7 @@ describe('within a cluster, with exit code 1:', () => {
     two.kill();
   });
 
-  test('the clocks of two machines differ', async () => {
+  test('exits with 1 and reports `clock` if the clock of a node is an hour ahead', async () => {
     const setUp = 'const now = Date.now; Date.now = () => now() + 3_600_000;';
     const port = await freePort();
     const program = new Program([
@@ -175,7 +175,7 @@ describe('within a cluster, with exit code 1:', () => {
     expect((await doctor('--seed', id)).stdout).toContain('3600 s ahead of that of this machine');
   });
 
-  test('a node cannot open its store', async () => {
+  test('exits with 1 and reports `store` if a node cannot open its store', async () => {
     const port = await freePort();
     const code = `
       import { Cluster } from 'chartmesh';
@@ -195,7 +195,7 @@ describe('within a cluster, with exit code 1:', () => {
 });
 
 describePostgres('of three processes with entities in PostgreSQL', () => {
-  test('each reports its store while the server is unavailable, but not before or after', async () => {
+  test('`doctor` reports a store problem for each node while the server is down, but not before or after', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
     const shop = await Shop.start(server.options);

@@ -51,7 +51,7 @@ test('a drained node finishes its requests, hands over its shards and leaves', a
   expect(reasons).toEqual([[one.id, 'graceful_shutdown']]);
 });
 
-test('a node without `guestsMayManage` stays', async () => {
+test('`chartmesh drain` is refused by a node without `guestsMayManage`, which keeps running', async () => {
   const one = await ChildNode.start({ nodeName: 'one' });
   expect(await drain(one.id, '--seed', one.id)).toEqual({
     ...{ code: 1, stdout: '' },
@@ -67,7 +67,7 @@ test('a node without `guestsMayManage` stays', async () => {
   expect(guest.getConnectedNodeCount()).toBe(1);
 });
 
-test('`--timeout` limits the wait for the node to leave, too', async () => {
+test('`drain` fails with `NOT_LEFT` if the node has not been seen to leave within `--timeout`', async () => {
   const one = await ChildNode.start({ nodeName: 'one', guestsMayManage: true });
   const guest = await createGuest({ seeds: one.id });
   onTestFinished(() => guest.stop());

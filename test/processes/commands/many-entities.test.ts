@@ -1,5 +1,5 @@
 // @module-tag full
-/** What the store reads for the program `chartmesh`. */
+/** How many rows PostgreSQL has to read to answer the commands of `chartmesh`. */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
@@ -9,10 +9,13 @@ import { Shop } from './shop.ts';
 
 const DAY_MS = 86_400_000;
 const ENTITIES = 100_000;
-/** More than a page in each state. */
+/** The number of old orders, which is enough for more than one page of a list in each state. */
 const OLD = 500;
 
-/** Copies the order `sample`. Its record does not have its key. */
+/**
+ * Copies the row of the order `sample` under other keys. That works because the encoded record does
+ * not contain its key.
+ */
 const FILL = `
 insert into chartmesh_entity (cluster, kind, key, shard, state, since, version, tag, body)
 select cluster, kind, k.key, k.shard, k.state, k.since, version, n, body
@@ -35,7 +38,7 @@ async function fill(client: pg.Client): Promise<void> {
     orders.map(({ state }) => state),
     orders.map(({ since }) => since),
   ]);
-  // As the server does by itself within a minute.
+  // Autovacuum would do this within a minute.
   await client.query('vacuum analyze chartmesh_entity');
 }
 
@@ -56,7 +59,7 @@ async function readSoFar(client: pg.Client): Promise<number> {
 }
 
 describePostgres('of 100,000 entities in PostgreSQL', () => {
-  test('a list reads the rows of its pages, and `show` a single one', async () => {
+  test('`ls` reads each entity about once, a filtered list reads little more than its matches, and `show` reads fewer than ten rows', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
     const shop = await Shop.start(server.options);

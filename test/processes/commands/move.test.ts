@@ -1,4 +1,7 @@
-/** `chartmesh move` between real databases. `test/compatibility/move.test.ts` kills it. */
+/**
+ * `chartmesh move` between real databases. `test/compatibility/move.test.ts` tests killing the
+ * command in the middle of a move.
+ */
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
@@ -82,7 +85,7 @@ describePostgres('move', () => {
     create function spoil() returns trigger language plpgsql as $$ begin ${change}; end $$;
     create trigger spoil before ${table} for each row execute function spoil()`;
 
-  test('it says what becomes of tx, and does nothing without confirmation', async () => {
+  test('without `--yes`, the command moves nothing, and warns that `tx` will belong to the new database', async () => {
     const { from, to } = await pair();
     expect(
       await callProgram(['move', 'orders', '--to', to.url], { CHARTMESH_STORE: from.url }),
@@ -92,7 +95,7 @@ describePostgres('move', () => {
     expect(await pay(from.store, 7)).toBe(12);
   });
 
-  test('it takes the paused scheduler of the kind along, also after an interruption', async () => {
+  test('the paused scheduler of a kind moves with the kind, even if the move is interrupted and repeated', async () => {
     const [from, to] = [await newDatabase(), await newDatabase()];
     const kind = defineKind({
       name: 'orders',
@@ -157,7 +160,7 @@ describePostgres('move', () => {
     await expect(pay(to.store, 1)).rejects.toMatchObject({ reason: 'moved' });
   });
 
-  test('the store grants no shard of a moved kind, whatever a node believes', async () => {
+  test('the source store refuses a node’s claim on a shard of a kind that has moved', async () => {
     const file = newFile();
     await pay(sqliteStore(file), 5);
     const { from } = await pair();
@@ -178,7 +181,7 @@ describePostgres('move', () => {
     }
   });
 
-  test('wrong arguments and unfit targets are refused, and the kind keeps running', async () => {
+  test('wrong arguments and unsuitable targets are refused, and the kind stays usable in the source', async () => {
     const { from, to } = await pair();
     expect(await move(from, from)).toMatchObject(refusal('the target is the source'));
     expect(await move(from, { url: 'orders.db' })).toMatchObject(
@@ -194,7 +197,7 @@ describePostgres('move', () => {
     expect([await pay(from.store, 7), await pay(to.store, 2)]).toEqual([12, 3]);
   });
 
-  test('a role that cannot read the ids of messages is refused before the kind is marked', async () => {
+  test('a database role that cannot read the sequence of the inbox is refused before the move begins', async () => {
     const { from, to } = await pair();
     const schema = `"Move${schemas - 1}"`;
     await from.rows(`create role node login; grant usage on schema ${schema} to node;
@@ -205,7 +208,7 @@ describePostgres('move', () => {
     expect(await pay(from.store, 7)).toBe(12);
   });
 
-  test('a target that changes a row fails before anything is deleted; --cancel undoes it', async () => {
+  test('if the target alters a copied row, the move fails before anything is deleted, and `--cancel` undoes it', async () => {
     const { from, to } = await pair();
     await to.rows(spoil('insert on chartmesh_once', `new.answer = 'x'; return new`));
     expect(await move(from, to)).toMatchObject(refusal('chartmesh_once has other rows'));
@@ -218,7 +221,7 @@ describePostgres('move', () => {
     expect(await pay(to.store, 7)).toBe(12);
   });
 
-  test('--cancel frees the kind if the target is lost, or has entities of its own', async () => {
+  test('`--cancel` makes the kind usable in the source again, even without `--to` or if the target has entities of its own', async () => {
     const { from, to } = await pair();
     await to.rows(spoil('insert on chartmesh_once', `raise 'disk full'`));
     expect(await move(from, to)).toMatchObject(refusal('disk full'));
@@ -240,7 +243,7 @@ describePostgres('move', () => {
     expect([await pay(from.store, 8), await pay(other.store, 2)]).toEqual([20, 3]);
   });
 
-  test('a handler that wakes during the move gets no feed entry of the kind', async () => {
+  test('a feed consumer gets no entry of a kind that is being moved, until the move is cancelled', async () => {
     const file = newFile();
     await pay(sqliteStore(file), 5);
     const { from } = await pair();
@@ -265,7 +268,7 @@ describePostgres('move', () => {
     }
   });
 
-  test('it warns of messages for other databases, which stay in the source', async () => {
+  test('the command warns of messages that are addressed to other databases and stay in the source', async () => {
     const { from, to } = await pair();
     await from.rows(`insert into chartmesh_shard (cluster, kind, shard) values ('default', 'bills', 0);
       insert into chartmesh_inbox (cluster, kind, key, body) select 'default', kind, 'k', ''
@@ -273,14 +276,14 @@ describePostgres('move', () => {
     expect(await move(from, to)).toMatchObject(refusal('messages for "parcels" wait in the', 0));
   });
 
-  test('a repeated move does not relay to a database that the kind has left', async () => {
+  test('repeating a move is refused if the kind has since moved from the target to a third database', async () => {
     const { from, to } = await pair();
     await move(from, to);
     await move(to, await newDatabase());
     expect(await move(from, to)).toMatchObject(refusal('"orders" has since moved on to'));
   });
 
-  test('a resumed move spares a row of another kind that has the id of a taken message', async () => {
+  test('a resumed move does not delete another kind’s inbox row that has the same id as a message already moved', async () => {
     const { from, to } = await pair();
     const insert = (kind: string) => `insert into chartmesh_inbox (cluster, kind, key, id, body)
       overriding system value values ('default', '${kind}', 'k', 7, '')`;
@@ -292,7 +295,9 @@ describePostgres('move', () => {
     expect(await from.rows('select kind from chartmesh_inbox')).toEqual([['bills/audit']]);
   });
 
-  test('a suspended command loses its lock, so other kinds go on', { tags: ['full'] }, async () => {
+  test('a command that stalls inside a transaction loses its table lock, so it does not block other kinds', {
+    tags: ['full'],
+  }, async () => {
     const { pool, rows } = await newDatabase();
     const client = (await pool.connect()).on('error', () => {});
     onTestFinished(() => client.release(true));
@@ -305,7 +310,7 @@ describePostgres('move', () => {
     expect(found).toEqual([]);
   });
 
-  test('a message that the source does not delete is taken once, and --cancel is too late', async () => {
+  test('if the source fails to delete a moved message, `--cancel` is refused, and a repeated move does not duplicate the message', async () => {
     const { from, to } = await pair();
     await from.rows(`insert into chartmesh_inbox (cluster, kind, key, at, event)
       values ('default', 'orders', 'o-1', 17, '{"type":"pay","cents":9007199254740993}')`);
@@ -331,7 +336,7 @@ describePostgres('move', () => {
     expect(await move(from, to)).toMatchObject(refusal('no longer has the rows that were copied'));
   });
 
-  test('a feed entry that a late handler completes does not run again in the target', async () => {
+  test('a feed entry whose handler commits during the move is not copied to the target', async () => {
     const { from, to } = await pair();
     await from.rows(`insert into chartmesh_inbox (cluster, kind, key, body)
       values ('default', 'orders/audit', 'handled', ''), ('default', 'orders/audit', 'waits', '')`);
@@ -346,7 +351,7 @@ describePostgres('move', () => {
     expect(await to.rows('select key from chartmesh_inbox')).toEqual([['waits']]);
   });
 
-  test('all pages of all tables move, and rows of other kinds and clusters stay', async () => {
+  test('all rows of the kind move even if they span several batches, and rows of other kinds and clusters stay', async () => {
     const { from, to } = await pair();
     const each = `from generate_series(1, 1100) n, (values ('default', 'orders'),
       ('default', 'orders0'), ('default', 'orders.'), ('other', 'orders')) k (cluster, kind)`;
@@ -406,7 +411,7 @@ describePostgres('move', () => {
     });
   });
 
-  test('it expires nothing of other kinds by the clock of its own machine', async () => {
+  test('the command does not delete expired rows of other kinds', async () => {
     const { from, to } = await pair();
     await from.rows(`insert into chartmesh_erase values ('default', 'orders', 'erased', 3);
       insert into chartmesh_dead values ('default', 'bills', 'k', 1, 1, 1000, 'threw', '', 'd')`);
@@ -414,7 +419,7 @@ describePostgres('move', () => {
     expect(await from.rows('select kind from chartmesh_dead')).toEqual([['bills']]);
   });
 
-  test('a batch or a post that is repeated after the move arrives once', async () => {
+  test('a relayed batch of messages or a post that is sent again after the move is not stored twice', async () => {
     const { from, to } = await pair();
     const row = { shard: 1, key: 'k', once: '=x', body: Buffer.from('m'), event: null };
     const batch = { number: 4, rows: [row] };
@@ -434,38 +439,49 @@ describePostgres('move', () => {
     ]);
   });
 
-  test.for(['move', 'copy'])('%s keeps the retention that the store remembers', async (command) => {
-    const [file, to] = [newFile(), await newDatabase()];
-    await pay(sqliteStore(file), 5);
-    const source = await sqliteStore(file).open('default', systemClock);
-    const [row] = (await source.readRetention(['orders'])).rows;
-    await source.swapRetention({ kind: 'orders', was: row?.tag ?? 0, body: '{}', historyMs: 9e9 });
-    await source.close();
-    const called =
-      command === 'move' ? move({ url: file }, to) : callProgram(['copy', file, to.url]);
-    expect(await called).toMatchObject({ code: 0 });
-    expect((await to.session.readRetention(['orders'])).rows).toMatchObject([
-      { body: '{}', historyMs: 9e9 },
-    ]);
-  });
+  test.for(['move', 'copy'])(
+    '`chartmesh %s` carries over the retention periods that are recorded in the store',
+    async (command) => {
+      const [file, to] = [newFile(), await newDatabase()];
+      await pay(sqliteStore(file), 5);
+      const source = await sqliteStore(file).open('default', systemClock);
+      const [row] = (await source.readRetention(['orders'])).rows;
+      await source.swapRetention({
+        kind: 'orders',
+        was: row?.tag ?? 0,
+        body: '{}',
+        historyMs: 9e9,
+      });
+      await source.close();
+      const called =
+        command === 'move' ? move({ url: file }, to) : callProgram(['copy', file, to.url]);
+      expect(await called).toMatchObject({ code: 0 });
+      expect((await to.session.readRetention(['orders'])).rows).toMatchObject([
+        { body: '{}', historyMs: 9e9 },
+      ]);
+    },
+  );
 
-  test.for(['move', 'copy'])('%s keeps the pause of a limit', async (command) => {
-    const src = step(async () => {}, { limit: limit('bank', { concurrency: 1 }) });
-    const machine = createMachine({ invoke: { src } });
-    async function limitsOn(store: EntityStore) {
-      const { cluster } = await LocalNode.start({ nodeName: 'shop', store });
-      await entities(cluster, defineKind({ name: 'orders', machine })).started;
-      return { cluster, ...limits(cluster) };
-    }
-    const [file, to] = [newFile(), await newDatabase()];
-    const before = await limitsOn(sqliteStore(file));
-    await before.pause('bank', { by: 'ann' });
-    await before.cluster.stop();
-    const called =
-      command === 'move' ? move({ url: file }, to) : callProgram(['copy', file, to.url]);
-    expect((await called).stdout).toMatch(/"bank" is paused in both|chartmesh_limit: 1 row/);
-    const after = await limitsOn(to.store);
-    expect(await after.list()).toMatchObject([{ paused: { until: null, by: 'ann' } }]);
-    await after.cluster.stop();
-  });
+  test.for(['move', 'copy'])(
+    'after `chartmesh %s`, a paused limit is still paused in the target',
+    async (command) => {
+      const src = step(async () => {}, { limit: limit('bank', { concurrency: 1 }) });
+      const machine = createMachine({ invoke: { src } });
+      async function limitsOn(store: EntityStore) {
+        const { cluster } = await LocalNode.start({ nodeName: 'shop', store });
+        await entities(cluster, defineKind({ name: 'orders', machine })).started;
+        return { cluster, ...limits(cluster) };
+      }
+      const [file, to] = [newFile(), await newDatabase()];
+      const before = await limitsOn(sqliteStore(file));
+      await before.pause('bank', { by: 'ann' });
+      await before.cluster.stop();
+      const called =
+        command === 'move' ? move({ url: file }, to) : callProgram(['copy', file, to.url]);
+      expect((await called).stdout).toMatch(/"bank" is paused in both|chartmesh_limit: 1 row/);
+      const after = await limitsOn(to.store);
+      expect(await after.list()).toMatchObject([{ paused: { until: null, by: 'ann' } }]);
+      await after.cluster.stop();
+    },
+  );
 });

@@ -6,7 +6,7 @@ import { callProgram } from '../../support/call-program.ts';
 
 const lamp = createMachine({ initial: 'off', states: { off: { on: { press: 'on' } }, on: {} } });
 
-test('commands take the ids of `ls actors`, with the node where several have one', async () => {
+test('commands accept the ids that `ls actors` prints, and require `@node` if several nodes have the same id', async () => {
   const { here, there } = await startPair();
   for (const { actors } of [here, there]) actors.behaviors.register('lamp', lamp);
   for (const on of [here.id, there.id, there.id]) await here.actors.spawn('lamp', { on });

@@ -1,4 +1,4 @@
-/** `forget --purge` on real databases, with more waiting rows than one write takes. */
+/** `forget --purge` on real databases, with more waiting posts than a single write deletes. */
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import {
@@ -47,7 +47,7 @@ async function expectPurge(store: EntityStore, address: string): Promise<void> {
 
 describePostgres('purging on PostgreSQL', () => {
   const lab = usePostgres();
-  test('drops the waiting posts of one entity', async () => {
+  test('`forget --purge` deletes the waiting posts of its entity, and a plain `forget` keeps them', async () => {
     const { database } = await lab.database();
     const address = `postgres://test@/${database}?host=${lab.server.options.host}`;
     await expectPurge(postgresStore(lab.pool({ database })), address);
@@ -55,7 +55,7 @@ describePostgres('purging on PostgreSQL', () => {
 });
 
 describeSqlite('purging on SQLite', () => {
-  test('drops the waiting posts of one entity', async () => {
+  test('`forget --purge` deletes the waiting posts of its entity, and a plain `forget` keeps them', async () => {
     const file = newFile();
     await expectPurge(sqliteStore(file), file);
   });

@@ -1,5 +1,6 @@
-// A node of the shop in docs/production/commands.md. Arguments: name, port, seeds. `web` keeps the orders. With
-// options of `pg` in SHOP_POSTGRES all nodes keep them, on that server.
+// A node of the shop in docs/production/commands.md. Its arguments are the name, the port and the
+// seeds. The node `web` serves the orders from memory. If SHOP_POSTGRES contains options for `pg`,
+// all nodes serve them from that server.
 import pg from 'pg';
 import { assign, setup } from 'xstate';
 import { entities, memoryStore, postgresStore } from '../../../dist/durable/index.js';

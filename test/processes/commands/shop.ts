@@ -12,7 +12,10 @@ export class Shop {
   readonly ids: string[] = [];
   readonly #nodes: Program[] = [];
 
-  /** `postgres`: the server with the orders; without one `web` keeps them in its memory. */
+  /**
+   * `postgres` is the server that stores the orders. Without it, the node `web` keeps them in
+   * memory.
+   */
   static async start(postgres?: pg.ClientConfig): Promise<Shop> {
     const shop = new Shop();
     const store = postgres ? { SHOP_POSTGRES: JSON.stringify(postgres) } : {};
@@ -29,7 +32,7 @@ export class Shop {
     return shop;
   }
 
-  /** For the program `chartmesh`. */
+  /** The environment variables with which the program `chartmesh` connects to this shop. */
   get env() {
     return { CHARTMESH_SEEDS: `127.0.0.1:${this.ports[0]}`, CHARTMESH_SECRET };
   }

@@ -4,7 +4,7 @@ import { callProgram } from '../../support/call-program.ts';
 import { ChildNode } from '../../support/child-node.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
-test('a new node on the port of a killed one is not blamed on `advertiseHost`', async () => {
+test('`doctor` reports that a new node has taken the port of a killed one, and does not blame `advertiseHost`', async () => {
   const api = await LocalNode.start({ nodeName: 'api' });
   const old = await ChildNode.start({ nodeName: 'old', seeds: [api.id] });
   await expect.poll(() => api.cluster.isNodeConnected(old.id)).toBe(true);
@@ -16,7 +16,7 @@ test('a new node on the port of a killed one is not blamed on `advertiseHost`', 
   expect(await doctor()).not.toContain('advertiseHost');
 });
 
-test('a member that is not yet lost may have ended, or may share the address', async () => {
+test('if another node answers at the address of a connected member, `doctor` says that the member may have ended or may share the address', async () => {
   const next = await LocalNode.start({ nodeName: 'next' });
   const old = await LocalNode.start({
     nodeName: 'old',

@@ -17,30 +17,33 @@ const light = createMachine({
   },
 });
 
-test.each(['entity', 'actor'])('no state of an %s is left out in a burst', async (what) => {
-  const { here, there } = await startPair();
-  const lights = entities(there.node.cluster, {
-    name: 'lights',
-    machine: light,
-    store: memoryStore(),
-  });
-  await lights.started;
-  await lights.get('main').ask({ type: 'look' });
-  there.actors.behaviors.register('light', light);
-  const actor = await there.actors.spawn('light');
-  const ref = what === 'actor' ? actor : lights.get('main');
-  const target = what === 'actor' ? `light/${actor.number}` : 'lights/main';
-  const watch = new Program([PROGRAM, 'watch', target, '--json', '--seed', here.id]);
-  onTestFinished(() => watch.dispose());
-  const lines = () => watch.stdout.split('\n').slice(0, -1);
-  await expect.poll(lines).toHaveLength(1);
+test.each(['entity', 'actor'])(
+  '`chartmesh watch` prints every state of an %s during a burst of events',
+  async (what) => {
+    const { here, there } = await startPair();
+    const lights = entities(there.node.cluster, {
+      name: 'lights',
+      machine: light,
+      store: memoryStore(),
+    });
+    await lights.started;
+    await lights.get('main').ask({ type: 'look' });
+    there.actors.behaviors.register('light', light);
+    const actor = await there.actors.spawn('light');
+    const ref = what === 'actor' ? actor : lights.get('main');
+    const target = what === 'actor' ? `light/${actor.number}` : 'lights/main';
+    const watch = new Program([PROGRAM, 'watch', target, '--json', '--seed', here.id]);
+    onTestFinished(() => watch.dispose());
+    const lines = () => watch.stdout.split('\n').slice(0, -1);
+    await expect.poll(lines).toHaveLength(1);
 
-  for (const type of ['next', 'next']) ref.send({ type });
-  await expect.poll(lines).toHaveLength(3);
-  for (const type of ['next', 'next', 'next', 'fail']) ref.send({ type });
-  await watch.until(/"dark"/);
+    for (const type of ['next', 'next']) ref.send({ type });
+    await expect.poll(lines).toHaveLength(3);
+    for (const type of ['next', 'next', 'next', 'fail']) ref.send({ type });
+    await watch.until(/"dark"/);
 
-  const states = lines().map((line) => JSON.parse(line).value);
-  expect(states).toEqual(['red', 'green', 'yellow', 'red', 'green', 'yellow', 'dark']);
-  expect(lines()[1]).toBe('{"event":"next","value":"green"}');
-});
+    const states = lines().map((line) => JSON.parse(line).value);
+    expect(states).toEqual(['red', 'green', 'yellow', 'red', 'green', 'yellow', 'dark']);
+    expect(lines()[1]).toBe('{"event":"next","value":"green"}');
+  },
+);

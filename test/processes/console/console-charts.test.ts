@@ -48,7 +48,7 @@ async function open(cluster: LocalCluster, path: string, width: number, user = A
 }
 
 describeBrowser('a cluster without kinds or actors', () => {
-  test('is the first view, and leads to the whole chart of a peer', async () => {
+  test('the console opens on the Cluster view, which links to the complete statechart of a peer', async () => {
     const { cluster } = await LocalNode.start({ nodeName: 'a' });
     await LocalNode.start({ nodeName: 'b', seeds: [cluster.getLocalNodeId()] });
     const { page } = await open(cluster, '/', 1_280);
@@ -70,7 +70,7 @@ describeBrowser('a cluster without kinds or actors', () => {
     await expect.poll(() => textsOf(page, 'h1')).toEqual(['Overview']);
   });
 
-  test('stays hidden from a user who may see only some kinds', async () => {
+  test('the console opens on the Overview for a user who may see only some kinds', async () => {
     const { cluster } = await LocalNode.start({ nodeName: 'a' });
     const { page } = await open(cluster, '/', 1_280, { ...ADMIN, kinds: ['loans'] });
     await expect.poll(() => textsOf(page, 'h1')).toEqual(['Overview']);
@@ -78,7 +78,7 @@ describeBrowser('a cluster without kinds or actors', () => {
 });
 
 describeBrowser('a large chart in a browser', () => {
-  test('is drawn with its path, and the keyboard zooms it, fits it and fills the window', async () => {
+  test('highlights the transitions taken, and can be zoomed, fitted and shown full-window with the keyboard', async () => {
     const { cluster } = await LocalNode.start({ store: memoryStore() });
     const kind = defineKind({ name: 'loans', machine, history: { keepMs: 3_600_000 } });
     const loan = await entities(cluster, kind).create('a');

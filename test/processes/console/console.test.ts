@@ -81,7 +81,7 @@ describeBrowser('the console in a browser', () => {
   const confirm = (page: Page, name: string) =>
     page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
 
-  test('an operator chooses what a retry does with kept outputs', async () => {
+  test('an operator who retries a halted job chooses whether to use the stored output of its step or to call the step again', async () => {
     let isFixed = false;
     const machine = sequence()
       .step('price', ({ attempt }) => attempt)
@@ -146,7 +146,7 @@ describeBrowser('the console in a browser', () => {
     await expect.poll(() => signals.map(({ aborted }) => aborted)).toEqual([true, true]);
   });
 
-  test('support finds a blocked order by its customer, and resolves its charge', async () => {
+  test('an operator finds a blocked order by its customer, and unblocks it by resolving the halted charge', async () => {
     const charge = await shop.block('A109', { customer: 'hopper' });
     const page = await open('/');
     await page.keyboard.press('/');
@@ -182,7 +182,7 @@ describeBrowser('the console in a browser', () => {
     await expect.poll(() => page.locator('.verdict').count()).toBe(0);
   });
 
-  test('on call retries 500 halted entities after an outage', async () => {
+  test('an operator retries the 500 entities that one outage has halted with "Retry all"', async () => {
     await shop.haltCharges(Array.from({ length: 500 }, (_, n) => `c-${n}`));
     const page = await open('/');
     const problem = page.getByRole('listitem').filter({ hasText: '500 charges halted' });
@@ -203,7 +203,7 @@ describeBrowser('the console in a browser', () => {
     ]);
   });
 
-  test('a developer explains from the timeline why an order was cancelled', async () => {
+  test('the timeline and the chart of a cancelled order show its transitions, their data and who sent each event', async () => {
     const order = await shop.place('A123', { provider: 'declines' });
     await order.ask({ type: 'pay' }, { by: 'grace' });
     await shop.reaches('A123', 'declined');
@@ -238,7 +238,7 @@ describeBrowser('the console in a browser', () => {
     await expect.poll(() => page.locator('main .button').count()).toBe(0);
   });
 
-  test('an event, a reveal, a dead letter and a deletion each take effect', async () => {
+  test('revealing hidden values, discarding a dead letter, sending an event and deleting the entity each take effect', async () => {
     await shop.place('A124');
     await shop.misdeliver('A124');
     const page = await open('/entities/orders/A124');
@@ -258,7 +258,7 @@ describeBrowser('the console in a browser', () => {
     await page.getByText('Not found').waitFor();
   });
 
-  test('a deletion by the beginning of a key says how many are unfinished', async () => {
+  test('deleting all entities with a key prefix first says how many of them are unfinished', async () => {
     for (const key of ['test-1', 'test-2', 'test-3']) await shop.place(key);
     await shop.orders.get('test-3').ask({ type: 'cancel' });
     const page = await open('/entities/orders');
@@ -288,7 +288,7 @@ describeBrowser('the console in a browser', () => {
     expect((await shop.charges.get('typo').snapshot())?.context.cents).toBe(1_990);
   });
 
-  test('on call tells parallel atMostOnce calls apart, and confirms each attempt', async () => {
+  test('an operator can distinguish two parallel `atMostOnce` calls, and must confirm each attempt before it is repeated', async () => {
     const calls: string[] = [];
     const pay = step<void, string>(
       async ({ input, attempt }) => {
@@ -338,7 +338,7 @@ describeBrowser('the console in a browser', () => {
     await payouts.forget('p');
   });
 
-  test('a step whose output a halt has kept is shown as succeeded', async () => {
+  test('a step that succeeded before its entity halted is shown as succeeded, with its output kept', async () => {
     const bug = () => {
       throw new TypeError('no receipt');
     };
@@ -363,7 +363,7 @@ describeBrowser('the console in a browser', () => {
     await expect.poll(() => textsOf(page, '.served li')).toContain('orders v1');
   });
 
-  test('on call pauses a limit, finds it among the problems, and resumes it', async () => {
+  test('an operator pauses a limit, finds it among the problems of the overview, and resumes it', async () => {
     const { newsletters } = await openMailRoom(shop.cluster);
     const page = await open('/limits');
     await page.getByText('up to 4 at once on each node').waitFor();
@@ -381,7 +381,7 @@ describeBrowser('the console in a browser', () => {
     await expect.poll(() => textsOf(page, 'td .badge')).not.toContain('Paused');
   });
 
-  test('filters are part of the address', async () => {
+  test('the filters of a list are part of the URL, so they survive a reload', async () => {
     const page = await open('/entities/orders');
     await page.getByLabel('Value of the field').fill(MARKUP);
     await click(page, 'Filter');
@@ -397,33 +397,36 @@ describeBrowser('the console in a browser', () => {
   test.each([
     { width: 1_440, isDark: false },
     { width: 400, isDark: true },
-  ])('each view fits $width pixels, keeps text as text, and passes axe', async (screen) => {
-    const page = await open('/', screen);
-    const order = `/entities/orders/${encodeURIComponent(LONG_KEY)}`;
-    const lists = ['/entities/orders', '/dead-letters', '/feeds', '/limits'];
-    const paths = ['/', ...lists, '/cluster', order];
-    for (const path of paths) {
-      await page.goto(`${origin}/ops${path}`);
-      await isDrawn(page);
-      expect(await page.evaluate(overlaps), path).toEqual({ covered: [], cut: [], sideways: 0 });
-      expect(await accessibilityFindings(page), path).toEqual([]);
-      await expect.poll(() => page.locator('img').count()).toBe(0);
-      await expect.poll(() => page.textContent('body')).not.toContain('\u202e');
-    }
-    await expect
-      .poll(() => textsOf(page, '[aria-label=Context] .field'))
-      .toEqual(
-        expect.arrayContaining([
-          `customer ${MARKUP}`,
-          '0 sku sencha-250 quantity 3 cents 1290 isGift false',
-          'password hidden',
-        ]),
-      );
-    await click(page, 'Send event');
-    expect(await accessibilityFindings(page)).toEqual([]);
-  });
+  ])(
+    'each view fits $width pixels, escapes markup in user data, and passes the accessibility checks of axe',
+    async (screen) => {
+      const page = await open('/', screen);
+      const order = `/entities/orders/${encodeURIComponent(LONG_KEY)}`;
+      const lists = ['/entities/orders', '/dead-letters', '/feeds', '/limits'];
+      const paths = ['/', ...lists, '/cluster', order];
+      for (const path of paths) {
+        await page.goto(`${origin}/ops${path}`);
+        await isDrawn(page);
+        expect(await page.evaluate(overlaps), path).toEqual({ covered: [], cut: [], sideways: 0 });
+        expect(await accessibilityFindings(page), path).toEqual([]);
+        await expect.poll(() => page.locator('img').count()).toBe(0);
+        await expect.poll(() => page.textContent('body')).not.toContain('\u202e');
+      }
+      await expect
+        .poll(() => textsOf(page, '[aria-label=Context] .field'))
+        .toEqual(
+          expect.arrayContaining([
+            `customer ${MARKUP}`,
+            '0 sku sencha-250 quantity 3 cents 1290 isGift false',
+            'password hidden',
+          ]),
+        );
+      await click(page, 'Send event');
+      expect(await accessibilityFindings(page)).toEqual([]);
+    },
+  );
 
-  test('a lost connection keeps the view, and an ended session clears it', async () => {
+  test('the view stays visible as out of date when the connection is lost, and is cleared when the session ends', async () => {
     users.set('cy', { id: 'cy', may: [] });
     const page = await open('/feeds', { user: 'cy' });
     isReachable = false;
@@ -437,7 +440,7 @@ describeBrowser('the console in a browser', () => {
   });
 
   describeNginx('behind nginx', () => {
-    test('with a public host name, it shows a key with a slash, and acts', async () => {
+    test('with a public host name, the console opens and deletes an entity whose key contains a slash', async () => {
       await shop.place('eu/17');
       const at = await startNginx(`server {
         listen 80;
@@ -451,7 +454,7 @@ describeBrowser('the console in a browser', () => {
     });
   });
 
-  test('a queue is readable in both themes, with and without a worker', async () => {
+  test('the view of a job queue passes the accessibility checks in the light and dark themes, with and without a worker', async () => {
     const photos = await openPhotoQueue(shop.cluster);
     const pages = [
       await open('/entities/photos'),

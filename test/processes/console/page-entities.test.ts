@@ -95,7 +95,8 @@ describeBrowser('the page of 100,000 entities', () => {
     for (let step = 0; step < 10; step += 1) await far.ask({ type: 'next' });
     await until(async () => (await orders.count({ status: 'halted' })) === 2, { everyMs: 20 });
 
-    // The copies have no index values. The first list by value would scan them, and refuse them.
+    // The copies made below have no index values. The first list with `where` scans the kind for
+    // such rows and would fail on them, so it runs before they exist.
     await orders.list({ where: { customer: 'ada' } });
 
     // Copies of these rows, written under the lease of the node.
@@ -145,7 +146,7 @@ describeBrowser('the page of 100,000 entities', () => {
     await page.close();
   }
 
-  test('leads with what is broken, by cause', async () => {
+  test('the overview shows the halted entities, grouped by their error', async () => {
     const page = await open('');
     await expect
       .poll(() => textsOf(page, '.problems strong'))
@@ -178,7 +179,9 @@ describeBrowser('the page of 100,000 entities', () => {
     await leave(page, 'kind');
   });
 
-  test('draws the stored history of an entity on that chart', { tags: 'full' }, async () => {
+  test('highlights the stored history of an entity in the chart of 70 states', {
+    tags: 'full',
+  }, async () => {
     const page = await open(`${ORDERS}/far`);
     // The chart is taller than the window, and has scrolled to the active state.
     const scrolled = "document.querySelector('.chart .scroller').scrollTop";

@@ -1,11 +1,14 @@
-/** The matrix of more nodes than one list of connections has room for. */
+/**
+ * The console's matrix of connections between nodes, for a cluster whose connections do not fit in
+ * one page of a list.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { findingsOf } from '../../../src/console/problems/findings.ts';
 import { readMesh, shortNames } from '../../../src/console/problems/mesh.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
-test('a frozen node is a column of the matrix, and the only finding', async () => {
+test('a frozen node appears as silent in its column of the connection matrix, and is the only problem reported', async () => {
   const sim = createSimulation({ seed: 7, nodes: 16 });
   onTestFinished(() => sim.dispose());
   sim.start();

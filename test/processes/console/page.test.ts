@@ -88,7 +88,7 @@ describeBrowser('the page in a browser', () => {
     return page;
   }
 
-  test('counts and states are those of the machines, also at an address of 0.2.0', async () => {
+  test('shows how many actors are in each state of a machine, and redirects a URL in the format of 0.2.0', async () => {
     const page = await open('#machine=actor%3Aparcel');
     expect(page.url()).toBe(address + PARCELS);
     await expect.poll(() => textsOf(page, '.facts')).toEqual(['3 running on 2 nodes']);
@@ -100,7 +100,7 @@ describeBrowser('the page in a browser', () => {
     await page.close();
   });
 
-  test('an actor shows its states, its past events, what it waits for, and no secret', async () => {
+  test('the view of an actor shows its current states, its past events and the events that it accepts, and hides secrets', async () => {
     const page = await open(`search?q=parcel/${first?.number}@a`);
     await expect.poll(() => textsOf(page, '.leaf.current .name')).toEqual(['driving', 'open']);
     await expect.poll(() => textsOf(page, '.events b')).toEqual(['lost', 'arrived', 'signed']);
@@ -118,7 +118,7 @@ describeBrowser('the page in a browser', () => {
 
   test('the table beside a chart does not wait for its drawing', async () => {
     const page = await open('');
-    // Never answered.
+    // The request for the chart is never answered.
     await page.route(/api\/chart/, () => {});
     await page.locator('nav').getByRole('link', { name: 'parcel' }).click();
     await expect.poll(() => page.locator('.rows .key').count()).toBe(3);
@@ -137,7 +137,7 @@ describeBrowser('the page in a browser', () => {
     await page.close();
   });
 
-  test('the matrix of 50 pods fits a phone, and the keyboard reaches its silent links', async () => {
+  test('the connection matrix of 50 nodes fits a phone screen, and the cells of silent connections can get keyboard focus', async () => {
     const each = <T>(make: (at: number) => T) => Array.from({ length: 50 }, (_, at) => make(at));
     const nodes = each((from) => ({
       ...{ id: `${from}`, name: `shop-7d9f8b6c5d-x2k${10 + from}`, upSince: 1, instances: 1_200 },
@@ -156,7 +156,7 @@ describeBrowser('the page in a browser', () => {
     await page.close();
   });
 
-  test('the metadata of a node is text, and fits a phone', async () => {
+  test('the metadata of a node is shown with its markup escaped, and fits a phone screen', async () => {
     const page = await open('cluster', 400);
     await expect
       .poll(() => page.locator('.metadata').allTextContents())
@@ -165,7 +165,7 @@ describeBrowser('the page in a browser', () => {
     await page.close();
   });
 
-  test('the keyboard leads from the matrix to a link, and back', async () => {
+  test('a keyboard user can open a connection from the matrix, leave it with Escape, and search', async () => {
     const page = await open('cluster');
     expect(await accessibilityFindings(page)).toEqual([]);
     await page.getByRole('link', { name: 'b sees c: connected' }).press('Enter');

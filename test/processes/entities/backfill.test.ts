@@ -57,7 +57,7 @@ async function shop(
 }
 
 function inEachStore(open: () => Promise<EntityStore>): void {
-  test('busy entities get their entry in order, and their running work goes on', async () => {
+  test('entities that are receiving events get their backfill entry in order, and their running work is not restarted', async () => {
     const keys = keysUpTo(8);
     const { carts, starts, entriesOf, snapshots } = await shop(await open(), keys);
     await Promise.all(keys.map((key) => carts.get(key).ask({ type: 'ship' }, PATIENT)));
@@ -89,7 +89,7 @@ function inEachStore(open: () => Promise<EntityStore>): void {
     expect(starts).toHaveLength(16);
   });
 
-  test('no entry follows a deletion, and a replaced entity ends with its new state', async () => {
+  test('no backfill entry follows the deletion of an entity, and the entries of a replaced entity end with its new state', async () => {
     const keys = keysUpTo(60);
     const { carts, entriesOf } = await shop(await open(), keys, keys);
     const [forgotten, replaced] = [keys.slice(0, 30), keys.slice(30)];
@@ -119,7 +119,7 @@ function inEachStore(open: () => Promise<EntityStore>): void {
     }
   });
 
-  test('an entity that expires meanwhile ends with its deletion', async () => {
+  test('the last feed entry of an entity that expires during a backfill is its deletion', async () => {
     const keys = keysUpTo(30);
     const { carts, entriesOf } = await shop(await open(), keys, [], { forgetAfterMs: 100 });
     const closing = (async () => {
@@ -134,7 +134,10 @@ function inEachStore(open: () => Promise<EntityStore>): void {
   });
 }
 
-/** The table has no constraint, so a duplicate would show. */
+/**
+ * Expects a backfill to resume after a kill. The table `report` has no unique constraint, so a
+ * duplicate entry would be visible.
+ */
 async function expectResumed(place: string, sql: Sql): Promise<void> {
   await sql('create table report (key text)');
   const run = async (role: string) => {
@@ -150,7 +153,10 @@ async function expectResumed(place: string, sql: Sql): Promise<void> {
   expect([row?.entries, row?.keys].map(Number)).toEqual([599, 599]);
 }
 
-/** A node that was paused before a move may still try to store a page. */
+/**
+ * A node that was frozen before `chartmesh move` may still try to store a page of backfill entries.
+ * The store must refuse it.
+ */
 async function expectFencedByMove(store: EntityStore, sql: (text: string) => unknown) {
   const session = await store.open('default', systemClock);
   onTestFinished(() => session.close());
@@ -174,13 +180,13 @@ describe('in memory', () => inEachStore(async () => memoryStore()));
 describeSqlite('on SQLite', () => {
   inEachStore(async () => sqliteStore(newFile()));
 
-  test('no page is stored for a kind that is being moved', async () => {
+  test('the store refuses backfill entries for a kind that is being moved to another database', async () => {
     const database = await openDatabase(newFile());
     onTestFinished(() => void database.close());
     await expectFencedByMove(sqliteStore(database), (text) => database.exec(text));
   });
 
-  test('it continues after kill -9 within a page, and reports a damaged record', async () => {
+  test('a backfill resumes without duplicates after kill -9 in the middle of a page, and reports a damaged record', async () => {
     const file = newFile();
     const database = await openDatabase(file);
     onTestFinished(() => void database.close());
@@ -197,7 +203,7 @@ describePostgres('on PostgreSQL', () => {
   const lab = usePostgres();
   inEachStore(async () => postgresStore(lab.pool(await lab.database()), { schema: 'Mesh' }));
 
-  test('it continues after kill -9 within a page, and reports a damaged record', async () => {
+  test('a backfill resumes without duplicates after kill -9 in the middle of a page, and reports a damaged record', async () => {
     const { database } = await lab.database();
     const client = await lab.client({ database });
     const { host, user } = lab.server.options;
@@ -205,13 +211,13 @@ describePostgres('on PostgreSQL', () => {
     await expectResumed(url, async (text) => (await client.query(text)).rows);
   });
 
-  test('no page is stored for a kind that is being moved', async () => {
+  test('the store refuses backfill entries for a kind that is being moved to another database', async () => {
     const options = await lab.database();
     const client = await lab.client(options);
     await expectFencedByMove(postgresStore(lab.pool(options)), (text) => client.query(text));
   });
 
-  test('concurrent calls share the work', async () => {
+  test('two concurrent `backfill` calls together write one entry for each entity', async () => {
     const { carts, snapshots } = await shop(
       postgresStore(lab.pool(await lab.database())),
       keysUpTo(600),
@@ -221,7 +227,7 @@ describePostgres('on PostgreSQL', () => {
     await expect.poll(snapshots).toBe(600);
   });
 
-  test('while a row is locked, the other entities of its page still take events', async () => {
+  test('while a backfill waits for a locked row, the other entities of the same page still accept events', async () => {
     const options = await lab.database();
     const { carts } = await shop(postgresStore(lab.pool(options)), ['a', 'b']);
     const client = await lab.client(options);
@@ -235,7 +241,7 @@ describePostgres('on PostgreSQL', () => {
     expect(await filling).toMatchObject({ entries: 2 });
   });
 
-  test('it goes on after a page whose rows the cleanup has just deleted', async () => {
+  test('a backfill continues past a page whose rows were all deleted concurrently', async () => {
     const options = await lab.database();
     const { carts } = await shop(postgresStore(lab.pool(options)), ['z']);
     const client = await lab.client(options);
@@ -253,7 +259,7 @@ describePostgres('on PostgreSQL', () => {
   });
 
   describePgBouncer('behind PgBouncer', () => {
-    test('each entity gets its entry', async () => {
+    test('a backfill writes an entry for each entity', async () => {
       const store = postgresStore(lab.pool(await lab.server.startBouncer()));
       const { carts, snapshots } = await shop(store, ['a', 'b']);
       await carts.backfill('report');

@@ -45,7 +45,7 @@ async function arrivedFrom(stores: readonly EntityStore[]): Promise<unknown> {
 }
 
 function copiesContract(newFamily: () => Promise<Family>): void {
-  test('the batch of a copy arrives after a later one of its original', async () => {
+  test('a batch of messages from a copied database is delivered even after a batch with a higher number from the original', async () => {
     const { original, copy } = await newFamily();
     await (await original.open('default', systemClock)).close();
     const other = await copy();
@@ -54,7 +54,7 @@ function copiesContract(newFamily: () => Promise<Family>): void {
     expect(await arrivedFrom([original, other])).toEqual(['of the original', 'of the copy']);
   });
 
-  test('a batch that was copied in flight arrives once', async () => {
+  test('a batch of messages that was in flight when the database was copied is delivered only once', async () => {
     const { original, copy } = await newFamily();
     await pack(original, 'only', 1_000);
     expect(await arrivedFrom([original, await copy()])).toEqual(['only']);
@@ -82,7 +82,7 @@ describeSqlite('copies of a file', () => {
     return { original: sqliteStore(first), copy };
   });
 
-  test('copies with the same inode, as on machines from one image, are distinguished', async () => {
+  test('two copies with the same inode, as on hosts started from one image, both get their messages delivered', async () => {
     const [image, file] = [newFile(), newFile()];
     await (await sqliteStore(image).open('default', systemClock)).close();
     const machine = async (n: string, number: number) => {

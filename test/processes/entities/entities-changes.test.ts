@@ -4,7 +4,7 @@ import { describePostgres } from '../../support/postgres-server.ts';
 import { describeSqlite } from '../../support/sqlite.ts';
 
 describePostgres('entities of real processes, on PostgreSQL', () => {
-  test('a process frozen between a write and its effects leaves them to its successor', async () => {
+  test('if a process freezes between storing a state and running its effects, the next owner runs them', async () => {
     await expectGoals('entities/frozen.mjs');
   });
 
@@ -14,18 +14,18 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
     await expectGoals('entities/versions.mjs', [], 200_000);
   });
 
-  test('deploys that send a new event lose none, and a rollback reports the rest', {
+  test('no event is lost in deploys that introduce a new event type, and a rollback reports the events that it cannot run', {
     tags: 'full',
     timeout: 300_000,
   }, async () => {
     await expectGoals('entities/new-events.mjs', [], 280_000);
   });
 
-  test('children give their output or are cancelled, through a kill and a deploy', async () => {
+  test('child entities deliver their output or are cancelled, despite a kill and a deploy', async () => {
     await expectGoals('entities/children.mjs', ['--orders', '40', '--nodes', '1']);
   });
 
-  test('no atMostOnce call is made twice, through a kill, a long pause and a deploy', {
+  test('no `atMostOnce` call is made twice, despite a kill, a long freeze and a deploy', {
     tags: 'full',
     timeout: 300_000,
   }, async () => {

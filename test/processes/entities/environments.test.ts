@@ -35,7 +35,7 @@ async function createOrder(store: EntityStore, environment?: string): Promise<vo
 }
 
 function onEachDatabase(newDatabase: () => Promise<Database>): void {
-  test('a copy is refused by other environments until it is adopted', async () => {
+  test('a copy of a database is refused by nodes of another environment until `chartmesh adopt` has run', async () => {
     const original = await newDatabase();
     await createOrder(original.store, 'production');
     const { store, address } = await original.copy();
@@ -68,7 +68,7 @@ function onEachDatabase(newDatabase: () => Promise<Database>): void {
   });
 
   test.each(['staging', undefined])(
-    'a node of the environment %s cannot post to the store of another',
+    'a node with the environment %s cannot post to a store that belongs to another environment',
     async (environment) => {
       const { store } = await newDatabase();
       await createOrder(store, 'production');
@@ -82,7 +82,7 @@ function onEachDatabase(newDatabase: () => Promise<Database>): void {
     },
   );
 
-  test('commands, `check` and `migrateAll` need no environment', async () => {
+  test('commands, `check` and `migrateAll` work on a store that has an environment without naming it', async () => {
     const { store, address } = await newDatabase();
     await createOrder(store, 'production');
     const { stdout } = await callProgram(['ls', 'entities', 'orders', '--store', address], {});
@@ -93,7 +93,7 @@ function onEachDatabase(newDatabase: () => Promise<Database>): void {
     await expect(LocalNode.start({ store })).rejects.toThrow('environment "production"');
   });
 
-  test('a guest stores no environment', async () => {
+  test('opening a store as a guest does not record an environment in it', async () => {
     const { store } = await newDatabase();
     for (const options of [{}, { environment: 'laptop', mustExist: true }]) {
       await (await store.open('default', systemClock, options)).close();
@@ -102,7 +102,7 @@ function onEachDatabase(newDatabase: () => Promise<Database>): void {
     await expect(opened.then((session) => session.close())).resolves.toBeUndefined();
   });
 
-  test("entities that a kind has left in the cluster's store are reported", async () => {
+  test('a kind that is given its own store reports the entities that it has left behind in the cluster’s store', async () => {
     const [main, own] = [await newDatabase(), await newDatabase()];
     await createOrder(main.store);
     const { cluster } = await LocalNode.start({ store: main.store });
@@ -130,7 +130,7 @@ describePostgres('environments on PostgreSQL', () => {
   };
   onEachDatabase(newDatabase);
 
-  test('a role without CREATE stores the environment', async () => {
+  test('a database role without the CREATE privilege can still record the environment', async () => {
     const [options, user] = [await lab.database(), await lab.role()];
     await lab.open(options);
     await lab.sql(
@@ -143,7 +143,7 @@ describePostgres('environments on PostgreSQL', () => {
     await expect(LocalNode.start({ store })).rejects.toThrow('environment "production"');
   });
 
-  test('a node whose store is replaced while it runs takes no lease, and runs no feed', async () => {
+  test('an open session can neither take a lease nor run a feed after its store has changed to another environment', async () => {
     const { store } = await newDatabase();
     const session = await store.open('default', systemClock, { environment: 'staging' });
     lab.atEnd(() => session.close());

@@ -27,7 +27,7 @@ type Handle = (entry: Entry, tx: HandlerTransaction) => unknown;
 
 interface Database {
   readonly store: EntityStore;
-  /** The first column, outside of any feed. */
+  /** Runs a statement outside any feed's transaction, and returns the first column of its rows. */
   sql(text: string): Promise<unknown[]>;
 }
 
@@ -41,7 +41,7 @@ const record = ({ key, seq }: Entry, tx: Transaction) =>
   tx.query('insert into sales (step) values ($1)', [`${key}${seq}`]);
 const never = () => new Promise<never>(() => {});
 
-/** Has three entities, each with two pending transitions. */
+/** Starts a node with the entities a, b and c. Each has two transitions that wait in the feed. */
 async function shop({ store, sql }: Database) {
   for (const table of TABLES) await sql(table);
   const { cluster } = await LocalNode.start({ store });
@@ -52,7 +52,10 @@ async function shop({ store, sql }: Database) {
   const tills = entities(cluster, tillKind());
   for (const key of 'abc') await tills.get(key).ask(sell(1), { timeoutMs: 60_000 });
   const written = () => sql('select step from sales order by step');
-  /** `special` follows the usual insert for the second transition of `b`. */
+  /**
+   * Consumes the feed by inserting a row for each transition. For the second transition of `b`, the
+   * handler then also calls `special`.
+   */
   const feed = (special: Handle, options?: FeedOptions) => {
     const handle: Handle = async (entry, tx) => {
       await record(entry, tx);
@@ -60,7 +63,10 @@ async function shop({ store, sql }: Database) {
     };
     return tills.feed('sales', handle, options);
   };
-  /** Returns the entries of each call. `special` follows the inserts of a call with `b2`. */
+  /**
+   * Consumes the feed in batches, and returns the entries of each batch. For the batch that
+   * contains `b2`, the handler calls `special` after its inserts.
+   */
   const feedBatches = (special: (tx: Transaction) => unknown = () => {}) => {
     const batches: string[][] = [];
     const handle = async (entries: Entry[], tx: Transaction) => {
@@ -78,8 +84,8 @@ async function shop({ store, sql }: Database) {
 const ALL = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
 
 /**
- * The transition is rolled back and reported, its neighbours are committed, and a corrected handler
- * writes it once.
+ * Expects that the transition on which `special` fails is rolled back and reported, that all others
+ * are committed, and that a corrected handler then writes it once.
  */
 async function expectHeldUp(on: Database, special: Handle, reason: string, text: string) {
   const { told, written, feed } = await shop(on);
@@ -123,11 +129,14 @@ function onEachDatabase(open: () => Promise<Database>): void {
       'onstraint',
     ],
     ['hangs', never, 'timeout', '500 ms'],
-  ])('a handler that %s holds up only its entity', async (_, special, reason, text) => {
-    await expectHeldUp(await open(), special, reason, text);
-  });
+  ])(
+    'a handler that fails for one transition (it %s) blocks only the feed entries of that entity',
+    async (_, special, reason, text) => {
+      await expectHeldUp(await open(), special, reason, text);
+    },
+  );
 
-  test('a batch is written in one call, and leaves the feed', async () => {
+  test('with `batch`, all waiting entries arrive in one handler call, and are not delivered again', async () => {
     const { tills, written, feedBatches } = await shop(await open());
     await tills.get('a').ask({ ...sell(1), password: 'large'.repeat(4_000) });
     const batches = feedBatches();
@@ -140,14 +149,17 @@ function onEachDatabase(open: () => Promise<Database>): void {
   test.each([
     ['statement', "insert into sales (step) values ('b2')", 'threw'],
     ['commit', "update sales set customer = 'nobody' where step = 'b2'", 'commit'],
-  ])('a batch whose %s fails holds up only the bad entry', async (_, text, reason) => {
-    const { told, written, feedBatches } = await shop(await open());
-    feedBatches((tx) => tx.query(text));
-    await expect
-      .poll(() => told.find(({ message }) => /attempt/.test(message))?.reason)
-      .toBe(reason);
-    await expect.poll(written).toEqual(['a1', 'a2', 'b1', 'c1', 'c2']);
-  });
+  ])(
+    'if the %s of a batch fails, every entry but the bad one is still written',
+    async (_, text, reason) => {
+      const { told, written, feedBatches } = await shop(await open());
+      feedBatches((tx) => tx.query(text));
+      await expect
+        .poll(() => told.find(({ message }) => /attempt/.test(message))?.reason)
+        .toBe(reason);
+      await expect.poll(written).toEqual(['a1', 'a2', 'b1', 'c1', 'c2']);
+    },
+  );
 
   test('a handler may recover with a savepoint, and read what it has written', async () => {
     const { told, written, feed } = await shop(await open());
@@ -181,7 +193,7 @@ function onEachDatabase(open: () => Promise<Database>): void {
     await expect.poll(written).toEqual([...ALL, 'built'].sort());
   });
 
-  test('a feed follows the stop and the start of its node', async () => {
+  test('a feed consumer resumes after its node has been stopped and started again', async () => {
     const on = await open();
     const { cluster, tills, written, feed } = await shop(on);
     feed(() => {});
@@ -207,7 +219,7 @@ describePostgres('feeds on PostgreSQL', () => {
 
   onEachDatabase(open);
 
-  test('a transition that commits after later ones is not missed', async () => {
+  test('a feed entry whose transaction commits after those of later entries is still delivered', async () => {
     const on = await open();
     const { tills, written, feed } = await shop(on);
     const slow = await lab.client(on.options);
@@ -251,7 +263,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(batches).toEqual([ALL]);
   });
 
-  test('asks are answered while a handler waits, including its own', async () => {
+  test('a feed handler can await asks to entities, including the entity whose transition it handles', async () => {
     const { tills, written, feed } = await shop(await open());
     feed(async ({ key }) => {
       for (const each of [key, 'a', 'c']) await tills.get(each).ask(sell(1));
@@ -259,7 +271,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(written).toEqual([...ALL, 'a3', 'b3', 'c3'].sort());
   });
 
-  test('a handler that waits for a lock is reported with that cause', async () => {
+  test('a handler that waits too long for a database lock is reported with a lock timeout', async () => {
     const on = await open();
     const { told, feed } = await shop(on);
     await (await lab.client(on.options)).query('begin; lock table customers');
@@ -267,7 +279,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(() => told.map(String).join()).toContain('lock timeout');
   });
 
-  test('a commit waits for the disk, whatever the database and the handler set', async () => {
+  test('a feed commits with `synchronous_commit` on, even if the database and the handler turn it off', async () => {
     const options = await lab.database();
     await lab.sql({}, `alter database ${options.database} set synchronous_commit = off`);
     const on = await open(options);
@@ -284,7 +296,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(() => on.sql('table commits')).toEqual(Array(6).fill('on'));
   });
 
-  test('a transition that waits for a lock lets earlier ones of its transaction commit', async () => {
+  test('while the handler of one transition waits for a lock, the earlier transitions of the same transaction are committed', async () => {
     const on = await open();
     const { told, written, feed } = await shop(on);
     const rival = await lab.client(on.options);
@@ -300,7 +312,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(told).toEqual([]);
   });
 
-  test('consumers that update the same totals take turns, and do not deadlock', async () => {
+  test('three consumers that update the same rows process every entry without a deadlock', async () => {
     const on = await open();
     const { tills } = await shop(on);
     await on.sql('create table totals (product integer primary key, sold integer)');
@@ -335,7 +347,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(codes.length).toBeLessThan(10);
   });
 
-  test('a blocked transition is applied once, and before the later ones of its entity', async () => {
+  test('a transition whose handler waits for a lock is applied once, and before the later transitions of its entity', async () => {
     const on = await open();
     const { tills, told, written, feed } = await shop(on);
     await on.sql('alter table sales add place serial');
@@ -357,7 +369,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect({ calls, told }).toEqual({ calls: 2, told: [] });
   });
 
-  test('one transaction at a time has the lock of a feed', async () => {
+  test('only one transaction at a time gets the lock of a feed from `tryLockFeed`', async () => {
     const session = await lab.open((await open()).store);
     const queues = ['tills/sales', 'tills/sales', 'tills/other'];
     const all = await Promise.all(queues.map((queue) => session.beginFeed(queue, 60_000)));
@@ -369,7 +381,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(locks).toEqual([true, false, true, true]);
   });
 
-  test('a locked transition cannot be taken until the server disconnects its idle holder', async () => {
+  test('a feed entry that an idle transaction has locked becomes available when the server ends that transaction', async () => {
     const on = await open();
     await shop(on);
     const session = await lab.open(on.store, 'default');
@@ -390,7 +402,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect(silent.commit()).rejects.toMatchObject({ reason: 'connection_lost' });
   });
 
-  test('a transition is found by its id, although the statistics show no backlog', async () => {
+  test('taking a feed entry reads only that row, even if outdated planner statistics show no backlog', async () => {
     const on = await open();
     await shop(on);
     await on.sql('analyze');
@@ -409,7 +421,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect((await read().finally(() => tx.abandon())) - before).toBe(25);
   });
 
-  test('a transaction prefetches only after its first transition, and only a few small ones', async () => {
+  test('a feed transaction prefetches entries only after its first one, and only a few small ones', async () => {
     const on = await open();
     await shop(on);
     await on.sql(`insert into "Mesh".chartmesh_inbox (cluster, kind, key, shard, body)
@@ -455,7 +467,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(told).toEqual([]);
   });
 
-  test('a query builder may give the options of pg', async () => {
+  test('`tx.query` accepts options of `pg` such as `rowMode`, which query builders pass', async () => {
     const { feed } = await shop(await open());
     let result: unknown;
     feed(async (_, tx) => {
@@ -466,7 +478,7 @@ describePostgres('feeds on PostgreSQL', () => {
   });
 
   describePgBouncer('behind PgBouncer', () => {
-    test('only the failed transition is rolled back, and no setting leaks', async () => {
+    test('only the failed transition is rolled back, and no session setting leaks to other clients of the pool', async () => {
       const on = await open(await lab.server.startBouncer());
       await expectHeldUp(on, record, 'threw', 'duplicate key');
       for (let turn = 0; turn < 10; turn += 1) {
@@ -493,7 +505,7 @@ describeSqlite('feeds on SQLite', () => {
 
   onEachDatabase(open);
 
-  test('a statement that ends the transaction by itself causes no duplicates', async () => {
+  test('a statement that rolls back the transaction implicitly (`insert or rollback`) causes no duplicate rows', async () => {
     const special: Handle = async (entry, tx) => {
       await tx.query("insert or rollback into sales (step) values ('b2')").catch(() => {});
       await record(entry, tx).catch(() => {});
@@ -501,7 +513,7 @@ describeSqlite('feeds on SQLite', () => {
     await expectHeldUp(await open(), special, 'swallowed', 'UNIQUE');
   });
 
-  test('calls that would wait for the handler are refused, and others are not', async () => {
+  test('inside a handler, calls that would wait for its own transaction fail with `would_wait`, while `send` and later calls work', async () => {
     const { tills, written, feed } = await shop(await open());
     const reasons: unknown[] = [];
     let later = () => {};
@@ -523,7 +535,7 @@ describeSqlite('feeds on SQLite', () => {
     await expect.poll(written).toContain('c3');
   });
 
-  test('the node keeps its lease and answers while each handler hangs', async () => {
+  test('the node keeps its lease and answers asks although every call of the handler hangs', async () => {
     const { tills, told, sql } = await shop(await open());
     const lives = await sql('select life from chartmesh_life where not gone');
     tills.feed('sales', never);
@@ -531,7 +543,7 @@ describeSqlite('feeds on SQLite', () => {
     expect(await sql('select life from chartmesh_life where not gone')).toEqual(lives);
   });
 
-  test('values are bound as in PostgreSQL, and others are refused', async () => {
+  test('query parameters are converted as in PostgreSQL, and unsupported or missing ones throw a TypeError', async () => {
     const { feed } = await shop(await open());
     let seen: unknown;
     feed(async (_, tx) => {
@@ -549,8 +561,8 @@ describeSqlite('feeds on SQLite', () => {
     await expect.poll(() => seen).toEqual([row, 'TypeError', 'TypeError', 'TypeError']);
   });
 
-  describe('on the database of the application', () => {
-    test('its own statements never run inside the transaction of a handler', async () => {
+  describe('with a database connection that the application also uses', () => {
+    test('the application’s own statements never run inside the transaction of a feed handler', async () => {
       const on = await open(true);
       const session = await on.store.open('default', systemClock);
       onTestFinished(() => session.close());

@@ -31,7 +31,10 @@ async function countOf(sql: Sql, table: string): Promise<number> {
   return Number((await sql(`select count(*) as n from ${table}`))[0]?.n);
 }
 
-/** The table has no constraint, so a duplicate would show. `n` gives the order of the writes. */
+/**
+ * Expects each transition to be written once and in order. The table `sales` has no unique
+ * constraint, so a duplicate would be visible. Its column `n` gives the order of the writes.
+ */
 async function expectExactlyOnce(place: string, sql: Sql): Promise<void> {
   const seller = await start(place, 'sell');
   await seller.until(/started/);
@@ -42,7 +45,7 @@ async function expectExactlyOnce(place: string, sql: Sql): Promise<void> {
     const ends = await Promise.all(pair.map(async (role) => (await start(place, role)).exit()));
     expect(ends).toEqual(['SIGKILL', 'SIGKILL']);
   }
-  // These die wherever they are at that moment.
+  // The next two consumers are killed from outside, at an arbitrary point of their work.
   const before = await countOf(sql, 'sales');
   const rivals = [await start(place, 'consume'), await start(place, 'consume')];
   await expect.poll(() => countOf(sql, 'sales'), { interval: 5 }).toBeGreaterThan(before);
@@ -58,7 +61,7 @@ async function expectExactlyOnce(place: string, sql: Sql): Promise<void> {
 describePostgres('on PostgreSQL', () => {
   const lab = usePostgres();
 
-  test('each transition is written once and in order, through kill -9 of its consumers', async () => {
+  test('each transition of a feed is written once and in order, although its consumers are killed with kill -9', async () => {
     const { database } = await lab.database();
     const client = await lab.client({ database });
     await client.query('create table sales (n serial, key text, seq integer)');
@@ -79,12 +82,12 @@ describeSqlite('on SQLite', () => {
     return { file, database, sql };
   }
 
-  test('each transition is written once and in order, through kill -9 of its consumers', async () => {
+  test('each transition of a feed is written once and in order, although its consumers are killed with kill -9', async () => {
     const { file, sql } = await open();
     await expectExactlyOnce(file, sql);
   });
 
-  test('a backlog of 100 MB passes through a heap of 64 MB', async () => {
+  test('a consumer with a heap of 64 MB processes a feed backlog of 100 MB', async () => {
     const { file, database, sql } = await open();
     await (await sessionOf(sqliteStore(database))).close();
     const facts = writeFacts({ event: { type: 'sell' }, emitted: [] }, 1_000);

@@ -64,7 +64,7 @@ describePostgres('a moved kind', () => {
   const BY_SQL = (n: number) => `insert into chartmesh_inbox (cluster, kind, key, event)
     values ('default', 'ledgers', 'l-1', '{"type":"add","n":${n}}')`;
 
-  test('gets the posts that reached the old store before those of its new node', async () => {
+  test('receives the posts that were inserted into the old store before the posts that its new node makes', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     await move(main, own);
@@ -74,7 +74,7 @@ describePostgres('a moved kind', () => {
     await seenBy(moved).toEqual([1, 2, 3]);
   });
 
-  test('gets the posts of one process in order, although one commits late', async () => {
+  test('receives the posts of one process in order, and also a post to the old store that commits late', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     const web = await startNode('web', main.store);
     await ledgers.stop();
@@ -101,7 +101,7 @@ describePostgres('a moved kind', () => {
     expect([...web.troubles, ...worker.troubles]).toEqual([]);
   });
 
-  test('is not moved while it runs, and the refusal estimates the downtime', async () => {
+  test('cannot be moved while a node serves it, and the refusal estimates the downtime', async () => {
     const { main, own, worker } = await servedLedgers(15_000);
     const args = ['move', 'ledgers', '--store', main.url, '--to', own.url, '--yes'];
     expect((await callProgram(args)).stderr).toMatch(
@@ -110,7 +110,7 @@ describePostgres('a moved kind', () => {
     expect(worker.troubles).toEqual([]);
   });
 
-  test('gets a post by SQL to the old store, although no kind is left there', async () => {
+  test('receives a post that is inserted with SQL into the old store, even if that store has no kinds left', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     await move(main, own);
@@ -120,7 +120,7 @@ describePostgres('a moved kind', () => {
     await seenBy(moved).toEqual([1, 2]);
   });
 
-  test('is refused in any other store, until a further move takes it there', async () => {
+  test('cannot be served from a store other than the move’s target, until another move takes it there', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.forget('l-1', PATIENT);
     await ledgers.stop();
@@ -138,7 +138,7 @@ describePostgres('a moved kind', () => {
     await worker.serve(own.store).started;
   });
 
-  test('is refused in a store that has served it before the move, with a remedy', async () => {
+  test('cannot be served from a third store that served it before the move, and the SQL in the error’s hint lifts the refusal', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     const early = worker.serve(own.store);
@@ -176,7 +176,9 @@ describePostgres('a moved kind', () => {
   const REFUSED = { name: 'EntityError', delivered: 'no', cause: { reason: 'moved' } };
   const WAITING = 'select kind from chartmesh_inbox';
 
-  /** Posts without a transaction, and in one of that database. */
+  /**
+   * Expects a post to be refused both without a transaction and in a transaction of that database.
+   */
   async function expectRefusals(ledger: Ledger, database: Database) {
     await expect(ledger.post(add(8), PATIENT)).rejects.toMatchObject(REFUSED);
     const tx = await lab.client(database.options);
@@ -186,7 +188,7 @@ describePostgres('a moved kind', () => {
     expect(await database.sql(WAITING)).toEqual([]);
   }
 
-  test('takes no post of a stale node into a store that nobody reads', async () => {
+  test('refuses a post from a node that is configured with its former store, until that node can route the post to the current store', async () => {
     const { main, own, last, worker } = await movedTwice();
     const stale = await startNode('stale', main.store);
     const refused = stale.serve(own.store);
@@ -201,7 +203,7 @@ describePostgres('a moved kind', () => {
     await seenBy(moved).toEqual([1, 2]);
   });
 
-  test('takes no post that is still connecting when its node is refused', async () => {
+  test('refuses a post that is still connecting to a former store when its node finds out about the move', async () => {
     const { main, own } = await movedTwice();
     const stale = await startNode('stale', main.store);
     let connected: Promise<unknown> | undefined;
@@ -220,7 +222,7 @@ describePostgres('a moved kind', () => {
     expect(await own.sql(WAITING)).toEqual([]);
   });
 
-  test('takes no post into a refused store, although that has served it before', async () => {
+  test('refuses posts to a store that is not the move’s target, even if that store has served the kind before', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     const early = worker.serve(own.store);
@@ -232,7 +234,7 @@ describePostgres('a moved kind', () => {
     await expectRefusals(refused.get('l-1'), own);
   });
 
-  test('takes no post of a stale node that stops the kind meanwhile', async () => {
+  test('refuses a post to a former store, even if the posting node stops the kind at the same time', async () => {
     const { main, own } = await movedTwice();
     const ledgers = (await startNode('stale', main.store)).serve(own.store);
     const posted = ledgers.get('l-1').post(add(9), PATIENT);
@@ -243,7 +245,10 @@ describePostgres('a moved kind', () => {
   describe('on a node that has not joined the cluster', () => {
     const SECRET = 'x'.repeat(32);
 
-    /** The node `apart` serves no kind, because `first` outranks it and has another secret. */
+    /**
+     * Returns the ledger as the node `apart` sees it. That node is isolated and serves no kind,
+     * because it cannot connect to `first`, which has another secret and takes precedence.
+     */
     async function ledgerIn(store: EntityStore, { main, worker }: Moved) {
       await worker.cluster.stop();
       const first = new LocalNode({ nodeName: 'first', store: main.store });
@@ -257,7 +262,7 @@ describePostgres('a moved kind', () => {
       return { ledger: ledgers.get('l-1'), first };
     }
 
-    test('takes posts into its present store', async () => {
+    test('accepts posts to its current store', async () => {
       const moved = await movedTwice();
       const { store, sql } = moved.last;
       const { ledger, first } = await ledgerIn(store, moved);
@@ -266,14 +271,14 @@ describePostgres('a moved kind', () => {
       await seenBy(entities(first.cluster, ledgerKind, { store })).toEqual([1, 2, 3]);
     });
 
-    test.each(['has left', 'was never in'])('takes none into a store that it %s', async (how) => {
+    test.each(['has left', 'was never in'])('refuses posts to a store that it %s', async (how) => {
       const moved = await movedTwice();
       const wrong = how === 'has left' ? moved.own : await newDatabase();
       const { ledger } = await ledgerIn(wrong.store, moved);
       await expectRefusals(ledger, wrong);
     });
 
-    test('takes none after a further move, although it took one before', async () => {
+    test('refuses posts to a store that accepted one before, after the kind has moved again', async () => {
       const moved = await movedTwice();
       const { ledger } = await ledgerIn(moved.last.store, moved);
       await ledger.post(add(2), PATIENT);
@@ -282,7 +287,7 @@ describePostgres('a moved kind', () => {
     });
   });
 
-  test('gets no shards in the old store, and those of release 0.3.0 raise no alarm', async () => {
+  test('gets no new shard rows in the old store, and shard rows that release 0.3.0 creates there cause no error report', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     const orders = entities(worker.cluster, orderKind);
     await orders.started;

@@ -18,7 +18,7 @@ describePostgres('after a move', () => {
     return { url, store: postgresStore(lab.pool(options)) };
   }
 
-  test('a node with the old store, or with a wrong one, reports its refusal', async () => {
+  test('a node that is given the kind’s old store, or a wrong one, emits `entity.troubled` without any call to the kind', async () => {
     const [main, own] = [await newDatabase(), await newDatabase()];
     const { cluster } = await LocalNode.start({ store: main.store, leaseMs: 60_000 });
     const served = entities(cluster, kind);

@@ -9,14 +9,20 @@ import { StoreNode } from '../../support/store-node.ts';
 
 const SECRET = 'the secret of the whole shop';
 
-/** test/processes/networks/store.test.ts has the default addresses, which need a machine of their own. */
+/**
+ * Starts a node with an explicit address. The default addresses need a host of their own, so
+ * test/processes/networks/store.test.ts tests those.
+ */
 async function startNode(store: string, clusterSecret = SECRET) {
   const port = await freePort();
   const node = new StoreNode({ store, clusterSecret, host: '127.0.0.1', port });
   return Object.assign(node, { id: `node@127.0.0.1:${port}` });
 }
 
-/** `contents`: all that the store holds, as a string. */
+/**
+ * Runs several nodes and commands on the store. `contents` returns everything in the store as one
+ * string.
+ */
 async function runShop(store: string, contents: () => Promise<string>) {
   const [a, b] = await Promise.all([startNode(store), startNode(store)]);
   await Promise.all([a, b].map((node) => Promise.all([node.started(), node.until(/peers 1/)])));
@@ -53,7 +59,7 @@ describeSqlite('processes on one SQLite file', () => {
     await runShop(file, async () => files());
   });
 
-  test('are not looked for in a misspelt file, which is not created', async () => {
+  test('a command with a misspelt `--store` fails, and does not create the file', async () => {
     const file = newFile();
     const { code, stderr } = await callProgram(['members', '--store', file]);
     expect([code, existsSync(file)]).toEqual([2, false]);
@@ -73,7 +79,7 @@ describePostgres('processes on one PostgreSQL database', () => {
     await runShop(urlOf('postgres'), () => server.tool('pg_dump', ['postgres']));
   });
 
-  test('are not looked for in another database, which gets no tables', async () => {
+  test('a command whose `--store` names another database fails, and creates no tables there', async () => {
     const { code, stderr } = await callProgram(['members', '--store', urlOf('template1')]);
     expect([code, stderr]).toEqual([3, expect.stringContaining('it has no table chartmesh_node')]);
     const client = new pg.Client(urlOf('template1'));
@@ -83,7 +89,7 @@ describePostgres('processes on one PostgreSQL database', () => {
     expect(rows).toEqual([]);
   });
 
-  test('notice a killed peer while the server is unavailable, and no new node starts', async () => {
+  test('notice a killed peer even while the server is down, although no new node can start then', async () => {
     const store = urlOf('postgres');
     const [a, b] = await Promise.all([startNode(store), startNode(store)]);
     await Promise.all([a, b].map((node) => Promise.all([node.started(), node.until(/peers 1/)])));

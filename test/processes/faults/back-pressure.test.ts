@@ -90,7 +90,7 @@ test('a node that reads 1 KiB/s costs its sender bounded memory, and affects no 
   for (const { journal } of [slow, here, other]) expect(journal.downs()).toEqual([]);
 });
 
-test('a message of 64 MiB is refused, and one just below the limit holds up neither heartbeats nor asks', async () => {
+test('a message of `maxMessageBytes` (64 MiB) is refused, and one just below that arrives without failing other asks or taking a node down', async () => {
   const limits = { maxMessageBytes: 64 * MIB, maxDataQueueBytes: 128 * MIB };
   const there = await ChildNode.start({ nodeName: 'there', limits, ...SETTINGS });
   const here = await ChildNode.start({ nodeName: 'here', limits, seeds: [there.id], ...SETTINGS });
@@ -118,7 +118,8 @@ test('a message of 64 MiB is refused, and one just below the limit holds up neit
   );
   await beats();
   const gaps = await Promise.all(ends.map(({ node }) => node.stress<number>('longestGapMs')));
-  // Other processes may have used the CPU, for a time that this test cannot bound.
+  // Time in which the nodes got no CPU is subtracted, because this test cannot bound the load from
+  // other processes.
   const starvedMs = gaps.reduce((sum, gapMs) => sum + gapMs, 0);
   for (const [index, { node, other, mark }] of ends.entries()) {
     expect(during[index]?.failures).toEqual([]);

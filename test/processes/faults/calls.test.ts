@@ -13,7 +13,10 @@ import { measure } from '../../support/timing.ts';
 
 const QUICK = { reconnectBaseDelayMs: 50, reconnectMaxDelayMs: 200 };
 
-/** Links to others may be renewed at any time. */
+/**
+ * Matches a new session with this node only, because links to other nodes may be replaced at any
+ * time.
+ */
 const sessionWith = (nodeId: string) => (entry: Entry) =>
   entry.type === 'event' && entry.event.type === 'session.opened' && entry.event.nodeId === nodeId
     ? entry
@@ -40,7 +43,7 @@ function keepQuiet(socket: Socket): void {
 }
 
 describe('disconnect', () => {
-  test('ends the session on both sides, nobody redials, and connect brings it back', async () => {
+  test('ends the session on both sides, and neither side reconnects until `connect` is called', async () => {
     const first = await ChildNode.start({ nodeName: 'first', ...QUICK });
     const second = await ChildNode.start({ nodeName: 'second', seeds: [first.id], ...QUICK });
     const both = [first, second];
@@ -60,7 +63,7 @@ describe('disconnect', () => {
     expect(both.map(({ journal }) => journal.downs().length)).toEqual([1, 1]);
   });
 
-  test('lasts although a third node gossips about each to the other', async () => {
+  test('keeps two nodes disconnected although a third node gossips about each to the other', async () => {
     // Gossip is frequent, and silence ends no session.
     const often = { heartbeatIntervalMs: 100, heartbeatMissThreshold: 100, ...QUICK };
     const hub = await ChildNode.start({ nodeName: 'hub', ...often });
@@ -76,7 +79,7 @@ describe('disconnect', () => {
   });
 });
 
-describe('connect, ping and roundTrip report why they fail:', () => {
+describe('a failing `connect` or `roundTrip`:', () => {
   const silent = () => listening(createServer(keepQuiet));
   const http = () => listening(createHttpServer((_, response) => response.end('hello')));
   const nobody = async () => `127.0.0.1:${await freePort()}`;
@@ -109,7 +112,7 @@ describe('connect, ping and roundTrip report why they fail:', () => {
     ['auth', 'another secret', () => elsewhere(SECRET)],
     ['cluster_name', 'another cluster', () => elsewhere({ clusterName: 'other' })],
     ['wrong_peer', 'another node than the one wanted', busy],
-  ])('%s for %s', async (reason, _, listen) => {
+  ])('the reason is %s for %s, and `ping` returns false', async (reason, _, listen) => {
     const target = await listen();
     const node = await LocalNode.start({ nodeName: 'caller' }, { resolver });
     // Only the silent listener makes the caller wait for the whole timeout.
@@ -122,7 +125,7 @@ describe('connect, ping and roundTrip report why they fail:', () => {
     expect(node.journal.downs()).toEqual([]);
   });
 
-  test('self, for its own address; it reaches itself without a connection', async () => {
+  test('`connect` to the node’s own address fails with `self`, but `ping` and `roundTrip` succeed', async () => {
     const { cluster, id, port } = await LocalNode.start({ nodeName: 'caller' });
     await expect(cluster.connect(id)).rejects.toMatchObject({ reason: 'self' });
     await expect(cluster.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({ reason: 'self' });
@@ -131,7 +134,7 @@ describe('connect, ping and roundTrip report why they fail:', () => {
     expect(await cluster.roundTrip(id)).toBe(0);
   });
 
-  test('already_connected, by its id and by an alias', async () => {
+  test('`connect` to a connected node fails with `already_connected`, by its id and by its address', async () => {
     const other = await LocalNode.start({ nodeName: 'other' });
     const { cluster } = await LocalNode.start({ nodeName: 'caller' });
     expect(await cluster.connect(other.id)).toBe(other.id);
@@ -146,7 +149,7 @@ describe('connect, ping and roundTrip report why they fail:', () => {
     );
   });
 
-  test('leaving, while the other one waits for a frozen peer', async () => {
+  test('`connect` to a node that is stopping fails with `leaving`', async () => {
     const frozen = await ChildNode.start({ nodeName: 'frozen' });
     const leaver = await LocalNode.start({ nodeName: 'leaver', seeds: [frozen.id] });
     await waitForMesh([frozen, leaver], 2_000);
@@ -158,7 +161,7 @@ describe('connect, ping and roundTrip report why they fail:', () => {
     await stopped;
   });
 
-  test('the reason of an AbortSignal, aborted before or meanwhile', async () => {
+  test('the call rejects with the reason of its AbortSignal, whether that aborts before or during the call', async () => {
     const target = await silent();
     const { cluster } = await LocalNode.start({ nodeName: 'caller' });
     const reason = new Error('no longer wanted');
@@ -177,7 +180,7 @@ describe('connect, ping and roundTrip report why they fail:', () => {
     expect(await pinged).toBe(false);
   });
 
-  test('an invalid address is refused as such', async () => {
+  test('an invalid address fails with `INVALID_NODE_ID`', async () => {
     const { cluster } = await LocalNode.start({ nodeName: 'caller' });
     await expect(cluster.connect('nonsense')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
     await expect(cluster.roundTrip('a@b:c')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
@@ -215,7 +218,7 @@ test('health distinguishes a frozen node from one that answers', async () => {
   expect(await second.ping(frozen.id, { timeoutMs: 300 })).toBe(false);
 });
 
-test('calls settle on a node that is not running', async () => {
+test('`connect`, `ping` and `health` settle instead of hanging on a node that has not started, and a stop rejects a pending `connect`', async () => {
   const cluster = createCluster();
   await expect(cluster.connect('a@127.0.0.1:4369')).rejects.toMatchObject({
     code: 'CLUSTER_NOT_STARTED',

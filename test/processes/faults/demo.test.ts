@@ -9,7 +9,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 const programs: Program[] = [];
 
 function run(args: readonly string[], extraEnv: NodeJS.ProcessEnv = {}): Program {
-  // As in a shell pipe, whatever colour settings the test machine has.
+  // Remove the host's colour settings, so that the output is that of a plain shell pipe.
   const { NO_COLOR, FORCE_COLOR, ...env } = process.env;
   const program = new Program(args, { cwd: root, env: { ...env, ...extraEnv } });
   programs.push(program);
@@ -20,7 +20,7 @@ afterEach(() => {
   for (const program of programs.splice(0)) program.dispose();
 });
 
-test('the demo shows an order that outlives its node, which returns, and a node that leaves', async () => {
+test('the demo shows an order that ships after its node is killed, the return of that node, and a graceful stop', async () => {
   const startedMs = performance.now();
   const demo = run(['scripts/demo.mjs']);
   const code = await demo.exit(20_000);

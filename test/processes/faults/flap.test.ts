@@ -4,7 +4,7 @@ import { ChildNode } from '../../support/child-node.ts';
 import type { Entry } from '../../support/journal.ts';
 import { waitForMesh } from '../../support/mesh.ts';
 
-/** `npm run campaign -- flap` asks for two minutes. */
+/** How long the cluster must stay stable. `npm run campaign -- flap` sets two minutes. */
 const QUIET_MS = Number(process.env.CHARTMESH_FLAP_MS ?? 8_000);
 const QUICK = { reconnectBaseDelayMs: 100, reconnectMaxDelayMs: 500, flapDamping: false };
 

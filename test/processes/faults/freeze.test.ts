@@ -5,7 +5,9 @@ import type { Entry } from '../../support/journal.ts';
 import { waitForMesh } from '../../support/mesh.ts';
 import { measure } from '../../support/timing.ts';
 
-/** Both ends of the span are whole milliseconds of the wall clock. */
+/**
+ * The tolerance for a measured silence, whose start and end are each rounded to whole milliseconds.
+ */
 const ROUNDING_MS = 1;
 
 const down = (entry: Entry) => (entry.type === 'down' ? entry : undefined);
@@ -27,45 +29,48 @@ async function meshOfThree(options: {
 describe.each([
   { heartbeatIntervalMs: 500, heartbeatMissThreshold: 2, T: 1_000 },
   { heartbeatIntervalMs: 100, heartbeatMissThreshold: 3, T: 300 },
-])('at $heartbeatIntervalMs ms x $heartbeatMissThreshold', ({ T, ...options }) => {
-  test(`a frozen process is down after ${T} ms of silence, once`, async () => {
-    const { observers, frozen } = await meshOfThree(options);
-    frozen.freeze();
-    const downs = await Promise.all(
-      observers.map(({ journal }) => journal.waitForDown(frozen.id, T * 2)),
-    );
-    for (const { reason, silenceMs } of downs) {
-      expect(reason).toBe('heartbeat_timeout');
-      expect(silenceMs).toBeGreaterThanOrEqual(T - ROUNDING_MS);
-      measure(`freeze: silence before nodeDown, T of ${T} ms`, silenceMs ?? Number.NaN);
-    }
-    // Until three times T: no observer reports it twice.
-    await Promise.all(observers.map(({ journal }) => journal.never(down, 'second down', 2 * T)));
+])(
+  'with heartbeats every $heartbeatIntervalMs ms and a miss threshold of $heartbeatMissThreshold',
+  ({ T, ...options }) => {
+    test(`a frozen process is reported down once, after ${T} ms of silence, and rejoins when it resumes`, async () => {
+      const { observers, frozen } = await meshOfThree(options);
+      frozen.freeze();
+      const downs = await Promise.all(
+        observers.map(({ journal }) => journal.waitForDown(frozen.id, T * 2)),
+      );
+      for (const { reason, silenceMs } of downs) {
+        expect(reason).toBe('heartbeat_timeout');
+        expect(silenceMs).toBeGreaterThanOrEqual(T - ROUNDING_MS);
+        measure(`freeze: silence before nodeDown, T of ${T} ms`, silenceMs ?? Number.NaN);
+      }
+      // Wait two more heartbeat timeouts, in which no observer may report the node down again.
+      await Promise.all(observers.map(({ journal }) => journal.never(down, 'second down', 2 * T)));
 
-    const marks = observers.map(({ journal }) => journal.mark);
-    const frozenMark = frozen.journal.mark;
-    const thawedAt = frozen.thaw();
-    for (const [index, observer] of observers.entries()) {
-      const there = await observer.journal.waitForUp(frozen.id, 2_500, marks[index]);
-      const here = await frozen.journal.waitForUp(observer.id, 2_500, frozenMark);
-      measure('freeze: nodeUp after SIGCONT', Math.max(there.at, here.at) - thawedAt);
-      expect(observer.journal.downs()).toHaveLength(1);
-    }
-    const reasons = frozen.journal.downs().map(({ reason }) => reason);
-    expect(reasons).not.toContain('heartbeat_timeout');
-  });
+      const marks = observers.map(({ journal }) => journal.mark);
+      const frozenMark = frozen.journal.mark;
+      const thawedAt = frozen.thaw();
+      for (const [index, observer] of observers.entries()) {
+        const there = await observer.journal.waitForUp(frozen.id, 2_500, marks[index]);
+        const here = await frozen.journal.waitForUp(observer.id, 2_500, frozenMark);
+        measure('freeze: nodeUp after SIGCONT', Math.max(there.at, here.at) - thawedAt);
+        expect(observer.journal.downs()).toHaveLength(1);
+      }
+      const reasons = frozen.journal.downs().map(({ reason }) => reason);
+      expect(reasons).not.toContain('heartbeat_timeout');
+    });
 
-  test('a freeze of half that time takes no node down', async () => {
-    const { observers, frozen } = await meshOfThree(options);
-    const all = [...observers, frozen];
-    frozen.freeze();
-    await Promise.all(observers.map(({ journal }) => journal.never(down, 'down', T / 2)));
-    frozen.thaw();
-    await Promise.all(all.map(({ journal }) => journal.never(down, 'down', T)));
-    const told = all.map(({ journal }) => journal.print()).join('\n');
-    expect(
-      all.flatMap(({ journal }) => journal.downs()),
-      told,
-    ).toEqual([]);
-  });
-});
+    test('a freeze of half the heartbeat timeout causes no node to be reported down', async () => {
+      const { observers, frozen } = await meshOfThree(options);
+      const all = [...observers, frozen];
+      frozen.freeze();
+      await Promise.all(observers.map(({ journal }) => journal.never(down, 'down', T / 2)));
+      frozen.thaw();
+      await Promise.all(all.map(({ journal }) => journal.never(down, 'down', T)));
+      const told = all.map(({ journal }) => journal.print()).join('\n');
+      expect(
+        all.flatMap(({ journal }) => journal.downs()),
+        told,
+      ).toEqual([]);
+    });
+  },
+);

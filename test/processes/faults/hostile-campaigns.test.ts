@@ -9,6 +9,6 @@ test.each([
   ['malformed frames and noise hurt nobody', 'frames'],
   ['hostile bodies under valid signatures end their own session, or nothing', 'insider'],
   ['members stay and newcomers get in, however many strangers there are', 'load'],
-])('%s', async (_, name) => {
+])('a short run of a campaign with malicious clients confirms that %s', async (_, name) => {
   await expectGoals(`hostile/${name}.mjs`, ['--short', '--seed', SEED]);
 });

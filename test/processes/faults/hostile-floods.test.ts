@@ -16,7 +16,7 @@ const FACTOR = IS_FULL ? 10 : 1;
 const MAX_GROWTH_BYTES = 16 * 1_048_576;
 const MAX_NODES = 2_048;
 
-/** As many as fit into one record. */
+/** The number of messages that fit into one record (one frame of a session). */
 const PINGS_PER_RECORD = 21_000;
 const PULLS_PER_RECORD = 9_000;
 
@@ -71,7 +71,7 @@ async function expectMemoryBack(mesh: WatchedMesh, beforeBytes: number): Promise
   expect(heapBytes - beforeBytes).toBeLessThan(MAX_GROWTH_BYTES);
 }
 
-describe('a flood by a member', () => {
+describe('a flood from an authenticated peer', () => {
   test.each([
     ['pings', encode(filled(PINGS_PER_RECORD, () => [4, [1]]).flat())],
     ['pongs', encode(filled(PINGS_PER_RECORD, () => [5, [1]]).flat())],
@@ -94,7 +94,7 @@ describe('a flood by a member', () => {
     await expectMemoryBack(mesh, before.heapBytes);
   });
 
-  test('of new keys stalls no node', async () => {
+  test('of session key changes stalls no node', async () => {
     const mesh = await startMesh();
     await expectNoStall(mesh, async () => {
       const insider = await Insider.join(mesh.victim.port);
@@ -104,7 +104,7 @@ describe('a flood by a member', () => {
     });
   });
 
-  test('of requests for the whole view stalls no node, however large the view is', async () => {
+  test('of requests for the whole membership list stalls no node, even if the list has thousands of entries', async () => {
     const mesh = await startMesh();
     const insider = await Insider.join(mesh.victim.port);
     for (let chunk = 0; chunk < 16; chunk += 1) {
@@ -122,7 +122,7 @@ describe('a flood by a member', () => {
     await expectMemoryBack(mesh, before.heapBytes);
   });
 
-  test('of many more nodes than the view may hold leaves it at its permitted size', async () => {
+  test('of gossip about many more nodes than the membership list may hold does not grow the list beyond its limit', async () => {
     const mesh = await startMesh();
     const before = await mesh.victim.memory();
     await expectNoStall(mesh, async () => {
@@ -159,11 +159,11 @@ describe('a flood by a member', () => {
   });
 });
 
-/** As many as fit into one record. */
+/** Repeats the message as often as fits into one record. */
 const repeatedly = (message: readonly number[]) =>
   Buffer.alloc(Math.floor(65_536 / message.length) * message.length, Uint8Array.from(message));
 
-describe('a flood for actors by a member', () => {
+describe('a flood of actor messages from an authenticated peer', () => {
   test.each([
     ['asks of nobody', repeatedly([0x02, 0x63, 0x01, 0x01, 0x05, 0xc0])],
     ['nonsense for the service', repeatedly([0x02, 0x00, 0x01, 0x01, 0x05, 0x91, 0xc0])],
@@ -186,8 +186,8 @@ describe('a flood for actors by a member', () => {
   });
 });
 
-describe('a member that does not read', () => {
-  test('is cut off before its answers fill the memory', async () => {
+describe('an authenticated peer that sends pings but does not read from its socket', () => {
+  test('is disconnected before the queued answers fill the node’s memory', async () => {
     const mesh = await startMesh();
     const before = await mesh.victim.memory();
     await mesh.during(async () => {
@@ -210,8 +210,8 @@ describe('a member that does not read', () => {
   });
 });
 
-describe('the largest safe integer', () => {
-  test('reported as an incarnation of the victim does not cut it off from its peers', async () => {
+describe('`Number.MAX_SAFE_INTEGER`', () => {
+  test('claimed by a peer as a node’s incarnation number does not disconnect that node from its other peers', async () => {
     const mesh = await startMesh();
     const { insider } = await Insider.knock(mesh.victim.port);
     insider.tell(insider.hello({ knownIncarnation: Number.MAX_SAFE_INTEGER }));

@@ -1,5 +1,8 @@
 // @module-tag full
-/** Many strangers at once: bounded in number, memory and time, while members come and go. */
+/**
+ * Many unauthenticated clients at the same time. Their number, their memory and their time are
+ * bounded, and real nodes can still join.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { ChildNode } from '../../support/child-node.ts';
 import { timeNow } from '../../support/journal.ts';
@@ -37,7 +40,7 @@ async function untilDone(done: Promise<unknown>, attempt: () => Promise<void>): 
   await end;
 }
 
-test('slow strangers are disconnected at the greeting timeout, and a node joins meanwhile', async () => {
+test('clients that send their handshake very slowly are disconnected at the handshake timeout, and a node can join meanwhile', async () => {
   const mesh = await WatchedMesh.start(onTestFinished);
   mesh.mark();
   const startedAt = timeNow();
@@ -60,7 +63,7 @@ test('slow strangers are disconnected at the greeting timeout, and a node joins 
   expect(mesh.refusalsOf('127.0.4.1')).toHaveLength(1);
 });
 
-test('more pending strangers than permitted are reset at once, and let in again later', async () => {
+test('connections beyond the limit of pending handshakes for one address are reset immediately, and the address is admitted again later', async () => {
   const mesh = await WatchedMesh.start(onTestFinished);
   mesh.mark();
   const before = await mesh.victim.memory();

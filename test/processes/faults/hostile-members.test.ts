@@ -99,32 +99,35 @@ const DATA_BODIES: readonly (readonly [string, Uint8Array])[] = [
   ['a reference to nobody', Uint8Array.of(0x01, 0x01, 0xc9, 0, 0, 0, 1, 0x05, 0xc0)],
 ];
 
-describe('a body that no correct node would send', () => {
-  test.each(BODIES)('%s ends only that session', async (_, body) => {
+describe('an invalid frame from an authenticated peer', () => {
+  test.each(BODIES)('with a control body of %s ends only that peer’s session', async (_, body) => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(body);
     await expectEndAlone(insider);
   });
 
-  test.each(DATA_BODIES)('for actors: %s ends only that session', async (_, body) => {
-    const insider = await Insider.join(mesh.victim.port);
-    insider.send(body, FRAME.data);
-    await expectEndAlone(insider);
-  });
+  test.each(DATA_BODIES)(
+    'with an actor message that contains %s ends only that peer’s session',
+    async (_, body) => {
+      const insider = await Insider.join(mesh.victim.port);
+      insider.send(body, FRAME.data);
+      await expectEndAlone(insider);
+    },
+  );
 
-  test('parts of a message that is larger than the limit end only that session', async () => {
+  test('whose fragments add up to more than the message size limit ends only that peer’s session', async () => {
     const insider = await Insider.join(mesh.victim.port);
     for (let part = 0; part < 17; part += 1) insider.send(repeated(0xc0, 65_536), FRAME.part);
     await expectEndAlone(insider, 'too_large');
   });
 
-  test('a mandatory message of a later release ends only that session, with its cause', async () => {
+  test('with a mandatory message type of a later release ends only that peer’s session, with the cause `version`', async () => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(encode([77, []]));
     await expectEndAlone(insider, 'version');
   });
 
-  test('a body that claims more than a record may hold is not waited for', async () => {
+  test('whose header announces an oversized body ends the session without waiting for the body', async () => {
     const insider = await Insider.join(mesh.victim.port);
     insider.stranger.say(bareHeader(MAX_RECORD_BYTES + TAG_BYTES + 6, FRAME.control));
     await expectEndAlone(insider);
@@ -134,11 +137,14 @@ describe('a body that no correct node would send', () => {
     ['a data record', FRAME.data],
     ['a second greeting', FRAME.hello],
     ['a refusal', FRAME.reject],
-  ])('%s where only control belongs ends only that session', async (_, type) => {
-    const insider = await Insider.join(mesh.victim.port);
-    insider.send(encode([4, [1]]), type);
-    await expectEndAlone(insider);
-  });
+  ])(
+    'that carries a control message with the frame type of %s ends only that peer’s session',
+    async (_, type) => {
+      const insider = await Insider.join(mesh.victim.port);
+      insider.send(encode([4, [1]]), type);
+      await expectEndAlone(insider);
+    },
+  );
 });
 
 const ENTRY: WireEntry = {
@@ -177,15 +183,18 @@ const WRONG_FIELDS = [...SOUND].flatMap(([code, fields]) =>
 );
 
 describe('a message with a field of the wrong type', () => {
-  test.each(WRONG_FIELDS)('message %i, field %i: ends only that session', async (code, index) => {
-    const fields = SOUND.get(code) ?? [];
-    for (const value of code === 4 || code === 5 ? WRONG.slice(0, 3) : WRONG) {
-      const insider = await Insider.join(mesh.victim.port);
-      insider.send(encode([code, fields.map((right, at) => (at === index ? value : right))]));
-      await expectEnd(insider);
-    }
-    await mesh.expectUnaffected();
-  });
+  test.each(WRONG_FIELDS)(
+    'ends only the sender’s session: message code %i, field %i',
+    async (code, index) => {
+      const fields = SOUND.get(code) ?? [];
+      for (const value of code === 4 || code === 5 ? WRONG.slice(0, 3) : WRONG) {
+        const insider = await Insider.join(mesh.victim.port);
+        insider.send(encode([code, fields.map((right, at) => (at === index ? value : right))]));
+        await expectEnd(insider);
+      }
+      await mesh.expectUnaffected();
+    },
+  );
 
   test.each([
     ['of four fields', FIELDS_OF_ENTRY.slice(0, 4)],
@@ -195,7 +204,7 @@ describe('a message with a field of the wrong type', () => {
     ['with an incarnation that is no integer', FIELDS_OF_ENTRY.with(2, 2 ** 53)],
     ['with a negative age', FIELDS_OF_ENTRY.with(4, -1)],
     ['that is a map', { id: ENTRY.id }],
-  ])('a view with an entry %s ends only that session', async (_, entry) => {
+  ])('ends only the sender’s session: a membership list with an entry %s', async (_, entry) => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(encode([3, ['', null, false, [entry]]]));
     await expectEndAlone(insider);
@@ -226,7 +235,7 @@ function view(entries: readonly WireEntry[], pull = false): ControlMessage {
   return { type: 'view', after: '', upTo: null, pull, entries };
 }
 
-describe('a well-formed message that is out of place', () => {
+describe('well-formed but unexpected messages from an authenticated peer:', () => {
   test('a second hello changes nothing', async () => {
     const insider = await Insider.join(mesh.victim.port);
     await expectHarmless(insider, insider.hello(), insider.hello({ incarnation: 1 }));
@@ -270,7 +279,7 @@ describe('a well-formed message that is out of place', () => {
     );
   });
 
-  test("strings for the node's log are accepted only as a valid address and reason", async () => {
+  test('an `unreachable` report with control characters is dropped or sanitized before it becomes an event', async () => {
     const insider = await Insider.join(mesh.victim.port);
     insider.tell(
       { type: 'unreachable', address: '10.0.0.9:1\nnode up: root', failure: 'refused' },
@@ -280,7 +289,7 @@ describe('a well-formed message that is out of place', () => {
     expect(told).toMatchObject({ observed: '10.0.0.9:4369', failure: 'unreachable' });
   });
 
-  test('what follows a goodbye is not read', async () => {
+  test('messages that follow a `leave` message are ignored', async () => {
     const insider = await Insider.join(mesh.victim.port);
     const { incarnation } = insider.self;
     const rumour = { ...ENTRY, id: 'rumour@127.0.0.96:1', incarnation: 9 };
@@ -291,7 +300,7 @@ describe('a well-formed message that is out of place', () => {
     expect(nodes.map(({ id }) => id)).not.toContain(rumour.id);
   });
 
-  test('entries with invalid ids, and false ones about the victim itself, are dropped', async () => {
+  test('membership entries with invalid ids, and false entries about the receiving node itself, are dropped', async () => {
     const insider = await Insider.join(mesh.victim.port);
     const { id } = mesh.victim;
     await expectHarmless(

@@ -101,7 +101,7 @@ const TAMPERINGS: readonly (readonly [string, () => Parameters<typeof once>[1]])
   ],
 ];
 
-test('tampering with records ends only that link, and the nodes reconnect', async () => {
+test('a man in the middle that alters, repeats or drops frames ends only that link, and the nodes reconnect', async () => {
   const { n1, n2, n3, proxies } = await startBetween();
   const start = n3.journal.mark;
   for (const [what, make] of TAMPERINGS) {
@@ -132,7 +132,7 @@ test('tampering with records ends only that link, and the nodes reconnect', asyn
   ).not.toContain(n3.id);
 });
 
-test('two records in the wrong order end the link', async () => {
+test('a man in the middle that swaps two frames ends the link, and the nodes reconnect', async () => {
   const { n1, n2, n3, proxies } = await startBetween();
   const start = n3.journal.mark;
   const between = [n1.id, n2.id];

@@ -36,7 +36,8 @@ function bytes(...parts: readonly (string | readonly number[] | Uint8Array)[]): 
 }
 
 const NOISE = randomBytes(65_536);
-// The first five bytes decide; pinned, so that no run sees a plausible length by chance.
+// The node judges a connection by its first five bytes. They are fixed, so that the noise never
+// starts with a plausible frame length by chance.
 NOISE.set([0x9d, 0x41, 0x07, 0xe3, 0x5a]);
 
 const FIRST_BYTES: readonly (readonly [string, Uint8Array])[] = [
@@ -55,9 +56,9 @@ const FIRST_BYTES: readonly (readonly [string, Uint8Array])[] = [
   ['a refusal before the greeting', bytes([0x00, 0x00, 0x00, 0x01, 0x05, 0x01])],
 ];
 
-describe('bytes that are not a greeting', () => {
+describe('first bytes that are not a valid handshake:', () => {
   test.each(FIRST_BYTES)(
-    '%s closes that socket, is reported once, and affects no node',
+    'a client that sends %s is disconnected and reported once, and no node is affected',
     async (_, said) => {
       mesh.mark();
       const from = nextAddress();
@@ -94,13 +95,13 @@ describe('bytes that are not a greeting', () => {
   });
 });
 
-describe('a stranger that falls silent', () => {
+describe('an unauthenticated client that stops sending', () => {
   test.each([
     ['nothing at all', bytes([])],
     ['half a header', bytes([0x00, 0x00])],
     ['half a greeting', bytes([0x00, 0x00, 0x01, 0x00, 0x01], 'CMSH', [1, 1, 1])],
   ])(
-    'after %s it is disconnected at the greeting timeout, and affects no node',
+    'after %s is disconnected at the handshake timeout, and no node is affected',
     async (_, said) => {
       mesh.mark();
       const from = nextAddress();
@@ -114,7 +115,7 @@ describe('a stranger that falls silent', () => {
     },
   );
 
-  test('one that half-closes its socket is disconnected', async () => {
+  test('and half-closes its socket is disconnected', async () => {
     mesh.mark();
     const stranger = await Stranger.connect(mesh.victim.port, { from: nextAddress() });
     stranger.socket.end();

@@ -2,6 +2,6 @@
 import { test } from 'vitest';
 import { expectGoals } from '../../support/campaign.ts';
 
-test('200 times two nodes dial each other at once, and one session is left', async () => {
+test('two nodes that dial each other simultaneously end up with exactly one session, in 200 attempts', async () => {
   await expectGoals('races/run.mjs', ['--count', '200']);
 });

@@ -2,7 +2,7 @@
 import { test } from 'vitest';
 import { expectGoals } from '../../support/campaign.ts';
 
-test('five nodes leave or are killed one after the other, and come back unnoticed by the rest', async () => {
+test('five nodes are stopped or killed and restarted one after another, without disturbing the other nodes', async () => {
   await expectGoals('rolling/run.mjs', ['--rounds', '1', '--plans', 'first-mixed']);
 });
 

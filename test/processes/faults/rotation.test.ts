@@ -24,7 +24,8 @@ test('three nodes rotate their secret, and none goes down', async () => {
 
   for (const secrets of [[OLD, NEW], [NEW, OLD], [NEW]]) {
     for (const node of nodes) await node.setSecrets(secrets);
-    // The step ends with the grace period: each session is renewed, or closed as retired.
+    // Wait out the grace period, by the end of which each session has been renewed or closed
+    // because its secret is retired.
     await Promise.all(nodes.map(({ journal }) => journal.never(down, 'down', 2 * GRACE_MS)));
   }
   expect(nodes.flatMap(({ journal }) => journal.downs())).toEqual([]);

@@ -37,7 +37,7 @@ function answering(...addresses: readonly string[]): Resolver {
 }
 
 describe('a seed whose host name has two addresses', () => {
-  test('leads to the second when the first is dead', async () => {
+  test('is joined through the second address when nothing listens at the first', async () => {
     const alive = await LocalNode.start({ nodeName: 'alive', host: '127.0.0.2' });
     const joiner = await LocalNode.start(
       { nodeName: 'joiner', seeds: [`seed.test:${alive.port}`] },
@@ -48,7 +48,7 @@ describe('a seed whose host name has two addresses', () => {
     expect(joiner.journal.events('seed.unreachable')).toEqual([]);
   });
 
-  test('leads to both when both are alive', async () => {
+  test('connects the joining node to both nodes when both addresses answer', async () => {
     const one = await LocalNode.start({ nodeName: 'one', host: '127.0.0.2' });
     const two = await LocalNode.start({ nodeName: 'two', host: '127.0.0.3', port: one.port });
     const joiner = await LocalNode.start(
@@ -61,14 +61,14 @@ describe('a seed whose host name has two addresses', () => {
   });
 });
 
-test.each([[[]], [['']]])('without seeds, %j, a node runs alone', async (seeds) => {
+test.each([[[]], [['']]])('a node with the empty seed list %j runs alone', async (seeds) => {
   const alone = await LocalNode.start({ nodeName: 'alone', seeds });
   expect(alone.cluster.getStatus()).toBe('running');
   expect(alone.cluster.getNodes()).toEqual([]);
 });
 
 describe('a node that lists itself as a seed', () => {
-  /** Anything but a sign that the machine is busy. */
+  /** Matches every journal entry except `timer.late`, which only shows that the host is busy. */
   const news = (entry: Entry) =>
     entry.type === 'event' && entry.event.type === 'timer.late' ? undefined : entry;
 
@@ -90,7 +90,7 @@ describe('a node that lists itself as a seed', () => {
     return { network: counting, links };
   }
 
-  test('by an alias reports that once, and does not dial it', async () => {
+  test('under a host alias emits `seed.self` once, and does not dial itself', async () => {
     const port = await freePort();
     const { network, links } = counted();
     const node = await LocalNode.start(
@@ -106,7 +106,7 @@ describe('a node that lists itself as a seed', () => {
     expect(node.cluster.getNodes()).toEqual([]);
   });
 
-  test('by a name of both loopback addresses reports that, though one does not answer', async () => {
+  test('under a name with both loopback addresses emits `seed.self`, and no `seed.unreachable` for the address that does not answer', async () => {
     const port = await freePort();
     const node = await LocalNode.start(
       { nodeName: 'self', port, seeds: [`seed.test:${port}`], ...QUICK },
@@ -119,26 +119,29 @@ describe('a node that lists itself as a seed', () => {
   test.each([
     ['alone', ['127.0.0.200']],
     ['and an address that nobody answers', ['127.0.0.200', '127.0.0.201']],
-  ])('by a balancer %s finds the other node behind it', async (_, addresses) => {
-    const port = await freePort();
-    const other = await LocalNode.start({ nodeName: 'other', host: '127.0.0.2', port });
-    const { network } = systemPorts();
-    let behind = '127.0.0.1';
-    const balanced: Network = {
-      listen: network.listen,
-      dial: (to, done) =>
-        network.dial(to.host === '127.0.0.200' ? { ...to, host: behind } : to, done),
-    };
-    const node = await LocalNode.start(
-      { nodeName: 'self', port, seeds: [`seed.test:${port}`], ...QUICK },
-      { network: balanced, resolver: answering(...addresses) },
-    );
-    expect(node.cluster.getNodes()).toEqual([]);
-    behind = '127.0.0.2';
-    await waitForMesh([node, other], 2_000);
-  });
+  ])(
+    'through the address of a load balancer (%s) finds the other node once the balancer routes there',
+    async (_, addresses) => {
+      const port = await freePort();
+      const other = await LocalNode.start({ nodeName: 'other', host: '127.0.0.2', port });
+      const { network } = systemPorts();
+      let behind = '127.0.0.1';
+      const balanced: Network = {
+        listen: network.listen,
+        dial: (to, done) =>
+          network.dial(to.host === '127.0.0.200' ? { ...to, host: behind } : to, done),
+      };
+      const node = await LocalNode.start(
+        { nodeName: 'self', port, seeds: [`seed.test:${port}`], ...QUICK },
+        { network: balanced, resolver: answering(...addresses) },
+      );
+      expect(node.cluster.getNodes()).toEqual([]);
+      behind = '127.0.0.2';
+      await waitForMesh([node, other], 2_000);
+    },
+  );
 
-  test('by another address detects itself in a handshake, and again after each backoff', async () => {
+  test('under another of its IP addresses recognizes itself in the handshake, and keeps redialling with backoff', async () => {
     const port = await freePort();
     const { network, links } = counted();
     const node = await LocalNode.start(
@@ -156,7 +159,8 @@ describe('a node that lists itself as a seed', () => {
     );
     await node.journal.waitForEvent('seed.self', 1_000);
     await node.journal.never(news, 'entry', 1_000);
-    // What leads here today may be the address of another node tomorrow.
+    // The node keeps dialling, because an address that leads to itself may later lead to another
+    // node.
     expect(links.length).toBeGreaterThanOrEqual(2);
     expect(node.cluster.getNodes()).toEqual([]);
   });

@@ -20,7 +20,7 @@ interface Requests {
   }[];
 }
 
-/** Three that serve, and two that ask. */
+/** Starts three nodes that serve shards, and two that send requests. */
 async function startAll() {
   const nodes: ChildNode[] = [];
   for (const nodeName of ['one', 'two', 'three', 'ann', 'ben']) {
@@ -75,7 +75,7 @@ test('the shards of a node that is killed go to the others', async () => {
   }
 });
 
-test('a node that joins takes its share, and one that leaves gracefully loses no request', async () => {
+test('a node that joins takes over some shards, and no request is lost when a node leaves gracefully', async () => {
   const { one, two, three, ann } = await startAll();
   await ann.stress('startRequests', NUM_SHARDS, 10, true);
   const four = await ChildNode.start({ nodeName: 'four', seeds: [one.id] });

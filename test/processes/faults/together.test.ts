@@ -29,11 +29,12 @@ describe('five nodes that start at the same moment form a mesh, and none goes do
     }
   }
 
-  test('all have all as seeds, 34 times', () => meet(34, (ports) => ports));
+  test('when every node lists all nodes as seeds, in 34 rounds', () => meet(34, (ports) => ports));
 
-  test('all have the first as their seed, 33 times', () => meet(33, (ports) => ports.slice(0, 1)));
+  test('when every node has the first node as its seed, in 33 rounds', () =>
+    meet(33, (ports) => ports.slice(0, 1)));
 
-  test('each has the next one of a ring as its seed, 33 times', async () => {
+  test('when each node has the next node of a ring as its seed, in 33 rounds', async () => {
     const ring: Layout = (ports, index) => [ports[(index + 1) % 5]];
     // Two clusters at once, as their nodes mostly wait for the next dial.
     await Promise.all([meet(17, ring), meet(16, ring)]);

@@ -26,7 +26,7 @@ async function labOf(size: number, meshed: number) {
 }
 
 describeNetworks('a node that was killed', () => {
-  test('comes back under its name on another port', async () => {
+  test('is reported up when it restarts under the same name on another port, and its old id is reported down', async () => {
     const { lab, host, node, seeds } = await labOf(3, 3);
     const others = [node(0), node(1)];
     const old = node(2);
@@ -43,7 +43,7 @@ describeNetworks('a node that was killed', () => {
     }
   });
 
-  test('comes back under its name on another machine while the old one is unreachable', async () => {
+  test('is reported up when it restarts under the same name on another host, even while the old host is unreachable', async () => {
     const { lab, host, node, seeds } = await labOf(4, 3);
     const others = [node(0), node(1)];
     const old = node(2);
@@ -89,7 +89,7 @@ describeNetworks('an address', () => {
     expect(told).toEqual([both, both].map((event) => expect.objectContaining(event)));
   });
 
-  test('that changes behind the name of a seed is used at the next dial', async () => {
+  test('to which the host name of a seed resolves is looked up again at the next dial, so a change is followed', async () => {
     const lab = await Lab.open(3);
     const [one, two, joining] = lab.hosts;
     if (!one || !two || !joining) throw new Error('there are three');
@@ -112,7 +112,7 @@ describeNetworks('an address', () => {
     speedGoal('seed name with a new target: node there up', limitMs, up.at - killedAt);
   });
 
-  test('that leads to another member is refused, and the member is unharmed', async () => {
+  test('that has come to lead to a different member is refused with `wrong_peer`, and that member is unaffected', async () => {
     const { lab, host, node } = await labOf(3, 3);
     const [a, wanted, wrong] = [node(0), node(1), node(2)];
     const marks = [a.journal.mark, wrong.journal.mark];

@@ -48,7 +48,7 @@ async function partingTimes({ lab, ofA, ofB }: Scene, fault: () => void): Promis
 }
 
 describeNetworks('a link', () => {
-  test('that carries one direction only is given up by both ends', async () => {
+  test('that delivers packets in only one direction makes each end report the other as down', async () => {
     const world = await scene(3);
     const { lab, a, b, others } = world;
     const times: number[] = [];
@@ -67,7 +67,7 @@ describeNetworks('a link', () => {
     );
   });
 
-  test('that a firewall resets is given up by both ends', async () => {
+  test('that a firewall resets makes each end report the other as down', async () => {
     const world = await scene(3);
     const { lab, a, b, others } = world;
     const times = await partingTimes(world, () => lab.rejectWithReset(a, b));
@@ -79,7 +79,7 @@ describeNetworks('a link', () => {
     );
   });
 
-  test('that is cut while others see both ends is a fault of the link, not of a node', async () => {
+  test('that is cut while a third node still reaches both ends is reported as `link.fault`, and the third node reports nobody down', async () => {
     const { lab, a, b, ofA, ofB, others } = await scene(3, 1);
     const marks = others.map(({ journal }) => journal.mark);
     lab.cut(a, b);

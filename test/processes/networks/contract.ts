@@ -1,4 +1,7 @@
-/** The guaranteed detection time: T to 1.1 T on a healthy observer, 3 T on an unhealthy one. */
+/**
+ * Checks the guaranteed time to detect a silent node. With T as the heartbeat timeout, that is T to
+ * 1.1 T on a healthy observer, and up to 3 T on an unhealthy one.
+ */
 import { expect } from 'vitest';
 import type { ChildNode } from '../../support/child-node.ts';
 import type { Down } from '../../support/journal.ts';
@@ -24,7 +27,11 @@ export interface Verdict {
   readonly down: Down;
 }
 
-/** Records when healthy observers gave their verdicts, and checks those of the others. */
+/**
+ * Checks that each observer reported the node down for a heartbeat timeout, and not before
+ * `limitMs`. Records the detection times of healthy and unhealthy observers as separate speed
+ * goals.
+ */
 export function expectVerdicts(what: string, verdicts: readonly Verdict[], limitMs = T): void {
   const latestMs = LATEST_MS + Math.round(1.1 * (limitMs - T));
   const silences = (ofTheWell: boolean) =>

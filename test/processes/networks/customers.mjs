@@ -1,5 +1,5 @@
-// The customers of a shop, and the load balancer before it. The parent process tells the addresses
-// of the ready pods. Each customer pays cent after cent, and checks the sum.
+// The customers of a shop, and the load balancer in front of it. The parent process sends the
+// addresses of the ready pods. Each customer pays one cent at a time, and checks the total.
 const CUSTOMERS = 20;
 const PAUSE_MS = 20;
 

@@ -1,6 +1,7 @@
 /**
- * Goals of the tests of real networks, which the campaigns `networks` and `timing` report. A test
- * checks counts and sizes. Whether something was fast enough is only judged by the campaigns.
+ * Records the measurements and goals of the tests on real networks, for the tables that the
+ * campaigns `networks` and `timing` print. A test fails on a wrong count or size. Only the
+ * campaigns judge whether something was fast enough.
  */
 import { expect, type TestOptions, test } from 'vitest';
 import { writeFigure } from '../../support/timing.ts';
@@ -18,7 +19,7 @@ export function fullTest(name: string, options: TestOptions, work: () => Promise
   if (isFull) test(`${name} (full form)`, options, work);
 }
 
-/** What a reader of the table must know. */
+/** Prints a remark, and adds it to the campaign's table of measurements. */
 export function remark(text: string): void {
   console.log(text);
   writeFigure({ remark: text });
@@ -40,7 +41,10 @@ export function speedGoal(what: string, limit: number, value: number, unit = 'ms
   writeFigure({ what, goal, measured, ok: value <= limit });
 }
 
-/** No time may be below `least`. `most` is a goal for speed. */
+/**
+ * Records the range of the values. The test fails if one is below `least`. `most` is only a speed
+ * goal, which does not fail the test.
+ */
 export function within(
   what: string,
   [least, most]: readonly [number, number],

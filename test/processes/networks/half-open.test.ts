@@ -12,19 +12,23 @@ async function pairWithTraffic() {
   const { nodes, hosts } = await meshOn(lab);
   const [[here, there], [node, other]] = [hosts, nodes];
   if (!here || !there || !node || !other) throw new Error('there are two');
-  // Every ping waits for its answer: what is lost stays queued in the kernel.
+  // Keep pings going, so that unacknowledged data is queued in the kernel once packets are dropped.
   await node.startPings(other.id);
   return { lab, here, there, node, other };
 }
 
-/** As `ss` shows a socket: state, received and not read, sent and not acknowledged. */
+/**
+ * Whether a line of `ss` shows sent data that is not acknowledged. Its columns are the state, the
+ * receive queue and the send queue.
+ */
 function isQueued(line: string): boolean {
   return Number(line.split(/\s+/)[2]) > 0;
 }
 
 describeNetworks('a connection whose other end vanishes silently', () => {
-  // Pings are stopped, since they delay the exit, but not awaited: the last gets no answer.
-  test('is detected by T, leaves no socket, and does not delay the exit', async () => {
+  // These tests stop the pings, which would delay the exit. They do not await that, because the
+  // last ping gets no answer.
+  test('is detected by the heartbeat timeout, leaves no socket open, and does not keep the process from exiting', async () => {
     const { lab, here, there, node, other } = await pairWithTraffic();
     lab.dropAll(there);
     await node.journal.waitForEvent('peer.suspect', 2 * T);

@@ -35,7 +35,7 @@ function waitForDowns(others: readonly ChildNode[], id: string, marks: readonly 
 const marksOf = (nodes: readonly ChildNode[]) => nodes.map(({ journal }) => journal.mark);
 
 describeNetworks('one of five', () => {
-  test(`killed ${KILLS} times is reported by the reset, once each`, {
+  test(`that is killed ${KILLS} times is reported down exactly once per kill by each other node`, {
     timeout: 120_000 + KILLS * 3_000,
   }, async () => {
     const { lab, others, host, victim } = await scene();
@@ -60,7 +60,7 @@ describeNetworks('one of five', () => {
     );
   });
 
-  test('whose packets are all dropped is down after T', {
+  test('whose packets are all dropped is reported down after the heartbeat timeout', {
     timeout: 120_000 + LOSSES * 5_000,
   }, async () => {
     const { lab, others, host, victim } = await scene();

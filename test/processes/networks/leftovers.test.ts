@@ -8,7 +8,7 @@ import { describeNetworks } from './networks.ts';
 const list = () => run('ip', ['netns', 'list']);
 
 describeNetworks('namespaces', () => {
-  test('of runs that crashed are deleted, those of others are left alone', async () => {
+  test('of crashed test runs are deleted when a new lab opens, and those of running processes are kept', async () => {
     const { pid } = spawnSync(process.execPath, ['-e', '0']);
     const [crashed, alive] = [`chartmesh-${pid}-1n1`, `chartmesh-${process.ppid}-1n1`];
     ip([`netns add ${crashed}`, `netns add ${alive}`]);
@@ -19,7 +19,7 @@ describeNetworks('namespaces', () => {
     expect(list()).not.toContain(crashed);
   });
 
-  test('are gone with the test that made them', () => {
+  test('of a test are deleted when that test ends', () => {
     expect(list()).not.toContain(`chartmesh-${process.pid}-`);
   });
 });

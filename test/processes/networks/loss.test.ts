@@ -5,7 +5,7 @@ import { waitForMesh } from '../../support/mesh.ts';
 import { startInBadWeather } from './bad-weather.ts';
 import { atMost, inForm, note, remark } from './figures.ts';
 
-/** `npm run campaign -- networks-loss` asks for half an hour. */
+/** How long the test watches the cluster. `npm run campaign -- networks-loss` sets half an hour. */
 const WATCHED_MS = Number(process.env.CHARTMESH_LOSS_MS ?? inForm(6_000, 60_000));
 const SEED = Number(process.env.CHARTMESH_SEED ?? 1);
 const WEATHER = { delayMs: 50, jitterMs: 10, loss: 0.05, duplicate: 0.02, seed: SEED };
@@ -25,7 +25,7 @@ function storyOf(journal: Journal, from: number, to: number): string {
 const isDown = (entry: Entry) => (entry.type === 'down' ? entry : undefined);
 
 describe('five hosts on a lossy network', () => {
-  test(`5 % loss, 50 ms +- 10: at most one wrong nodeDown in ${WATCHED_MS} ms (seed ${SEED})`, {
+  test(`with 5 % packet loss and a delay of 50 ± 10 ms, a live node is reported down at most once in ${WATCHED_MS} ms (seed ${SEED})`, {
     timeout: WATCHED_MS + 90_000,
   }, async () => {
     const { nodes, means } = await startInBadWeather(WEATHER, OPTIONS);
@@ -35,7 +35,8 @@ describe('five hosts on a lossy network', () => {
     await waitForMesh(nodes, MESH_TIMEOUT_MS);
     const marks = nodes.map(({ journal }) => journal.mark);
     const trips = await first.roundTrips(second.id, 10);
-    // A round trip; less would mean that the network is not impaired.
+    // A round trip takes at least twice the delay. Less would mean that the network is not
+    // impaired.
     expect(Math.min(...trips)).toBeGreaterThanOrEqual(2 * (WEATHER.delayMs - WEATHER.jitterMs));
     await new Promise((resolve) => setTimeout(resolve, WATCHED_MS));
 

@@ -10,29 +10,36 @@ import { inForm, isFull } from './figures.ts';
 
 const problem = namespaceProblem();
 
-/** Skips with the reason if there are no namespaces; in CI and by command that is a failure. */
+/**
+ * Declares tests that need network namespaces. Without namespaces, they are skipped with the
+ * reason, except in CI and in the campaign `networks`, where they fail.
+ */
 export function describeNetworks(name: string, tests: () => void): void {
   describeUnless(problem, name, tests, { mustRun: areProgramsRequired || isFull });
 }
 
-/** 200 ms x 3: the silence limit T is 600 ms. */
+/** Options for fast failure detection. The heartbeat timeout T is 200 ms x 3 = 600 ms. */
 export const QUICK = {
   heartbeatIntervalMs: 200,
   heartbeatMissThreshold: 3,
   reconnectBaseDelayMs: 100,
   reconnectMaxDelayMs: 1_000,
   clusterSecret: 'a secret for hosts of their own',
-  // Here nodes come and go as often as the tests like.
+  // The tests take nodes down and up repeatedly, and flap damping would delay the reconnects.
   flapDamping: false,
 } satisfies Partial<ClusterConfig>;
 export const T = 600;
 /**
- * 1.1 T on an idle machine. The short form allows 100 ms more: a node does not notice a timer that
- * is less late than that as a pause, so no test can distinguish it from a late verdict.
+ * The latest time at which a silent node should be reported down: 1.1 T on an idle host. The short
+ * form of the tests allows 100 ms more. A node does not report a timer that is late by less than
+ * that, so a test cannot distinguish such a delay from slow detection.
  */
 export const LATEST_MS = inForm(760, 660);
 
-/** Both ends of a span are whole milliseconds of the wall clock. */
+/**
+ * The tolerance for a measured duration, whose start and end are each rounded to whole
+ * milliseconds.
+ */
 export const ROUNDING_MS = 1;
 
 export interface Meshed {

@@ -6,7 +6,10 @@ import { expectVerdicts } from './contract.ts';
 import { exactly, inForm, speedGoal } from './figures.ts';
 import { describeNetworks, isChange, meshOn, pairs, QUICK } from './networks.ts';
 
-/** Five processes on a busy machine can miss a shorter limit, and would then split a side. */
+/**
+ * The heartbeat timeout. With a shorter one, a busy host could make nodes on the same side of the
+ * partition report each other down.
+ */
 const T = 3_000;
 const PARTED_MS = inForm(3 * T, 60_000);
 

@@ -16,7 +16,8 @@ const times = (name: string, nodes: readonly ChildNode[], reason?: string) =>
 
 async function five() {
   const lab = await Lab.open(5);
-  // Addresses of new nodes are dialled back at once, or these dials would count as a storm.
+  // Nodes check the address of a new peer by dialling it. That must happen immediately, or a test
+  // would count those dials as reconnects.
   const { nodes, hosts } = await meshOn(lab, { ...QUICK, limits: { dialBackDelayMs: 1 } });
   const [first] = nodes;
   const last = nodes[4];
@@ -24,7 +25,10 @@ async function five() {
   return { lab, nodes, hosts, first, last, others: nodes.slice(0, 4) };
 }
 
-/** The others saw the node time out, and it returns: how long after `at` all are meshed. */
+/**
+ * Waits until a node that has timed out is connected to all others again. Returns how many
+ * milliseconds after `at` that was.
+ */
 async function reMeshedMs(
   node: ChildNode,
   others: readonly ChildNode[],
@@ -80,7 +84,7 @@ describeNetworks('of five processes', () => {
     exactly('SIGSTOP of 3 T: nodes it took for dead', 0, times('', [last], 'heartbeat_timeout'));
   });
 
-  test('one whose event loop is blocked for 2 T is down once and declares no peer down', async () => {
+  test('one whose event loop is blocked for two heartbeat timeouts is reported down once, and times out no peer', async () => {
     const { nodes, others, last } = await five();
     const marks = marksOf(nodes);
     const blocked = last.block(2 * T);
@@ -103,7 +107,7 @@ describeNetworks('of five processes', () => {
     );
   });
 
-  test('all but one are stopped, and reconnect without a dial storm', async () => {
+  test('four that were frozen together reconnect with at most two dials for each pair of nodes', async () => {
     const { lab, nodes, hosts, first } = await five();
     const stopped = nodes.slice(1);
     const marks = marksOf(nodes);

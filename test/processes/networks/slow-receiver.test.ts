@@ -15,7 +15,10 @@ const ROUND_TRIPS = 500;
 const MANY_TRIPS = 2_500;
 const ROUNDS = 25;
 const MOST = 1.2;
-/** Other programs on the machine only add to a time, so the quietest of several series counts. */
+/**
+ * The greatest number of measurement series. Other programs on the host can only add to a time, so
+ * the best series counts.
+ */
 const LOOKS = 3;
 const MEBIBYTE = 1_048_576;
 /** Buffers of sockets and of the garbage collector, independent of the queue. */
@@ -83,10 +86,11 @@ async function mostHeapBytes(mesh: WatchedMesh, until: Promise<unknown>): Promis
 }
 
 describe('a member that does not read its answers', () => {
-  // T is longer than the tests, so that the full queue ends a session, not the stall.
+  // The heartbeat timeout is longer than the tests, so that it is the full queue that ends the
+  // session.
   const start = () => WatchedMesh.start(onTestFinished, { heartbeatMissThreshold: 300 });
 
-  test('costs no more memory than its queue, and no other node goes down', {
+  test('is disconnected before it costs the node more memory than its bounded send queue, and no other node goes down', {
     timeout: 90_000,
   }, async () => {
     const mesh = await start();

@@ -1,4 +1,4 @@
-/** Nodes that have nothing but a store. Each namespace stands for a container. */
+/** Nodes that are configured with only a store. Each network namespace stands for a container. */
 import { expect, onTestFinished, test } from 'vitest';
 import { Lab } from '../../support/network-lab.ts';
 import { ip, run } from '../../support/network-namespace.ts';
@@ -20,7 +20,7 @@ function listeners(namespace = ''): readonly string[] {
 
 describeNetworks('nodes with a store and default addresses', () => {
   describeSqlite('on SQLite', () => {
-    test('listen on loopback, and do not join the application that takes over a port', async () => {
+    test('listen on loopback, and do not join another application’s node that has taken the port of a killed peer', async () => {
       const [machine] = await containers(1);
       const store = newFile();
       const nodes = [new StoreNode({ store }, machine), new StoreNode({ store }, machine)];
@@ -50,7 +50,7 @@ describeNetworks('nodes with a store and default addresses', () => {
       return `postgres://test@/postgres?host=${server.options.host}`;
     }
 
-    test('without a secret the second container asks for one, and the first goes on', async () => {
+    test('without a `clusterSecret`, the second container stays isolated and logs that it needs one, and the first keeps serving', async () => {
       const [store, [one, two]] = await Promise.all([database(), containers(2)]);
       const first = new StoreNode({ store }, one);
       await first.started();

@@ -92,7 +92,7 @@ describeBrowser('entities in a browser', () => {
     };
     const enabledIn = (page: Page) => page.locator('button:enabled').allTextContents();
 
-    test('thirty entities share one stream, and leave room for a click', async () => {
+    test('thirty entities share one stream, so the browser still has a connection free to send an event', async () => {
       const keys = await Promise.all(range(30).map(() => site.place()));
       const page = await rendered(keys);
       await page.locator(`#${keys[29]}`).getByText('Add').click();
@@ -128,7 +128,7 @@ describeBrowser('entities in a browser', () => {
       expect(complaints).toEqual([]);
     });
 
-    test('a component with another key shows nothing of the old one', async () => {
+    test('a component that switches to another entity key never shows the state of the previous entity', async () => {
       const [first, second] = [await site.place(111), await site.place(222)];
       const page = await rendered([first]);
       const texts = await page.evaluateHandle((second) => {
@@ -146,7 +146,7 @@ describeBrowser('entities in a browser', () => {
       await expect.poll(() => site.gateway.open('watch').length).toBe(0);
     });
 
-    test('buttons follow the guards, from the creation to the payment', async () => {
+    test('buttons are enabled only for the events that `can` allows, from the creation to the payment', async () => {
       const page = await rendered(['o-new']);
       await expect.poll(() => enabledIn(page)).toEqual(['Place']);
       await page.getByText('Place').click();
@@ -183,7 +183,7 @@ describeBrowser('entities in a browser', () => {
         .toEqual([...Array(4).fill('live'), ...Array(2).fill('polling')]);
     });
 
-    test('a hidden tab gives up its stream, also where tabs cannot be counted', async () => {
+    test('a hidden tab switches from streaming to polling, even without the Web Locks API', async () => {
       const [key, profile] = [await site.place(), await site.profile('ann')];
       await profile.addInitScript('delete Navigator.prototype.locks');
       const page = await watching(key, {}, profile);
@@ -204,7 +204,7 @@ describeBrowser('entities in a browser', () => {
   });
 
   describe('behind a proxy that fails', () => {
-    test('the page keeps its state as stale during 502s, and comes back', async () => {
+    test('the page keeps its last state, marked as stale, while the proxy answers 502, and then recovers', async () => {
       const key = await site.place(1);
       const page = await watching(key);
       site.gateway.fault = () => 'down';
@@ -261,7 +261,7 @@ describeBrowser('entities in a browser', () => {
       expect(await pastOf(page)).toEqual([0, 1, 'missing']);
     });
 
-    test('an event whose replies are lost runs once, on whichever process', async () => {
+    test('an event whose replies are lost runs only once, although its retries reach different processes', async () => {
       const key = await site.place();
       const page = await watching(key);
       site.gateway.fault = (path) => path === '/api/ask' && site.gateway.count(path) < 4 && 'lose';
@@ -276,7 +276,7 @@ describeBrowser('entities in a browser', () => {
     });
   });
 
-  test('events of an offline page wait, and run once and in order, or reject', async () => {
+  test('events sent while offline run once and in order after reconnecting, unless they time out first', async () => {
     const key = await site.place();
     const page = await watching(key);
     await goOffline(page);
@@ -288,7 +288,7 @@ describeBrowser('entities in a browser', () => {
     expect([await shownBy(page), await pendingIn(page)]).toEqual([60, 0]);
   });
 
-  test('a guard, a throwing machine and a large event reject, and reveal no secret', async () => {
+  test('an ask rejects with its own reason if a guard refuses, the machine throws, or the event is too large or forbidden, and no secret leaks', async () => {
     const page = await watching(await site.place());
     expect(await click(page, 9_999)).toBe('refused, delivered: no');
     const reasons = await page.evaluate(() => {
@@ -300,7 +300,7 @@ describeBrowser('entities in a browser', () => {
   });
 
   describe('when access is revoked', () => {
-    test('access based on the context ends with its transition, and `forget` ends all', async () => {
+    test('a page shows `missing` once a transition takes away the user’s access, or the entity is forgotten', async () => {
       const key = await site.place(1);
       const [ann, bob] = [await watching(key), await watching(key, { user: 'bob' })];
       await site.direct(key).ask({ type: 'transfer', to: 'bob' });
@@ -322,7 +322,7 @@ describeBrowser('entities in a browser', () => {
       expect(await shownBy(page)).toBe('loading');
     });
 
-    test('a stream ends with its token, and the page drops the state', async () => {
+    test('a stream ends when the caller’s token expires, and the page drops the state', async () => {
       const key = await site.place(1);
       const page = await site.tab(await site.profile('nobody'));
       await page.evaluate((key) => {
@@ -336,7 +336,7 @@ describeBrowser('entities in a browser', () => {
       expect(await pastOf(page)).toEqual([1, 'loading']);
     });
 
-    test('a pending click does not run for the next login', async () => {
+    test('an event that one user queued while offline does not run after another user has logged in', async () => {
       // Bob may send events to the order when he logs in.
       const key = await site.place(1);
       const page = await watching(key);
@@ -351,7 +351,7 @@ describeBrowser('entities in a browser', () => {
       expect(await click(page, 1)).toBe(2);
     });
 
-    test('`reconnect` shows the next login nothing of the last one', async () => {
+    test('after `reconnect`, the page shows a newly logged-in user nothing of the previous user’s state', async () => {
       const page = await watching(await site.place(1));
       await site.logIn(page.context(), 'bob');
       await page.evaluate(() => client.reconnect());
@@ -362,7 +362,7 @@ describeBrowser('entities in a browser', () => {
 
   describe('in a page of another origin', () => {
     // The origins differ only in their ports, so the browser sends the cookie.
-    test('no request of a stranger runs, not even behind a proxy that allows all', async () => {
+    test('no request from an origin that is not listed runs, even behind a proxy that allows CORS for every origin', async () => {
       const key = await site.place();
       const page = await site.tab(await site.profile('ann'), `${site.stranger}/blank`);
       const body = JSON.stringify({
@@ -392,7 +392,7 @@ describeBrowser('entities in a browser', () => {
       expect((await site.stored(key)).cents).toBe(0);
     });
 
-    test('a listed origin watches and sends with the cookie', async () => {
+    test('a page whose origin is listed in `origins` can watch and send with the cookie', async () => {
       const key = await site.place();
       const page = await site.tab(await site.profile('ann'), `${site.friend}/blank`);
       await page.evaluate(([key, url]) => void follow(key, url, { credentials: 'include' }), [
@@ -407,7 +407,7 @@ describeBrowser('entities in a browser', () => {
   });
 
   describeNginx("behind Debian's nginx", () => {
-    test('the site of docs/guides/web-servers.md streams, and passes clicks and refusals', async () => {
+    test('the configuration in docs/guides/web-servers.md passes streams and events, and an oversized event fails as `too_large`', async () => {
       const [a, b] = site.servers;
       const recipe = blockOf('docs/guides/web-servers.md', 'proxy_pass')
         .replace(/:300([01]) /g, (_, last) => `:${(last === '0' ? a : b).port} `)
@@ -425,8 +425,8 @@ describeBrowser('entities in a browser', () => {
     });
   });
 
-  // These come last, since they leave other processes behind.
-  describe('while processes end', { timeout: 300_000 }, () => {
+  // These tests come last, because they replace the server processes that the other tests share.
+  describe('while server processes are killed or replaced', { timeout: 300_000 }, () => {
     /** Three pages add cent after cent to their orders. `finish` checks all that they have seen. */
     async function startClicking() {
       const users = await Promise.all(
@@ -485,7 +485,7 @@ describeBrowser('entities in a browser', () => {
       gateway.release();
     }
 
-    test('each click runs once through `kill -9`, and no page goes backwards or blank', async () => {
+    test('each click runs exactly once despite `kill -9`, and no page shows an older state or goes blank', async () => {
       const [a, b] = site.servers;
       const { goOn, finish } = await startClicking();
       await killAfterCommit([a]);
@@ -497,7 +497,7 @@ describeBrowser('entities in a browser', () => {
       for (const page of await finish()) expect(await linksOf(page)).toContain('offline');
     });
 
-    test('the same holds through a rolling deploy of a new version', async () => {
+    test('each click runs exactly once during a rolling deploy of a new version, and no page shows an older state or goes blank', async () => {
       const { goOn, finish } = await startClicking();
       for (const server of site.servers) {
         expect(await server.stop('SIGTERM')).toBe(0);

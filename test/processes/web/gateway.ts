@@ -31,7 +31,10 @@ export class Gateway {
   readonly #ports: readonly number[];
   readonly #scripts: Readonly<Record<string, string>>;
   readonly #server = createServer((req, res) => this.#serve(req, res));
-  /** By path, so that a page's other requests cannot keep its retries at one process. */
+  /**
+   * The round-robin counters. Each path has its own, so that a page's other requests cannot make
+   * all its retries go to the same process.
+   */
   readonly #turns = new Map<string, number>();
 
   constructor(ports: readonly number[] = [], scripts: Readonly<Record<string, string>> = {}) {
@@ -54,7 +57,10 @@ export class Gateway {
     return [...this.#open].flatMap(({ path, answer }) => (path.endsWith(action) ? [answer] : []));
   }
 
-  /** By origin, since a page that has just been closed may still get a response. */
+  /**
+   * The statuses of the responses to one origin. They are filtered by origin because a page that
+   * has just been closed may still get a response.
+   */
   statusesFor(origin: string): number[] {
     return this.#answers.filter((each) => each.origin === origin).map(({ status }) => status);
   }

@@ -38,7 +38,7 @@ test.each([
   ['the same 100 notes', 100, () => page(0), { active: 100 }],
   ['2,000 notes', 2_000, (n: number) => page(100 * n), undefined],
 ])(
-  'a heap of 200 MB holds the 20 streams of a caller who watches %s of 60 kB',
+  'a server with a heap of 200 MB survives 20 streams of one caller who watches notes of 60 kB: %s',
   { timeout: 300_000 },
   async (_, notes, keysOf, expected) => {
     const program = fileURLToPath(new URL('heap-cap-server.mjs', import.meta.url));

@@ -75,7 +75,7 @@ async function openPage(browser: Browser, url: string) {
 
 describeBrowser('a pen in a browser', () => {
   describeNginx("behind Debian's nginx", () => {
-    test('a stroke at 60 Hz arrives whole over a link of 150 ms during a rolling deploy', {
+    test('every point of a stroke drawn at 60 Hz reaches another viewer, with a latency of 150 ms and during a rolling deploy', {
       timeout: 300_000,
     }, async () => {
       const newPorts = async () => ({ port: await freePort(), nodePort: await freePort() });

@@ -3,7 +3,7 @@ import { type AnyActorRef, assign, createMachine, setup } from 'xstate';
 import { rooms } from '../../src/rooms/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 
-test('the `src` of a child is its logic or its name through two moves', {
+test('a child spawned by logic or by name keeps that as its `src` after its room has moved twice', {
   tags: 'slow',
 }, async () => {
   const seen: unknown[] = [];

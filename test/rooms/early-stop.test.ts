@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { rooms } from '../../src/rooms/index.ts';
 import { counter, site } from './site.ts';
 
-test('the last node of a kind waits for a connected node that is about to serve it', async () => {
+test('the last node that serves a kind of rooms delays its stop, and hands them to a connected node that starts serving shortly afterwards', async () => {
   const machine = counter();
   const { sim, start, create, context, warnings } = await site({ machine });
   await create({ n: 7 });

@@ -15,6 +15,6 @@ test('`chartmesh/rooms` exports each error that rooms create or document, and no
   expect(Object.keys(entry).toSorted()).toEqual([...thrown, 'rooms'].toSorted());
 });
 
-test('`chartmesh/sharding` exports the same `rooms`', () => {
+test('`chartmesh/sharding` exports the same `rooms` function as `chartmesh/rooms`', () => {
   expect(sharding.rooms).toBe(entry.rooms);
 });

@@ -1,4 +1,7 @@
-/** What keeps a game through its deploy, or says early that it would be lost. */
+/**
+ * The features that keep the state of a room (such as a game) during a deploy, or that warn early
+ * that it would be lost.
+ */
 import { describe, expect, test } from 'vitest';
 import { assign, createMachine, raise, sendTo } from 'xstate';
 import { counter, fail, follow, site } from './site.ts';
@@ -14,7 +17,9 @@ async function created(...config: Parameters<typeof counter>) {
   return { ...made, warned: () => made.sim.advance(1_100).then(() => made.warnings) };
 }
 
-describe('of two rooms with one key', { tags: 'slow' }, () => {
+describe('when a partition heals and two nodes have a room with the same key', {
+  tags: 'slow',
+}, () => {
   async function meet(events: readonly [number, number], other = counter()) {
     const { sim, join, lots, warnings } = await site({ machine: counter() });
     const sides = [lots, await join('b', { machine: other })];
@@ -37,19 +42,19 @@ describe('of two rooms with one key', { tags: 'slow' }, () => {
     };
   }
 
-  test('the one with more history stays, and the subscribers of the other learn it', async () => {
+  test('the room that has processed more events is kept, and the subscribers of the other get `not_found`', async () => {
     expect(await meet([2, 1])).toEqual({ sides: '00000000', ends: [[2], ['not_found']] });
     expect(await meet([1, 2])).toEqual({ sides: '11111111', ends: [['not_found'], [2]] });
   });
 
-  test('the owner keeps its own on a tie, and if the other does not fit its machine', async () => {
+  test('the key’s owner keeps its own room if both have processed as many events, or if the other has a different machine version', async () => {
     const { sides } = await meet([1, 1]);
     expect(sides).toMatch(/01|10/);
     expect((await meet([2, 1], counter({ version: '2' }))).sides).toBe(sides);
   });
 });
 
-describe('the trial of a move', () => {
+describe('the early check whether a room’s state could move to another node', () => {
   const cycle = () => {
     const seat = {};
     return Object.assign(seat, { next: seat });
@@ -66,20 +71,23 @@ describe('the trial of a move', () => {
       'setup',
     ],
     ['a final state', { ...deal, target: 'sold' }, 'context.kept is an instance of Deck'],
-  ] as const)('names %s, and refuses nothing', async ([, go, cause]) => {
-    const { ask, warned } = await created({ on: { go } });
-    expect(await ask('go')).toBeUndefined();
-    const warnings = await warned();
-    expect(warnings).toEqual([expect.stringMatching(/CANNOT_MOVE.*lots.vase.*its next move/)]);
-    expect(warnings[0]).toContain(cause);
-  });
+  ] as const)(
+    'warns with the cause, but still accepts the event, in the case of %s',
+    async ([, go, cause]) => {
+      const { ask, warned } = await created({ on: { go } });
+      expect(await ask('go')).toBeUndefined();
+      const warnings = await warned();
+      expect(warnings).toEqual([expect.stringMatching(/CANNOT_MOVE.*lots.vase.*its next move/)]);
+      expect(warnings[0]).toContain(cause);
+    },
+  );
 
   test.for([
     ['a raised event', raise({ type: 'deal' }), 1],
     ['a delayed event', raise({ type: 'deal' }, { delay: 100 }), 1],
     ['the event of a child', sendTo('child', { type: 'deal' }), 1],
     ['no eleventh event of a type', deal.actions, 0],
-  ] as const)('follows %s', async ([, actions, count]) => {
+  ] as const)('runs after %s', async ([, actions, count]) => {
     const go = [
       { guard: ({ event }: { event: { isLast?: true } }) => event.isLast, actions },
       keep(() => 0),
@@ -94,7 +102,7 @@ describe('the trial of a move', () => {
     expect(await warned()).toHaveLength(count);
   });
 
-  test('does not keep open an ask that the room drops later', async () => {
+  test('does not keep an ask pending after the room has dropped its `replyTo`', async () => {
     const on = { wait: { actions: assign({ kept: ({ event }) => event }) } };
     const { ask } = await created({ on, after: { 500: keep(() => null) } });
     expect(await ask('wait')).toBeUndefined();
@@ -105,29 +113,35 @@ test.for([
   ['an instance', () => new Deck()],
   ['too many values', () => zeros(65_000)],
   ['too many bytes', () => 'x'.repeat(4_200_000)],
-] as const)('a list omits only the field with %s, and warns once', async ([, value]) => {
-  const { ask, sim, lots, keys, warned } = await created({ on: { go: keep(value) } });
-  await ask('go');
-  expect((await sim.settle(lots.list())).map(({ context }) => context)).toEqual([{ n: 0 }]);
-  await warned();
-  await keys();
-  expect((await warned()).filter((text) => text.includes('FIELDS_OMITTED'))).toEqual([
-    expect.stringContaining('"lots/vase" is listed without "context.kept"'),
-  ]);
-});
+] as const)(
+  '`list` omits only the context field that contains %s, and warns once',
+  async ([, value]) => {
+    const { ask, sim, lots, keys, warned } = await created({ on: { go: keep(value) } });
+    await ask('go');
+    expect((await sim.settle(lots.list())).map(({ context }) => context)).toEqual([{ n: 0 }]);
+    await warned();
+    await keys();
+    expect((await warned()).filter((text) => text.includes('FIELDS_OMITTED'))).toEqual([
+      expect.stringContaining('"lots/vase" is listed without "context.kept"'),
+    ]);
+  },
+);
 
 describe('a large room', { tags: 'slow' }, () => {
-  test.for(['open', 'sold'])('moves with nearly a million values when %s', async (target) => {
-    const { ask, deploy, keys, warned } = await created({
-      on: { go: { ...keep(() => zeros(999_900)), target } },
-    });
-    await ask('go');
-    await deploy();
-    expect(await warned()).toEqual([expect.stringContaining('LARGE_STATE')]);
-    expect(await keys({ in: target })).toEqual(['vase']);
-  });
+  test.for(['open', 'sold'])(
+    'with nearly a million values moves to another node in the state %s',
+    async (target) => {
+      const { ask, deploy, keys, warned } = await created({
+        on: { go: { ...keep(() => zeros(999_900)), target } },
+      });
+      await ask('go');
+      await deploy();
+      expect(await warned()).toEqual([expect.stringContaining('LARGE_STATE')]);
+      expect(await keys({ in: target })).toEqual(['vase']);
+    },
+  );
 
-  test('beyond the bound is reported with that bound, before and in its move', async () => {
+  test('with more than a million values causes a warning that names the limit, and another when it is lost in a move', async () => {
     const { ask, deploy, warned } = await created({ on: { go: keep(() => zeros(1_000_001)) } });
     await ask('go');
     await warned();
@@ -138,7 +152,7 @@ describe('a large room', { tags: 'slow' }, () => {
     ]);
   });
 
-  test('is reported once while it grows, before its snapshot fails', async () => {
+  test('causes one `LARGE_STATE` warning while it grows, before it is too large for `snapshot`', async () => {
     const go = {
       actions: assign({ lines: ({ context }) => zeros((context.lines?.length ?? 0) + 500) }),
     };
@@ -152,8 +166,8 @@ describe('a large room', { tags: 'slow' }, () => {
   });
 });
 
-describe('ifExists', () => {
-  test('replaceFinished starts one rematch for all players', async () => {
+describe('`create` with `ifExists`:', () => {
+  test('concurrent calls with `replaceFinished` replace a finished room with a single new room', async () => {
     const { sim, lots } = await created();
     const seen = follow(lots.get('vase'));
     await sim.until(() => seen.length > 0);
@@ -165,7 +179,7 @@ describe('ifExists', () => {
     expect(seen).toEqual([0, 0, 'complete']);
   });
 
-  test('a finished room stays with keep, and if its successor cannot start', async () => {
+  test('a finished room is kept with `keep`, and also with `replaceFinished` if the new room throws at its start', async () => {
     const { lots, ask, outcome } = await created({
       context: ({ input }: { input: unknown }) => input ?? fail('no input'),
     });
@@ -177,7 +191,7 @@ describe('ifExists', () => {
     expect(await ask('add')).toBe('finished, no');
   });
 
-  test('takes no other value', async () => {
+  test('an unknown value is refused with `INVALID_ARGUMENT`', async () => {
     const { lots } = await created();
     // @ts-expect-error
     const call = lots.create('vase', {}, { ifExists: 'replace' });
@@ -185,7 +199,7 @@ describe('ifExists', () => {
   });
 });
 
-test('a kept replyTo is named once after a timeout, and not after an abort', async () => {
+test('a `replyTo` that is stored but never answered causes one warning when the ask times out, and none when it is aborted', async () => {
   const on = { say: { actions: assign({ lines: ({ event }) => [{ ...event }] }) } };
   const { sim, lots, ask, outcome, warned } = await created({ on });
   const caller = new AbortController();

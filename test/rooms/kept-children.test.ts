@@ -1,4 +1,7 @@
-/** Children that have ended or changed, and finished games, through a move. */
+/**
+ * What happens to stopped or changed children, and to finished rooms, when a room moves to another
+ * node.
+ */
 // @module-tag slow
 import { expect, test } from 'vitest';
 import {
@@ -43,7 +46,7 @@ async function played(first: object, answer: Parameters<typeof read>[0], padding
   return all;
 }
 
-test('stopped children with one id keep their own snapshots through two moves', async () => {
+test('two stopped children that had the same id each keep their own snapshot when the room moves twice', async () => {
   const { ask, join, stop, warnings } = await played({ score: 3 }, ({ ann, bob }, self) => {
     const last = bob.getSnapshot();
     const { score, rival, table } = last.context;
@@ -59,17 +62,20 @@ test('stopped children with one id keep their own snapshots through two moves', 
 test.each([
   ['is no data', { deck: new WeakMap() }, 0, 5],
   ['does not fit', { log: 'x'.repeat(3_000_000) }, 2_000_000, undefined],
-])('a room moves without a stopped child that %s', async (_, first, padding, score) => {
-  const { ask, warnings } = await played(
-    first,
-    ({ ann, bob }) => [ann, bob?.getSnapshot().context.score],
-    padding,
-  );
-  expect(await ask('read')).toEqual([undefined, score]);
-  expect(warnings).toContainEqual(expect.stringMatching(/CANNOT_MOVE.*"seat".*ended child/));
-});
+])(
+  'a room moves without a stopped child whose snapshot cannot be sent (it %s), and a warning says so',
+  async (_, first, padding, score) => {
+    const { ask, warnings } = await played(
+      first,
+      ({ ann, bob }) => [ann, bob?.getSnapshot().context.score],
+      padding,
+    );
+    expect(await ask('read')).toEqual([undefined, score]);
+    expect(warnings).toContainEqual(expect.stringMatching(/CANNOT_MOVE.*"seat".*ended child/));
+  },
+);
 
-test('the child of a new field is stopped, and reported', async () => {
+test('a child that is spawned for a context field that a deploy adds is stopped, with a warning', async () => {
   const { create, deploy, ask, warnings } = await site({ machine: counter() });
   await create();
   const context = ({ spawn }: MachineContext) => ({ staff: [spawn('player', { id: 'dealer' })] });
@@ -81,7 +87,7 @@ test('the child of a new field is stopped, and reported', async () => {
   ]);
 });
 
-test('a new field of a child is reported', async () => {
+test('a deploy that adds a field to the context of a child machine causes a warning', async () => {
   const kind = (context: object) => ({
     machine: counter({ entry: spawnChild('bank') }, { bank: createMachine({ context }) }),
   });
@@ -91,14 +97,14 @@ test('a new field of a child is reported', async () => {
   expect(warnings).toEqual([expect.stringMatching(/NOT_STARTED.*"bonus" of its child "bank"/)]);
 });
 
-test('the refusal of inline logic names the child', async () => {
+test('creating a room that spawns inline logic fails with an error that names the child', async () => {
   const { sim, lots } = await site({
     machine: counter({ entry: spawnChild(player, { id: 'ann' }) }),
   });
   await expect(sim.settle(lots.create('vase', {}))).rejects.toThrow('as the child "ann"');
 });
 
-test('a finished copy does not replace the rematch', async () => {
+test('when a partition heals, a finished copy of a room does not replace the new room that `replaceFinished` has started', async () => {
   const { sim, join, lots, keys, warnings } = await site({ machine: counter() });
   const other = await join('b');
   sim.cut(['gate', 'a'], ['b']);

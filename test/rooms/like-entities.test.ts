@@ -28,7 +28,7 @@ const same = ({ event }: { event: AnyEventObject }) => event;
 describe.each([
   ['rooms', rooms],
   ['entities', durably],
-])('%s', (_, open) => {
+])('behavior that rooms and entities share: %s', (_, open) => {
   const serve = (kind: Kind) => site(kind, {}, open);
   async function created(...args: Parameters<typeof counter>) {
     const all = await serve({ machine: counter(...args) });
@@ -56,7 +56,7 @@ describe.each([
     expect([await create(), await ask('add')]).toEqual(['created', 1]);
   });
 
-  test('refuse a bad event, and run none of its effects', async () => {
+  test('refuse an event that throws, has no transition or is reserved, and run none of its effects', async () => {
     const effects: string[] = [];
     const before = [...add, () => effects.push('action'), raise({ type: 'add' }, { delay: 10 })];
     const on = {
@@ -75,7 +75,7 @@ describe.each([
     expect([await context(), effects]).toEqual([{ n: 0 }, []]);
   });
 
-  test('keep their system ids when a refused event has changed them', async () => {
+  test('roll back the changes that a refused event has made to the `systemId`s of children', async () => {
     const spawn = (id: string) => spawnChild('child', { id, systemId: id });
     const on = {
       swap: { actions: [stopChild('old'), spawn('new'), throwing] },
@@ -117,7 +117,7 @@ describe.each([
     expect(await outcome(lots.create('vase'))).toMatchObject({ kind: 'lots', key: 'vase' });
   });
 
-  test('get the output of their schema, with values that JSON lacks', async () => {
+  test('receive the event as their schema has transformed it, including values such as Map and Date', async () => {
     const value = v.pipe(
       v.number(),
       v.transform((ms) => new Map([[1n, new Date(ms)]])),
@@ -131,7 +131,7 @@ describe.each([
     expect(await ask('echo', { value: 7 })).toEqual(new Map([[1n, new Date(7)]]));
   });
 
-  test('answer a kept ask with a later reply, with undefined once dropped, or with their output', async () => {
+  test('answer an ask whose `replyTo` they store with a later reply, with undefined if they drop it, or with their output if they finish', async () => {
     const on = {
       wait: { actions: assign({ waiting: ({ event }) => [event.replyTo] }) },
       wake: {
@@ -153,7 +153,7 @@ describe.each([
     expect(replies).toEqual(['woken', undefined, 'output']);
   });
 
-  test('copy a constant context, also that of a child', async () => {
+  test('each get their own copy of a context that is an object literal, and so do their children', async () => {
     const push = [
       assign({ lines: ({ context }) => context.lines.push('line') && context.lines }),
       reply(({ context }) => Object(context).lines.length),
@@ -171,7 +171,7 @@ describe.each([
     expect(await outcome(Promise.all(asks))).toEqual([1, 1, 1, 1]);
   });
 
-  test('read the simulated time in their context, after a promise and in a delayed child', async () => {
+  test('get the simulated time from `now()` in the initial context, after a promise and in a delay of a child', async () => {
     const times: number[] = [];
     const note = () => ({ n: times.push(now()) });
     const child = createMachine({ after: { 100: { actions: assign(note) } } });
@@ -189,7 +189,7 @@ describe.each([
     ]);
   });
 
-  test('are followed from before their creation, through a deploy, until their end or deletion', async () => {
+  test('emit on `snapshots$` from their creation, across a deploy, until they finish or are forgotten, even to earlier subscribers', async () => {
     const { sim, lots, create, ask, deploy, outcome } = await serve({ machine: counter() });
     const [vase, bowl] = [follow(lots.get('vase')), follow(lots.get('bowl'))];
     const steps = [

@@ -1,4 +1,7 @@
-/** The children, delays and invocations of a room through a deploy. */
+/**
+ * What happens to the children, delays and invocations of a room when a deploy moves it to another
+ * node.
+ */
 // @module-tag slow
 import { describe, expect, test } from 'vitest';
 import {
@@ -50,8 +53,8 @@ test('generated machines behave alike as rooms, as entities and in XState', {
   });
 });
 
-describe('children', () => {
-  test('without an id move, and are dropped at their end', async () => {
+describe('the children of a room', () => {
+  test('that have no id move with the room, and are removed when they finish', async () => {
     let room: AnyActorRef | undefined;
     const keep = ({ self }: { self: AnyActorRef }) => {
       room = self;
@@ -75,7 +78,7 @@ describe('children', () => {
     expect(room?.getSnapshot().children).toEqual({});
   });
 
-  test('that were stopped keep their id and status, and get no events', async () => {
+  test('that were stopped keep their id and status after a move, and receive no events', async () => {
     const seat = ({ context }: { context: { seats: Map<string, AnyActorRef> } }) =>
       context.seats.get('red') as AnyActorRef;
     const { ask, deploy, countAfter } = await created({
@@ -103,7 +106,7 @@ describe('children', () => {
     ]);
   });
 
-  test('send their snapshot again after a move, for the caches of the new process', async () => {
+  test('trigger `onSnapshot` again after a move, so that the new process can fill its caches', async () => {
     const { deploy, countAfter } = await created({ invoke: { src: 'round', onSnapshot: plus(1) } });
     await deploy();
     expect(await countAfter(0)).toBe(2);
@@ -119,49 +122,58 @@ test.each([
     assign({ other: () => createActor(round, { id: 'other' }) }),
     'reference to the actor "other"',
   ],
-])('one node warns of %s', async (_, actions, text) => {
-  const entry = spawnChild('round', { id: 'first' });
-  const { ask, countAfter, warnings } = await created({ entry, on: { join: { actions } } });
-  await ask('join');
-  expect(await countAfter(100)).toBe(0);
-  expect(warnings).toEqual([expect.stringMatching(`^CHARTMESH_CANNOT_MOVE.*${text}`)]);
-});
+])(
+  'even without a deploy, a room causes a `CANNOT_MOVE` warning for %s',
+  async (_, actions, text) => {
+    const entry = spawnChild('round', { id: 'first' });
+    const { ask, countAfter, warnings } = await created({ entry, on: { join: { actions } } });
+    await ask('join');
+    expect(await countAfter(100)).toBe(0);
+    expect(warnings).toEqual([expect.stringMatching(`^CHARTMESH_CANNOT_MOVE.*${text}`)]);
+  },
+);
 
-test.each([2, 'turn.blue'])('history keeps a state with the id %s', async (id) => {
-  const states = {
-    red: { on: { next: 'blue' } },
-    blue: { id, on: { add: plus(1) } },
-    last: { type: 'history' },
-  };
-  const { ask, deploy, countAfter } = await created({
-    initial: 'on',
-    states: {
-      on: { initial: 'red', states, on: { pause: 'off' } },
-      off: { on: { resume: 'on.last' } },
-    },
-  });
-  for (const type of ['next', 'pause']) await ask(type);
-  await deploy();
-  for (const type of ['resume', 'add']) await ask(type);
-  expect(await countAfter(0)).toBe(1);
-});
-
-describe('a delay', () => {
-  test.each([15_000, 30_000.5])('that changes to %d ms counts from its old start', async (ms) => {
-    const { deploy, countAfter, warnings } = await created({
-      after: { 20000: plus(1), 60000: {} },
+test.each([2, 'turn.blue'])(
+  'a history state still restores a state with the custom id %s after the room has moved',
+  async (id) => {
+    const states = {
+      red: { on: { next: 'blue' } },
+      blue: { id, on: { add: plus(1) } },
+      last: { type: 'history' },
+    };
+    const { ask, deploy, countAfter } = await created({
+      initial: 'on',
+      states: {
+        on: { initial: 'red', states, on: { pause: 'off' } },
+        off: { on: { resume: 'on.last' } },
+      },
     });
-    await countAfter(10_000);
-    await deploy(kindOf({ after: { [ms]: plus(1), 60000: {} } }));
-    expect([
-      await countAfter(ms - 12_000),
-      await countAfter(2_000),
-      await countAfter(10_000),
-    ]).toEqual([0, 1, 1]);
-    expect(warnings).toEqual([]);
-  });
+    for (const type of ['next', 'pause']) await ask(type);
+    await deploy();
+    for (const type of ['resume', 'add']) await ask(type);
+    expect(await countAfter(0)).toBe(1);
+  },
+);
 
-  test('that has changed is cancelled with its state', async () => {
+describe('a pending delay of a room', () => {
+  test.each([15_000, 30_000.5])(
+    'that a deploy changes to %d ms counts from its original start',
+    async (ms) => {
+      const { deploy, countAfter, warnings } = await created({
+        after: { 20000: plus(1), 60000: {} },
+      });
+      await countAfter(10_000);
+      await deploy(kindOf({ after: { [ms]: plus(1), 60000: {} } }));
+      expect([
+        await countAfter(ms - 12_000),
+        await countAfter(2_000),
+        await countAfter(10_000),
+      ]).toEqual([0, 1, 1]);
+      expect(warnings).toEqual([]);
+    },
+  );
+
+  test('that a deploy has changed is still cancelled when its state is left', async () => {
     const on = { again: { target: 'open', reenter: true } };
     const { ask, deploy, countAfter } = await created({ after: { 5000: plus(1) }, on });
     await deploy(kindOf({ after: { 8000: plus(1) }, on }));
@@ -173,16 +185,19 @@ describe('a delay', () => {
     [{ 5000: {} }, { 6000: {}, 7000: {} }],
     [{ 5000: {}, 6000: {} }, { 7000: {} }],
     [{ 5000: {} }, { turn: {} }],
-  ])('without a clear successor loses the room: %j to %j', async (before, after) => {
-    const { deploy, keys, warnings } = await created({ after: before });
-    await deploy(kindOf({ after }));
-    expect([await keys(), warnings]).toEqual([
-      [],
-      [expect.stringContaining('no longer has the delay')],
-    ]);
-  });
+  ])(
+    'that cannot be matched to one delay of the new machine causes the room to be lost: %j to %j',
+    async (before, after) => {
+      const { deploy, keys, warnings } = await created({ after: before });
+      await deploy(kindOf({ after }));
+      expect([await keys(), warnings]).toEqual([
+        [],
+        [expect.stringContaining('no longer has the delay')],
+      ]);
+    },
+  );
 
-  test('with a numeric id moves', async () => {
+  test('that has a numeric id still fires after a move', async () => {
     const options: object = { id: 7, delay: 5_000 };
     const { deploy, countAfter } = await created({
       entry: raise({ type: 'add' }, options),
@@ -193,7 +208,7 @@ describe('a delay', () => {
   });
 });
 
-describe('an invocation', () => {
+describe('a running invocation without an id, when a deploy changes the list of invocations,', () => {
   const [played, judged] = [
     { src: 'round', onDone: plus(1) },
     { src: 'referee', onDone: plus(100) },
@@ -204,7 +219,7 @@ describe('an invocation', () => {
     ['the one before it is removed', [judged, played], [played], 0],
     ['two change places', [judged, played], [played, judged], 0],
     ['it gets an id', [played], [{ ...played, id: 'round' }], 0],
-  ])('keeps its transitions when %s', async (_, before, invoke, unstarted) => {
+  ])('keeps its `onDone` transition when %s', async (_, before, invoke, unstarted) => {
     const { deploy, countAfter, warnings } = await created({ invoke: before });
     await deploy(kindOf({ invoke }));
     expect(await countAfter(10_000)).toBe(1);
@@ -213,7 +228,7 @@ describe('an invocation', () => {
     );
   });
 
-  test('that could be either of two loses the room', async () => {
+  test('causes the room to be lost, with warnings, if it could be either of two new invocations', async () => {
     const { deploy, keys, warnings } = await created({ invoke: played });
     await deploy(kindOf({ invoke: [judged, played, played] }));
     expect([await keys(), warnings]).toEqual([
@@ -227,7 +242,7 @@ describe('an invocation', () => {
     ]);
   });
 
-  describe('that shares its `src` with another', () => {
+  describe('and another invocation has the same `src`,', () => {
     const timer = createMachine({
       context: ({ input }) => ({ ms: Number(input) }),
       initial: 'on',
@@ -261,17 +276,18 @@ describe('an invocation', () => {
       expect((await context()).n).toBe(11);
     });
 
-    test('causes no warning if both have ids', async () => {
+    test('causes no warning if both are given ids', async () => {
       expect((await site(timed(named))).warnings).toEqual([]);
     });
   });
 });
 
-describe('a context whose parts are shared', () => {
+describe('a context that refers to the same objects many times', () => {
   const remember = assign(({ context }) => ({ past: [...(context.past ?? []), context] }));
 
-  // Without a bound, each trial and the move would visit 2 to the power of 40 values.
-  test('is counted before the trial move and the real move copy it', async () => {
+  // Without a bound, each check whether the room can move, and the move itself, would visit 2 to
+  // the power of 40 values.
+  test('is refused for its number of values before the check for movability or a real move tries to copy it', async () => {
     const { ask, deploy, warnings } = await created({
       on: { move: { actions: Array(40).fill(remember) } },
     });

@@ -29,11 +29,14 @@ test.for<[string, object]>([
     { machine: counter({ entry: spawnChild(runEntity('mails', { cancel: null })) }) },
   ],
   ['"limited" in the setup of "lots" uses a limit', { machine: counter({}, { limited }) }],
-])('a kind is refused: %s', ([text, options]) => {
-  expect(() => rooms(createCluster(), { name: 'lots', ...options })).toThrow(text);
-});
+])(
+  '`rooms` refuses an invalid or unsupported kind with an error that contains: %s',
+  ([text, options]) => {
+    expect(() => rooms(createCluster(), { name: 'lots', ...options })).toThrow(text);
+  },
+);
 
-test('a name is taken once, and options of defineKind that need a store are refused', async () => {
+test('`rooms` refuses a second call with the same name, and options such as `feeds` and `once` that need a store', async () => {
   const [cluster, machine] = [createCluster(), counter({}, { plain: step(async () => {}) })];
   expect(() => rooms(cluster, defineKind({ name: 'lots', machine, feeds: ['a'] }))).toThrow(
     'feeds',
@@ -44,7 +47,7 @@ test('a name is taken once, and options of defineKind that need a store are refu
   await expect(lots.get('a').ask({ type: 'add' }, { once: 'a' } as object)).rejects.toThrow('once');
 });
 
-test('the machine types the handle, and the handle of entities has that type too', () => {
+test('the handle of `rooms` takes its types from the machine, and a handle of `entities` is assignable to it', () => {
   const machine = setup({
     types: {
       input: {} as { cents: number },

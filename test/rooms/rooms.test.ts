@@ -19,8 +19,8 @@ async function followed(...args: Parameters<typeof site>) {
   return { ...all, seen };
 }
 
-describe('a subscriber gets not_found', () => {
-  test('after a crash, although the key has a new room', async () => {
+describe('the subscriber of a lost room gets `not_found`', () => {
+  test('after its node has crashed, even if a new room has been created with the same key', async () => {
     const { sim, seen, join, ask } = await followed({ machine, input: () => ({}) });
     sim.kill('a');
     await sim.advance(1_000);
@@ -30,7 +30,7 @@ describe('a subscriber gets not_found', () => {
     expect(seen).toEqual([0, 'not_found']);
   });
 
-  test('when the last node has stopped, and calls fail as not_served', async () => {
+  test('when the last serving node has stopped, and calls then fail with `not_served`', async () => {
     const { sim, seen, stop, lots, outcome, warnings } = await followed({ machine });
     await stop('a');
     await sim.advance(10_000);
@@ -38,7 +38,7 @@ describe('a subscriber gets not_found', () => {
     expect(warnings).toEqual([expect.stringContaining('"lots/vase" is lost: no other node')]);
   });
 
-  test('when the next machine has another version', async () => {
+  test('when a deploy changes the `version` of the machine', async () => {
     const { sim, seen, deploy, keys, warnings } = await followed({ machine });
     await deploy({ machine: counter({ version: '2' }) });
     await sim.advance(1_000);
@@ -58,7 +58,7 @@ describe('a subscriber gets not_found', () => {
   });
 });
 
-test('a later state that cannot move fails its readers, and is reported in the move', async () => {
+test('if a room’s context comes to hold a function, `snapshot` and subscribers fail, and a move reports the room as lost', async () => {
   const on = { spoil: { actions: assign({ socket: () => fail }) } };
   const { seen, ask, context, keys, deploy, warnings } = await followed({
     machine: counter({ on }),
@@ -74,15 +74,18 @@ test('a later state that cannot move fails its readers, and is reported in the m
 test.for([
   ['throws', () => fail('no mail')],
   ['rejects', async () => fail('no mail')],
-] as const)('an action that %s is reported, and the new state stands', async ([, action]) => {
-  const { ask, warnings } = await followed({
-    machine: counter({ on: { add: { actions: [action, ...add] } } }),
-  });
-  expect([await ask('add'), await ask('add')]).toEqual([1, 2]);
-  expect(warnings).toEqual([
-    expect.stringMatching(/ROOM_THREW.*"lots\/vase" keeps its new state.*no mail/),
-  ]);
-});
+] as const)(
+  'an action that %s causes a warning, and the room keeps its new state',
+  async ([, action]) => {
+    const { ask, warnings } = await followed({
+      machine: counter({ on: { add: { actions: [action, ...add] } } }),
+    });
+    expect([await ask('add'), await ask('add')]).toEqual([1, 2]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/ROOM_THREW.*"lots\/vase" keeps its new state.*no mail/),
+    ]);
+  },
+);
 
 test.for([
   ['machine', counter({ on: { bad: { actions: assign(() => fail('bad')) } } })],
@@ -101,7 +104,7 @@ test.for([
   },
 );
 
-test('work for entities that the chart hides is reported when it runs', async () => {
+test('`startEntity` and messages to entities that `rooms` cannot detect in advance cause a warning when they run', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const start = enqueueActions(({ enqueue }) => enqueue(startEntity('invoices', () => ({}))));
@@ -111,7 +114,7 @@ test('work for entities that the chart hides is reported when it runs', async ()
   expect(warn.mock.calls.filter(([text]) => String(text).includes('"invoices"'))).toHaveLength(1);
 });
 
-test('a kept ask waits as long as its caller, and fails in a move', async () => {
+test('an ask whose `replyTo` the room stores stays pending within the caller’s timeout, and fails when the room moves', async () => {
   const { sim, lots, deploy, ask, outcome } = await followed({
     machine: counter({ on: { wait } }),
   });
@@ -122,7 +125,7 @@ test('a kept ask waits as long as its caller, and fails in a move', async () => 
   expect([await outcome(waiting), await ask('add')]).toEqual(['forgotten, yes', 1]);
 });
 
-test('a field that a deploy adds is copied for each room', async () => {
+test('each room gets its own copy of the initial value of a context field that a deploy adds', async () => {
   const { create, deploy, ask, context } = await followed({ machine });
   await create({}, 'bowl');
   const push = assign({ lines: (args) => args.context.lines.push('line') && args.context.lines });
@@ -153,7 +156,7 @@ test('forgetAfterMs counts from the last call, subscriber or delay, also across 
   expect(await keys()).toEqual(['vase']);
 });
 
-test('maxActors bounds rooms, and a vacant key is freed with its last subscriber', async () => {
+test('`maxActors` limits the number of rooms, and a subscription to a missing room counts until it ends', async () => {
   // The kind itself counts as one actor.
   const { sim, lots, create, outcome } = await followed(
     { machine },
@@ -171,7 +174,7 @@ test('maxActors bounds rooms, and a vacant key is freed with its last subscriber
   expect(await create({}, 'cup')).toBe('created');
 });
 
-test('maxObservers bounds the followed rooms, but not the subscribers of one', async () => {
+test('`maxObservers` limits the number of rooms with subscriptions, but not the subscribers of one room', async () => {
   const { lots } = await followed({ machine }, { config: { limits: { maxObservers: 1 } } });
   const error = vi.fn();
   lots.get('bowl').snapshots$.subscribe({ error });
@@ -179,7 +182,7 @@ test('maxObservers bounds the followed rooms, but not the subscribers of one', a
   expect(follow(lots.get('vase'))).toEqual([0]);
 });
 
-test('a page may exceed one reply, but not 64 MiB', async () => {
+test('a page of `list` may be larger than one message, but fails above 64 MiB', async () => {
   const bytes = '.'.repeat(3_000_000);
   const { create, keys } = await site({ machine: counter({ context: () => ({ bytes }) }) });
   for (const key of 'abcdefghijklmnopqrstuvw') await create({}, key);
@@ -187,7 +190,7 @@ test('a page may exceed one reply, but not 64 MiB', async () => {
   await expect(keys()).rejects.toThrow('Lower `limit`');
 });
 
-test('calls wait for the start in their order, and a stop leaves no timer', async () => {
+test('calls made while a node is starting run in order once it has started, and stopping the nodes leaves no timer', async () => {
   const { sim, stop } = await site({ machine });
   sim.start('b');
   const lots = rooms(sim.node('b').cluster, { name: 'own', machine, input: () => ({}) });
@@ -207,7 +210,7 @@ test('calls wait for the start in their order, and a stop leaves no timer', asyn
   expect(sim.leftovers()).toEqual([]);
 });
 
-test('a call that waits for the start sends its value as it was at the call', async () => {
+test('`create` copies its input when it is called, even if the call has to wait for the kind to start', async () => {
   const { sim } = await site({ machine });
   const lots = rooms(sim.node('a').cluster, { name: 'own', machine });
   const input = { n: 1 };

@@ -35,7 +35,7 @@ async function created(kind: Kind) {
 }
 
 describe("with ifThrows: 'keep', an `after` that throws", () => {
-  test('runs no action, keeps the room, and succeeds once after the fix', async () => {
+  test('runs no action, keeps the room, and succeeds once after a fixed machine is deployed', async () => {
     let mails = 0;
     const mail = () => (mails += 1);
     const { ask, deploy, lots, stateAfter, warnings } = await created(quiz([plus(100), mail, bug]));
@@ -52,7 +52,7 @@ describe("with ifThrows: 'keep', an `after` that throws", () => {
     expect([seen, mails]).toEqual([[0, 1, 101], 1]);
   });
 
-  test('ends the room after an hour, which a move does not prolong', async () => {
+  test('ends the room after an hour of retries, even if the room has moved in between', async () => {
     const { deploy, stateAfter, warnings } = await created(quiz(bug));
     await stateAfter(HOUR / 2);
     await deploy();
@@ -62,7 +62,7 @@ describe("with ifThrows: 'keep', an `after` that throws", () => {
     expect(warnings.at(-1)).toMatch(/STATE_LOST.*no score.*failed for an hour/);
   });
 
-  test('does not repeat a change in place', async () => {
+  test('does not repeat a mutation of the context that it made before throwing', async () => {
     const inPlace = assign(({ context }) => {
       context.n += 10;
       throw new Error('no score');
@@ -81,7 +81,7 @@ describe("with ifThrows: 'keep', an `after` that throws", () => {
     expect([await stateAfter(19_000), await stateAfter(2_000)]).toEqual(['open 0', 'over 0']);
   });
 
-  test('keeps the deadline that pages show', async () => {
+  test('keeps the deadline that web clients see for the delay while it is retried', async () => {
     const { lots, sim } = await created(quiz(bug));
     const delays = async () =>
       (await sim.settle(Promise.resolve(liveRooms.get(lots)?.read('vase'))))?.delays;
@@ -93,7 +93,7 @@ describe("with ifThrows: 'keep', an `after` that throws", () => {
   test.each([
     ['is retried in a child', undefined, 'open 0'],
     ["goes to the `onError` of the child's parent", 'over', 'over 0'],
-  ])('%s', async (_, onError, state) => {
+  ])('in a child machine %s', async (_, onError, state) => {
     const bot = createMachine({ after: { 1000: { actions: bug } } });
     const states = { open: { invoke: { id: 'bot', src: 'bot', onError } }, over: {} };
     const { stateAfter } = await created({
@@ -136,7 +136,7 @@ test.each([
   expect(warnings).toEqual([expect.stringMatching(`STATE_LOST.*${HERE}.*ifThrows: 'keep'`)]);
 });
 
-describe('a departure that throws', () => {
+describe('a `viewer.left` event of `trackPresence` whose transition throws', () => {
   const leave = assign(({ context, event }) => {
     if (event.by === 'bob') throw new Error('no seat');
     return { gone: [...context.gone, event.by] };
@@ -158,7 +158,7 @@ describe('a departure that throws', () => {
     return { ...all, report };
   }
 
-  test("fails alone with ifThrows: 'keep'", async () => {
+  test("is dropped with a warning under ifThrows: 'keep', and the departures of other viewers still apply", async () => {
     const { context, report, warnings } = await deserted(table({}, 'keep'));
     await report('di', 'eve');
     expect(await context()).toMatchObject({ online: ['di', 'eve'], gone: ['ann', 'cy'] });
@@ -169,7 +169,7 @@ describe('a departure that throws', () => {
     ]);
   });
 
-  test('in an `always` is retried until the fix, and others join meanwhile', async () => {
+  test('in an `always` is retried until a fix is deployed, and other viewers can join meanwhile', async () => {
     const guard = ({ context }: { context: { online: string[] } }) =>
       context.online.includes('di') && !context.online.includes('ann');
     const ending = (actions: unknown) =>
@@ -202,7 +202,7 @@ describe('a departure that throws', () => {
   });
 });
 
-test('the error of an ask carries its site, but not in its message or fields', async () => {
+test('the error of an ask records the event and source line of the throw in its cause’s stack, but not in its message or fields', async () => {
   const { lots, sim, warnings } = await created({
     machine: counter({ on: { deal: { actions: bug } } }),
   });

@@ -24,7 +24,7 @@ test('the inspector, ls and show find a room by its kind and key', async () => {
   expect(await run('show', 'lots/vase')).toMatch(/open.*41/s);
 });
 
-test('a guest calls rooms by name, and follows them through a deploy', async () => {
+test('a guest can call rooms by the name of their kind, and its subscription survives a deploy', async () => {
   const kind = { name: 'lots', machine: counter() };
   const a = await LocalNode.start({ nodeName: 'a', leaveTimeoutMs: 30_000 });
   const b = await LocalNode.start({ nodeName: 'b', seeds: [a.id] });
@@ -51,7 +51,7 @@ test('a handle serves its kind again after a restart of its node', async () => {
   expect(await Promise.all([vase.ask({ type: 'add' }), started])).toEqual([1, undefined]);
 });
 
-test('doctor counts lost states, and still exits with 0', async () => {
+test('`doctor --strict` reports the number of lost rooms, and still exits with 0', async () => {
   const { cluster, id } = await LocalNode.start({ nodeName: 'a' });
   const machine = counter({ after: { 1: { actions: assign(() => fail('no price')) } } });
   const lots = rooms(cluster, { name: 'lots', machine });

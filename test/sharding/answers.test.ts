@@ -135,7 +135,7 @@ class Ledger {
   }
 }
 
-test('late, double and foreign answers, cancels and closing at any point: each request settles once, by its own answer', {
+test('each request settles exactly once and never with another’s answer, despite late, duplicate and forged answers, cancels and closing', {
   tags: 'slow',
 }, async () => {
   await fc.assert(
@@ -224,7 +224,7 @@ test('a message that the carrier refuses fails at once, and does not stay pendin
   await transport.close();
 });
 
-test('an answer to a notify that does not identify the notify is dropped', async () => {
+test('a failure report for a `notify` reaches `onNotifyFailure` only if it names the shard and the type', async () => {
   const puppet = new Puppet();
   const transport = new CarriedTransport(puppet);
   const failures: NotifyFailure[] = [];
@@ -237,7 +237,7 @@ test('an answer to a notify that does not identify the notify is dropped', async
   await transport.close();
 });
 
-test('closing waits for the pending answers, and no longer', async () => {
+test('`close` waits for the answers to pending requests, and resolves as soon as they have arrived', async () => {
   const clock = new PatientClock();
   const puppet = new Puppet();
   const transport = new CarriedTransport(puppet, { clock });
@@ -254,7 +254,7 @@ test('closing waits for the pending answers, and no longer', async () => {
   expect(clock.pending).toBe(0);
 });
 
-test('a request whose TTL has expired waits half a second for the reason', async () => {
+test('a request whose TTL has expired waits another 500 ms for `ENVELOPE_EXPIRED` from the receiver before it times out', async () => {
   const clock = new PatientClock();
   const carrier = new Puppet();
   const transport = new CarriedTransport(carrier, { clock });
@@ -286,16 +286,19 @@ test.each([
   [{ type: 'Get' }, 'the shard must be a whole number from 0, got undefined'],
   [{ shard: 1, type: 'Get', headers: null }, 'the headers must be an object, got null'],
   [{ shard: 1, type: 'Get', data: { id: 1 } }, 'the data must be bytes'],
-])('the envelope %o is refused by name', async (envelope: unknown, reason) => {
-  const transport = new CarriedTransport(new Puppet());
-  const given = envelope as EnvelopeInit;
-  const refused = { code: 'INVALID_ENVELOPE', reason, delivered: 'no' };
-  expect(await failureOf(transport.request(given))).toMatchObject(refused);
-  expect(thrownBy(() => transport.notify(given))).toMatchObject(refused);
-  await transport.close();
-});
+])(
+  '`request` and `notify` refuse the envelope %o with an error that says what is wrong',
+  async (envelope: unknown, reason) => {
+    const transport = new CarriedTransport(new Puppet());
+    const given = envelope as EnvelopeInit;
+    const refused = { code: 'INVALID_ENVELOPE', reason, delivered: 'no' };
+    expect(await failureOf(transport.request(given))).toMatchObject(refused);
+    expect(thrownBy(() => transport.notify(given))).toMatchObject(refused);
+    await transport.close();
+  },
+);
 
-test('the first failed notify is a warning when there is no listener', async () => {
+test('without an `onNotifyFailure` listener, only the first failed `notify` causes a process warning', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const carrier = new Puppet();

@@ -1,4 +1,7 @@
-/** Mistakes in calls that JavaScript lets through: each is refused before anything is done. */
+/**
+ * Invalid arguments that only TypeScript would catch. Each is refused before the call has any
+ * effect.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { Client } from '../../src/sharding/client/client.ts';
 import { message, messageHandler, on } from '../../src/sharding/client/message.ts';
@@ -12,7 +15,7 @@ import { createMemoryTransport } from '../../src/testing/sharding.ts';
 
 const handler = () => 'x';
 const create = () => handler;
-/** The controller in place of its signal. */
+/** A common mistake: the AbortController is passed instead of its signal. */
 const signal = new AbortController();
 
 function reasonOf(error: unknown): unknown {
@@ -39,7 +42,7 @@ test.each<readonly [string, (...values: never[]) => unknown, readonly unknown[]]
   ['the options must be an object, got an array', keyHandler, [create, []]],
   ['nodeIds must be an array, got "a,b"', ownerOfShard, [1, 'a,b']],
   ['nodeIds must be an array, got "a,b"', shardsForNode, ['a', 'a,b', 4]],
-])('%s', (reason, call, values) => {
+])('an invalid argument is refused with the reason: %s', (reason, call, values) => {
   let refused: unknown;
   try {
     Reflect.apply(call, null, values);
@@ -68,7 +71,7 @@ test('a transport refuses an invalid signal, context or timeout', async () => {
   const noSignal = 'signal must be an AbortSignal, got a value of type object';
   expect(await refused(ask, { signal })).toBe(noSignal);
   expect(await refused((option) => node.run(option), { signal })).toBe(noSignal);
-  // The signal in place of the options, as the context of a Go function.
+  // The signal is passed instead of the options, as one would pass a context in Go.
   expect(await refused((option) => node.run(option), signal.signal)).toMatch(/^unknown option/);
   expect(await refused(ask, { timeoutMs: '5' })).toMatch(/^timeoutMs must be a positive number/);
   const logger = console.log;

@@ -10,7 +10,10 @@ import { createMemoryTransport } from '../../src/testing/sharding.ts';
 
 const tenant = new AsyncLocalStorage<string>();
 
-/** Works in a context of its own, in which later messages must not begin. */
+/**
+ * Returns the AsyncLocalStorage value in which it starts, and then sets its own, which later
+ * messages must not inherit.
+ */
 const work = async (type: string): Promise<string> => {
   const seen = tenant.getStore() ?? 'none';
   tenant.enterWith(`work of ${type}`);
@@ -34,19 +37,22 @@ test.each<readonly [string, ServerHandler]>([
     actorHandler(() => async (event) => work(Reflect.get(Object(event), 'type'))),
   ],
   ['server of a key', actorHandler(() => server as Server)],
-])('a %s runs in no context of another message', async (_name, handler) => {
-  const transport = createMemoryTransport(onTestFinished, { maxConcurrentHandlers: 1 });
-  await transport.subscribeShard(1, handler);
-  const asked = Array.from({ length: 5 }, (_, index) =>
-    tenant.run(`tenant ${index}`, () =>
-      transport.request({ shard: 1, type: `${index}`, headers: { 'x-clstr-key': 'a' } }),
-    ),
-  );
-  const seen = (await Promise.all(asked)).map((answer) => Buffer.from(answer).toString());
-  expect(new Set(seen.map((text) => text.replaceAll('"', '')))).toEqual(new Set(['none']));
-});
+])(
+  'a %s does not inherit the AsyncLocalStorage context of the sender or of an earlier message',
+  async (_name, handler) => {
+    const transport = createMemoryTransport(onTestFinished, { maxConcurrentHandlers: 1 });
+    await transport.subscribeShard(1, handler);
+    const asked = Array.from({ length: 5 }, (_, index) =>
+      tenant.run(`tenant ${index}`, () =>
+        transport.request({ shard: 1, type: `${index}`, headers: { 'x-clstr-key': 'a' } }),
+      ),
+    );
+    const seen = (await Promise.all(asked)).map((answer) => Buffer.from(answer).toString());
+    expect(new Set(seen.map((text) => text.replaceAll('"', '')))).toEqual(new Set(['none']));
+  },
+);
 
-test('a task of `PerKey` runs in the context of its caller', async () => {
+test('a task of `PerKey` runs in the AsyncLocalStorage context of its caller', async () => {
   const tasks = new PerKey();
   const ran = ['a', 'b', 'c'].map((name) =>
     tenant.run(name, () =>

@@ -37,11 +37,13 @@ import { failureOf, shardingFailureOf, thrownBy } from './failure-of.ts';
 
 /** The transports of the client and of the handlers, and a virtual time for both. */
 export interface CarrierWorld {
-  /** Both may be the same transport. */
+  /**
+   * `near` is the client's transport, and `far` that of the handlers. They may be the same object.
+   */
   readonly near: CarriedTransport;
   readonly far: CarriedTransport;
   readonly clock: Clock;
-  /** Lets time pass, with all events due by then. */
+  /** Advances the virtual time, and runs everything that becomes due. */
   pass(ms: number): Promise<void>;
   /** Waits for a condition, without a timeout. */
   until(condition: () => boolean): Promise<void>;
@@ -102,10 +104,13 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       ['text', () => 'žluť', 'žluť'],
       ['a promise of text', async () => 'later', 'later'],
       ['bytes', () => Uint8Array.of(0x61), 'a'],
-    ])('is answered by %s', async (_name, handler: ServerHandler, text) => {
-      const { ask } = await serving(handler);
-      expect(Buffer.from(await ask()).toString()).toBe(text);
-    });
+    ])(
+      'gets the matching bytes as its answer when the handler returns %s',
+      async (_name, handler: ServerHandler, text) => {
+        const { ask } = await serving(handler);
+        expect(Buffer.from(await ask()).toString()).toBe(text);
+      },
+    );
 
     test('runs in no async context of the code that opened the transport or sent the request', async () => {
       const user = new AsyncLocalStorage<string>();
@@ -128,7 +133,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(seen).toEqual([undefined, undefined, undefined, ['aborted', undefined]]);
     });
 
-    test('and its answer may have 4 MiB, and no more', async () => {
+    test('and its answer may each be up to 4 MiB, and larger ones fail with `PAYLOAD_TOO_LARGE`', async () => {
       const { ask } = await serving(({ data }) => (data.length === 1 ? big(1) : data));
       const echoed = await ask({ data: big(0) });
       expect(echoed).toHaveLength(4_194_304);
@@ -141,7 +146,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(failure).toMatchObject({ of: 'answer', bytes: 4_194_305, delivered: 'yes' });
     });
 
-    test('keeps what was sent, even if the original is mutated', async () => {
+    test('and its answer are unaffected if their buffers are mutated after sending', async () => {
       const answers = [Buffer.from('given')];
       const { ask } = await serving(async ({ data }) => {
         const text = Buffer.from(data).toString();
@@ -163,7 +168,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(handled).toHaveLength(10);
     });
 
-    test('is not confused with others that are in flight', async () => {
+    test('gets its own answer while 199 others are in flight', async () => {
       const { ask } = await serving(async ({ data }) => data);
       const asked = Array.from({ length: 200 }, (_, index) => ask({ data: `${index}` }));
       const answers = (await Promise.all(asked)).map((data) => Number(Buffer.from(data)));
@@ -172,7 +177,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
   });
 
   describe(`over ${name}, a failure`, () => {
-    test('of the handler comes with its message, name and code', async () => {
+    test('of the handler reaches the caller with its message, name and code', async () => {
       const { ask } = await serving(() => {
         throw Object.assign(new RangeError('too far'), { code: 'E_FAR' });
       });
@@ -194,14 +199,17 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
         () => Promise.reject(Object.create(null)),
         'a value without a message was thrown',
       ],
-    ])('may be %s', async (_name, handler: ServerHandler, message) => {
-      const { ask } = await serving(handler);
-      expect(await shardingFailureOf(ask())).toMatchObject({
-        message: `The handler of shard 7 failed: ${message}`,
-      });
-    });
+    ])(
+      'reaches the caller with a message even if the handler throws or rejects with an unusual value (%s)',
+      async (_name, handler: ServerHandler, message) => {
+        const { ask } = await serving(handler);
+        expect(await shardingFailureOf(ask())).toMatchObject({
+          message: `The handler of shard 7 failed: ${message}`,
+        });
+      },
+    );
 
-    test('has the same class on both sides, and says what may be done', async () => {
+    test('with an error of this package keeps its class, `delivered` and `retryable` on the caller’s side', async () => {
       const thrown: readonly (readonly [ShardingError, Delivered, boolean])[] = [
         [new TransportClosedError(), 'no', false],
         [new NoShardSubscriberError(7), 'no', true],
@@ -222,7 +230,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       }
     });
 
-    test('of a nested request says that the outer handler was reached', async () => {
+    test('of a nested request is reported as a HandlerError with `delivered: yes`, because the outer handler ran', async () => {
       const { ask } = await serving(({ type }) => (type === 'inner' ? 'x' : ask({ shard: 8 })));
       const failure = await shardingFailureOf(ask());
       expect(failure).toBeInstanceOf(HandlerError);
@@ -231,7 +239,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(failure.cause).toMatchObject({ delivered: 'no', shard: 8, retryable: true });
     });
 
-    test('of a notify that the handler could not send says that the handler was reached', async () => {
+    test('of a notify that the handler tries to send is reported as a HandlerError with `delivered: yes`', async () => {
       const world = await open();
       await world.far.subscribeShard(7, () => {
         world.far.notify(new Envelope({ shard: 8, type: 'echo', headers: { 'x-clstr-a': 'b' } }));
@@ -254,7 +262,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
     });
   });
 
-  describe(`over ${name}, the rules of envelopes hold:`, () => {
+  describe(`over ${name}, envelopes are checked:`, () => {
     test.each(['x-clstr-trace', 'X-Clstr-Key', 'X-CLSTR-'])(
       'the header %s is refused before any handler runs',
       async (header) => {
@@ -267,7 +275,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       },
     );
 
-    test('one that has expired is refused, and no handler runs', async () => {
+    test('an expired envelope is refused, and no handler runs', async () => {
       const handled: string[] = [];
       const world = await serving(({ type }) => void handled.push(type));
       const createdAtMs = world.clock.wallNow() - 1_000;
@@ -277,7 +285,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(handled).toEqual([]);
     });
 
-    test('a TTL is stamped by the sender, and travels as what is left of it', async () => {
+    test('the receiver gets the time that is left of the TTL, counted from `createdAtMs` or else from the send', async () => {
       const ttls: number[] = [];
       const { ask, clock } = await serving((request) => {
         expect(request.expired()).toBe(false);
@@ -290,7 +298,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       for (const ms of [part, partLeft]) expect(ms).toSatisfy(between(18_000, 20_001));
     });
 
-    test('arrives with the creation time of its envelope', async () => {
+    test('the receiver sees the `createdAtMs` that the sender has set', async () => {
       const seen: Envelope[] = [];
       const { ask, near, clock } = await serving((request) => void seen.push(request));
       const anHourAgo = clock.wallNow() - 3_600_000;
@@ -305,7 +313,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(seen[4]).toMatchObject({ type: 'plain', createdAtMs: anHourAgo });
     });
 
-    test('back to a serial key that waits for it is refused at once', async () => {
+    test('a nested request that leads back to a serial key that is waiting for it fails with `SelfRequestError`', async () => {
       const world = await open();
       /** Sends each message on to the next key in its data. */
       const forward = (transport: CarriedTransport) =>
@@ -404,21 +412,21 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(innerFailures[0]).toBeInstanceOf(RequestCancelledError);
     });
 
-    test('of an envelope also limits the requester', async () => {
+    test('of a request is limited by the TTL of its envelope', async () => {
       const { ask, pass } = await serving((_request, context) => aborted(context));
       const failed = failureOf(ask({ ttlMs: 80 }));
       await pass(120);
       expect(await failed).toBeInstanceOf(RequestTimeoutError);
     });
 
-    test.each([0, -1, Number.NaN])('is refused if it is %s', async (timeoutMs) => {
+    test.each([0, -1, Number.NaN])('`timeoutMs` is refused if it is %s', async (timeoutMs) => {
       const { ask } = await serving(() => 'x');
       expect(await failureOf(ask({}, { timeoutMs }))).toMatchObject({
         code: 'INVALID_SHARDING_OPTION',
       });
     });
 
-    test('makes an answer late: it is counted, and does no harm', async () => {
+    test('of a request does not let its late answer reach the next request', async () => {
       const late = new Gate();
       const { near, ask, pass, until } = await serving(async ({ type }) => {
         if (type === 'late') await late.opened;
@@ -475,7 +483,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await until(() => contexts[0]?.signal.aborted === true);
     });
 
-    test('is released once the answer has arrived', async () => {
+    test('has its abort listener removed once the answer has arrived', async () => {
       const { ask } = await serving(() => 'x');
       const { signal, listeners } = countedSignal();
       await ask({}, { signal });
@@ -571,7 +579,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       const limits = { maxConcurrentHandlers: 1, maxConcurrentPerShard: 1 };
       const world = await open(limits);
       const { near, far } = world;
-      // From each side to the opposite side.
+      // The handler of each side sends a nested request to the other side.
       const next = new Map([
         ['one', { via: far, shard: 9, type: 'two' }],
         ['two', { via: near, shard: 7, type: 'three' }],
@@ -607,7 +615,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await Promise.all(kept);
     });
 
-    test('are not started for a requester that has given up', async () => {
+    test('do not start for a queued request that was cancelled or has expired', async () => {
       const gate = new Gate();
       const begun: string[] = [];
       const handler: ServerHandler = async ({ type }) => {
@@ -633,7 +641,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(begun).toEqual(['first', 'last']);
     });
 
-    test('get no more requests than the limit of pending requests allows', async () => {
+    test('receive no request beyond the sender’s `maxPendingRequests`, which fails with `SHARD_OVERLOADED`', async () => {
       const gate = new Gate();
       const { ask } = await serving(() => gate.opened, { maxPendingRequests: 2 });
       const kept = [ask(), ask()];
@@ -683,7 +691,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(failures).toHaveLength(2);
     });
 
-    test('that breaks a rule is refused within the call', async () => {
+    test('throws synchronously if it has a reserved header or has expired', async () => {
       const world = await serving(() => 'x');
       const notify = (init: Partial<EnvelopeInit>) =>
         thrownBy(() => world.near.notify(envelope(world, init)));
@@ -693,8 +701,8 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
     });
   });
 
-  describe(`over ${name}, the outcome of a request is reported`, () => {
-    test('on both sides, with its type, its time and its failure', async () => {
+  describe(`over ${name}, \`onOutcome\` is called`, () => {
+    test('on the sending and the handling side, with the type, the duration and the error of each request', async () => {
       const told: RequestOutcome[] = [];
       const handler: ServerHandler = async ({ type }, context) => {
         if (type === 'bad') throw new Error('no');
@@ -731,7 +739,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       for (const tookMs of times) expect(tookMs).toSatisfy(between(79, 121));
     });
 
-    test('also after a timeout, and when there is no subscriber', async () => {
+    test('for a request that times out, and for one without a subscriber', async () => {
       const told: RequestOutcome[] = [];
       const onOutcome = (outcome: RequestOutcome) => told.push(outcome);
       const world = await serving((_request, context) => aborted(context), { onOutcome });
@@ -748,7 +756,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(of('handled')).toMatchObject([{ shard: 7, type: 'slow', isNotify: false }]);
     });
 
-    test('also of a notify that is refused within the call', async () => {
+    test('for a notify that throws synchronously', async () => {
       const told: RequestOutcome[] = [];
       const world = await open({ onOutcome: (outcome) => told.push(outcome) });
       const thrown = thrownBy(() =>
@@ -760,7 +768,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       ]);
     });
 
-    test('also when it is refused before a handler runs', async () => {
+    test('for a request that the receiver refuses before a handler runs', async () => {
       const told: RequestOutcome[] = [];
       const limits = { maxConcurrentHandlers: 1, maxWaitingRequests: 1 };
       const onOutcome = (outcome: RequestOutcome) => told.push(outcome);
@@ -780,7 +788,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
   });
 
   describe(`over ${name}, by default`, () => {
-    test('a requester waits 5 s', async () => {
+    test('a request times out after 5 s', async () => {
       const { ask, pass } = await serving((_request, context) => aborted(context));
       const failed = failureOf(ask());
       let isOver = false;
@@ -794,7 +802,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(await failed).toMatchObject({ timeoutMs: 5_000 });
     });
 
-    test('100 handlers work at once, for 30 s', async () => {
+    test('at most 100 handlers run concurrently, and each times out after 30 s', async () => {
       const { ask, far, pass, until } = await serving((_request, context) => aborted(context));
       const failed = Array.from({ length: 101 }, () => failureOf(ask({}, { timeoutMs: 90_000 })));
       await until(() => far.load().waiting === 1);
@@ -809,7 +817,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
   });
 
   describe(`over ${name}, a subscription`, () => {
-    test('ends with its signal', async () => {
+    test('ends when its signal aborts', async () => {
       const { far, ask } = await serving(() => 'x');
       const controller = new AbortController();
       await far.subscribeShard(9, () => 'nine', { signal: controller.signal });
@@ -820,7 +828,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(await failureOf(ask({ shard: 9 }))).toBeInstanceOf(NoShardSubscriberError);
     });
 
-    test('that ends starts no queued request, and another node may be asked', async () => {
+    test('that ends refuses its queued requests as not delivered and retryable, and lets running ones finish', async () => {
       const gate = new Gate();
       const begun: string[] = [];
       const handler: ServerHandler = async ({ type }) => {
@@ -846,7 +854,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(begun).toEqual(['first', 'of another shard']);
     });
 
-    test('ends when its transport is closed, and its owner is notified', async () => {
+    test('ends when its transport is closed, which calls `onEnd` unless it was already unsubscribed', async () => {
       const { far, subscription } = await serving(() => 'x');
       const ended: string[] = [];
       await far.subscribeShard(9, () => 'x', { onEnd: () => ended.push('nine') });

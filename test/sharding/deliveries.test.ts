@@ -76,8 +76,8 @@ class Gate {
   });
 }
 
-describe('a delivered request', () => {
-  test('is answered once, whatever the handler does after its timeout', async () => {
+describe('when a carrier delivers requests to a transport,', () => {
+  test('a request whose handler times out is answered only once, whatever the handler does later', async () => {
     for (const end of ['gives', 'throws']) {
       const gate = new Gate();
       const handler: ServerHandler = async () => {
@@ -94,7 +94,7 @@ describe('a delivered request', () => {
     }
   });
 
-  test('is not answered once the caller stops waiting, and its signal is aborted', async () => {
+  test('a request is not answered once its caller stops waiting, and the handler’s signal is aborted', async () => {
     const contexts: HandlerContext[] = [];
     const gate = new Gate();
     const { puppet, clock, transport } = await setUp((_envelope, context) => {
@@ -113,7 +113,7 @@ describe('a delivered request', () => {
     expect([puppet.replies, transport.load().working]).toEqual([[], 0]);
   });
 
-  test('expires in the queue at the timeout of its caller, or at its TTL', async () => {
+  test('a queued request expires at the timeout of its caller, or at its TTL', async () => {
     const gate = new Gate();
     const begun: string[] = [];
     const handler: ServerHandler = ({ type }) => {
@@ -146,7 +146,7 @@ describe('a delivered request', () => {
     ['no type', { type: '' }, 'INVALID_ENVELOPE'],
     ['too much data', { data: new Uint8Array(4_194_305) }, 'PAYLOAD_TOO_LARGE'],
   ])(
-    'with %s is refused here, too: the sender may not have validated it',
+    'a request with %s is refused by the receiver too, because the sender may not have validated it',
     async (_name, frame, code) => {
       const handled: string[] = [];
       const { puppet } = await setUp(({ type }) => void handled.push(type));
@@ -155,7 +155,7 @@ describe('a delivered request', () => {
     },
   );
 
-  test('is refused after the subscription has ended or the transport has closed', async () => {
+  test('a request is refused after the subscription has ended or the transport has closed', async () => {
     const handled: string[] = [];
     const { puppet, subscription, transport } = await setUp(({ type }) => void handled.push(type));
     await subscription.unsubscribe();
@@ -197,7 +197,7 @@ describe('a delivered request', () => {
       'HANDLER_FAILED',
     ],
   ])(
-    'is answered once when the handler yields %s, and frees its slot',
+    'a request is answered once and frees its handler slot, even if the handler’s result is %s',
     async (_name, handler, outcome) => {
       const { puppet, transport, clock } = await setUp(handler);
       const node = new Node({ transport, shards: [7], handler: keyHandler(() => handler) });
@@ -211,7 +211,7 @@ describe('a delivered request', () => {
     },
   );
 
-  test('is refused after the carrier has lost the subscription', async () => {
+  test('a request is refused after the carrier has lost the subscription', async () => {
     const { puppet, transport } = await setUp(() => 'x');
     const ended: string[] = [];
     const { signal } = new AbortController();
@@ -228,7 +228,7 @@ describe('a delivered request', () => {
     ]);
   });
 
-  test('has no subscription to reach when the carrier refuses to subscribe', async () => {
+  test('`subscribeShard` rejects with the carrier’s error if the carrier refuses to subscribe', async () => {
     const { transport } = await setUp(() => 'x');
     const { signal } = new AbortController();
     expect(await failureOf(transport.subscribeShard(13, () => 'x', { signal }))).toMatchObject({
@@ -237,7 +237,7 @@ describe('a delivered request', () => {
     await transport.close();
   });
 
-  test('has no subscription to reach if it was made while the transport closed', async () => {
+  test('a `subscribeShard` that overlaps with `close` fails with `TRANSPORT_CLOSED`, and is undone', async () => {
     const { puppet, transport } = await setUp(() => 'x');
     const subscribed = transport.subscribeShard(8, () => 'x').catch((error: unknown) => error);
     await transport.close();
@@ -245,7 +245,7 @@ describe('a delivered request', () => {
     expect(puppet.left).toBe(2);
   });
 
-  test('has its transport close even if subscribers and carriers throw', async () => {
+  test('`close` resolves even if an `onEnd` callback and the carrier’s unsubscribe throw', async () => {
     const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const { puppet, transport } = await setUp(() => 'x');
     puppet.stays = true;
@@ -260,13 +260,13 @@ describe('a delivered request', () => {
     warned.mockRestore();
   });
 
-  test('returns no cancel function when it is answered synchronously', async () => {
+  test('the carrier gets no cancel function for a request that is answered synchronously', async () => {
     const { puppet } = await setUp(() => 'now');
     expect(puppet.deliver({})).toBe(null);
     expect(puppet.replies).toEqual([[1, 'now']]);
   });
 
-  test('that is a notify times out at its TTL', async () => {
+  test('the handler of a notify times out at the notify’s TTL', async () => {
     const { puppet, clock } = await setUp(() => new Promise<undefined>(() => {}));
     puppet.deliver({ exchange: 0, ttlMs: 200, timeoutMs: 0 });
     await clock.pass(199);
@@ -275,7 +275,7 @@ describe('a delivered request', () => {
     expect(puppet.replies).toEqual([[0, 'HANDLER_TIMEOUT']]);
   });
 
-  test('that is a notify gets a reply only if it fails', async () => {
+  test('a notify gets a reply only if it fails', async () => {
     const { puppet } = await setUp(({ type }) => {
       if (type === 'bad') throw new Error('no');
     });

@@ -10,7 +10,7 @@ export function failureOf(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-/** The same for errors of this package. */
+/** Like `failureOf`, but throws unless the rejection is a `ShardingError`. */
 export async function shardingFailureOf(promise: Promise<unknown>): Promise<ShardingError> {
   const error = await failureOf(promise);
   if (error instanceof ShardingError) return error;

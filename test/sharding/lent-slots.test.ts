@@ -12,7 +12,7 @@ import type { HandlerContext } from '../../src/sharding/transport/transport.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
 import { PatientClock } from './patient-clock.ts';
 
-test('a handler whose nested request is refused at once does not let another handler start', async () => {
+test('a handler whose nested request is refused immediately keeps its slot, so `maxConcurrentHandlers` is not exceeded', async () => {
   const transport = createMemoryTransport(onTestFinished, { maxConcurrentHandlers: 1 });
   const closed = createMemoryTransport(onTestFinished);
   await closed.close();
@@ -66,7 +66,7 @@ test.each([
   expect(transport.load()).toMatchObject({ working: 0, waiting: 0 });
 });
 
-test('messages queued for a serial server do not block other keys either', async () => {
+test('messages queued for a serial `actorHandler` key do not block other keys', async () => {
   const transport = createMemoryTransport(onTestFinished, { maxConcurrentHandlers: 1 });
   const client = new Client({ transport, numShards: 1 });
   const server: Server<null, { readonly key: string; readonly context: HandlerContext }> = {
@@ -112,7 +112,7 @@ test('messages queued for a serial key count against the limits on waiting reque
   }
 });
 
-test('the handler timeout starts when a message leaves the queue, but the request timeout runs on', async () => {
+test('time in the queue of a serial key counts toward the request timeout, but not toward the handler timeout', async () => {
   const clock = new PatientClock();
   const limits = { clock, handlerTimeoutMs: 100 };
   const transport = createMemoryTransport(onTestFinished, limits);
@@ -166,7 +166,7 @@ test('queued messages are refused when their node stops, and the node reports no
   expect([begun, failures]).toEqual([['one'], []]);
 });
 
-test('all slots are free again after any sequence of cancellations', {
+test('all handler slots are free again after any sequence of cancellations and timeouts', {
   tags: 'slow',
 }, async () => {
   const message = fc.record({

@@ -51,7 +51,7 @@ test('all requests settle and none leaks after any close, stop, kill or partitio
           if (abortAfterMs !== null) {
             near.clock.setTimeout(() => controller.abort(), abortAfterMs);
           }
-          // Each request has its own answer.
+          // Each request has distinct data, so that a mixed-up answer would be noticed.
           const data = new Uint8Array(bytes).fill(index);
           const envelope = new Envelope({ shard: 1, type: String(workMs), data }, near.clock);
           asking.request(envelope, { timeoutMs, signal: controller.signal }).then(

@@ -72,7 +72,7 @@ describe('the type of a message', () => {
     ['a static method', new WithMethods(), 'A'],
     ['a method that looks at the value', { kind: 'K', messageType: kindOf }, 'K'],
     ['one it inherits', new (class Special extends GetUser {})('1'), 'GetUser'],
-  ])('is taken from %s', (_name, payload, type) => {
+  ])('is determined by `messageTypeOf` from %s', (_name, payload, type) => {
     expect(messageTypeOf(payload)).toBe(type);
   });
 
@@ -152,12 +152,18 @@ describe('a scoped client', () => {
     ['headers', { of: new Headers({ a: '1' }) }, 'of is a Headers'],
     ['a reference', { to: new SomeRef() }, 'to is a reference'],
     ['a Map behind `toJSON`', { toJSON: () => ({ a: new Map() }) }, 'a is a Map'],
-  ])('refuses %s, which JSON cannot hold, and names its path', async (_what, value, loss) => {
-    const client = await clientOf(() => '');
-    const failure = await failureOf(client.key('a').request(message('set'), value));
-    expect(failure).toBeInstanceOf(InvalidPayloadError);
-    expect(failure).toMatchObject({ problem: `${loss}, which JSON cannot hold`, delivered: 'no' });
-  });
+  ])(
+    'refuses a value with %s, which JSON cannot represent, and names its path',
+    async (_what, value, loss) => {
+      const client = await clientOf(() => '');
+      const failure = await failureOf(client.key('a').request(message('set'), value));
+      expect(failure).toBeInstanceOf(InvalidPayloadError);
+      expect(failure).toMatchObject({
+        problem: `${loss}, which JSON cannot hold`,
+        delivered: 'no',
+      });
+    },
+  );
 
   test('serializes dates, `undefined` and objects with `toJSON` as JSON does', async () => {
     const client = await clientOf(echo);
@@ -180,7 +186,7 @@ describe('a scoped client', () => {
     expect(answer).toEqual({ type: 'Count', got: 5 });
   });
 
-  test('notifies with a value or a message', async () => {
+  test('accepts either a class instance or a `message` with its input in `notify`', async () => {
     const seen: string[] = [];
     const client = await clientOf(({ type, data, headers }) => {
       seen.push(`${type} ${Buffer.from(data).toString()} ${headers.a}`);
@@ -329,6 +335,9 @@ test.each([
         on(add, () => ({ sum: 2 })),
       ),
   ],
-])('%s: refused', (_name, make) => {
-  expect(thrownBy(make)).toBeInstanceOf(InvalidShardingOptionError);
-});
+])(
+  'defining messages or their handlers with %s throws InvalidShardingOptionError',
+  (_name, make) => {
+    expect(thrownBy(make)).toBeInstanceOf(InvalidShardingOptionError);
+  },
+);

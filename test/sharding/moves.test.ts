@@ -49,7 +49,7 @@ test('the next owner loads a key only after the former one has saved it', async 
   expect(warnings).toEqual([]);
 });
 
-test('the next owner waits two seconds for a stuck close, and then warns', async () => {
+test('the next owner of a shard waits two seconds for a handler whose `close` hangs, and then serves with a warning', async () => {
   const { sim, join, ask, askAll, warnings } = await rooms(counters({ closeMs: 60_000 }).handlerOf);
   await join('a');
   await askAll('add');
@@ -60,7 +60,7 @@ test('the next owner waits two seconds for a stuck close, and then warns', async
   ]);
 });
 
-describe('a stop', () => {
+describe('a graceful stop of a node', () => {
   test('sends the queued requests of serial keys to the next owner, in order', async () => {
     const { handlerOf } = counters({ serial: true, closeMs: 10 });
     const { sim, join, stop, ask } = await rooms(handlerOf, {}, { maxConcurrentHandlers: 3 });
@@ -76,7 +76,7 @@ describe('a stop', () => {
     expect(await second).toEqual(forAll(4));
   });
 
-  test('ends within leaveTimeoutMs beside a stuck handler, saves the rest, and counts it', async () => {
+  test('ends within `leaveTimeoutMs` despite a stuck handler, closes the other handlers, and counts the stuck one in a warning', async () => {
     const { handlerOf, database } = counters({ closeMs: 100 });
     const { sim, join, ask, askAll, warnings } = await rooms(handlerOf);
     await join('a');
@@ -90,7 +90,7 @@ describe('a stop', () => {
     ]);
   });
 
-  test("waits for the node's own requests", async () => {
+  test('waits for the answers to requests that the node itself has sent', async () => {
     const { sim, join, stop, ask } = await rooms(counters().handlerOf);
     await join('a');
     const asked = ask('k0', 'add', 1_000);
@@ -98,7 +98,7 @@ describe('a stop', () => {
     expect(await sim.settle(asked)).toBe(1);
   });
 
-  test('of the last node serves requests until its terminate has ended, and leaves no timer', async () => {
+  test('keeps serving requests until the `terminate` of its actors has ended, if it is the last node, and leaves no timer', async () => {
     const { handlerOf, database } = counters({ closeMs: 10 });
     const { sim, join, ask, clientOn } = await rooms(handlerOf);
     const { node } = await join('a');
@@ -121,7 +121,7 @@ describe('a stop', () => {
     expect(sim.node('a').timerCount).toBe(0);
   });
 
-  test('finishes the requests of fixed shards, and awaits their close', async () => {
+  test('with fixed shards finishes the running requests, and waits for the `close` of their handlers', async () => {
     const { handlerOf, database } = counters({ closeMs: 100 });
     const { sim, start, stop, ask } = await rooms(handlerOf);
     await start('a');
@@ -142,7 +142,7 @@ describe('a stop', () => {
   });
 });
 
-test('a request that gets no owner fails as not delivered, and never runs', async () => {
+test('a request whose shard gets no new owner in time fails as not delivered, and never runs later', async () => {
   const { handlerOf, database } = counters();
   const { sim, join, ask, askAll, client } = await rooms(handlerOf);
   await join('a');
@@ -184,14 +184,14 @@ describe('a node that returns from a partition', () => {
     return { ...site, loads, heal };
   }
 
-  test('drops the keys that were served elsewhere', async () => {
+  test('discards its stale handlers for keys that another node has served meanwhile', async () => {
     const { askAll, heal } = await split();
     await askAll('add');
     await heal();
     expect(await askAll('add')).toEqual(forAll(3));
   });
 
-  test('drops them although the other node has ended their handlers', async () => {
+  test('discards its stale handlers even if the other node has since closed its idle handlers for those keys', async () => {
     const { sim, askAll, heal } = await split(1_000);
     await askAll('add');
     await sim.advance(2_000);
@@ -199,7 +199,7 @@ describe('a node that returns from a partition', () => {
     expect(await askAll('add')).toEqual(forAll(3));
   });
 
-  test('drops them although the other node was replaced', async () => {
+  test('discards its stale handlers even if the node that served those keys has since been replaced', async () => {
     const { join, stop, askAll, heal } = await split();
     await askAll('add');
     await join('c');
@@ -208,7 +208,7 @@ describe('a node that returns from a partition', () => {
     expect(await askAll('add')).toEqual(forAll(3));
   });
 
-  test('keeps the keys that nobody else has served', async () => {
+  test('keeps its handlers for keys that no other node has served', async () => {
     const { askAll, heal, loads } = await split();
     await heal();
     expect(await askAll('add')).toEqual(forAll(2));
@@ -216,7 +216,7 @@ describe('a node that returns from a partition', () => {
   });
 });
 
-test('a slow close neither fails a request with a short timeout, nor resets the next handler', async () => {
+test('a slow `close` on the former owner neither fails a request with a short timeout, nor resets the handler on the new owner', async () => {
   const { sim, join, ask, askAll } = await rooms(counters({ closeMs: 3_000 }).handlerOf);
   const { node } = await join('a');
   await askAll('add');
@@ -239,7 +239,7 @@ test('a slow request does not delay the close of the other keys of its shard', a
   expect(KEYS.map((key) => database.get(key))).toEqual(forAll(1));
 });
 
-test('nodes that stop together serve the requests of their terminate functions', async () => {
+test('nodes that stop at the same time still answer the requests that their actors send from `terminate`', async () => {
   const { sim, join, clientOn } = await rooms(counters().handlerOf);
   const replies: unknown[] = [];
   for (const name of ['a', 'b']) {

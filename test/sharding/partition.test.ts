@@ -44,7 +44,7 @@ class Member {
 }
 
 test.each(inGate([1, 2, 3], [1]))(
-  'with seed %i every request settles, and after cuts and kills all agree on the owners',
+  'with seed %i, every request settles, and the nodes agree on the shard owners after a partition and a kill',
   { tags: 'slow' },
   async (seed) => {
     const members = new Map<string, Member>();

@@ -43,7 +43,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
   }
 
   describe(`over ${name}`, () => {
-    test('a first node and a first client', async () => {
+    test('a node answers the keys of its shards, and requests for other shards fail with NoShardSubscriberError', async () => {
       const { near, far } = await open();
       const node = new Node({
         nodeId: 'node-1',
@@ -79,7 +79,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       );
     });
 
-    test('two nodes, each with its shards, and typed requests to a key', async () => {
+    test('two nodes split the shards between them, and a typed request to a key gets its answer', async () => {
       interface UserResponse {
         readonly id: string;
         readonly name: string;
@@ -153,7 +153,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       expect([creations, new Set(answers).size, Math.max(...answers)]).toEqual([1, 5_000, 5_000]);
     });
 
-    test('a client whose options apply to all that it sends', async () => {
+    test('the `envelopeOptions` of a client apply to every request and notify', async () => {
       const { near, far, until } = await open();
       const seen: unknown[] = [];
       await far.subscribeShard(0, ({ type, headers, ttlMs }) => {
@@ -177,7 +177,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       ]);
     });
 
-    test('five nodes with 256 shards and an actor for each tenant', async () => {
+    test('with five nodes and 256 shards, the actor of each tenant keeps its own state and reports its errors', async () => {
       const add = message<{ readonly by: number }, { readonly sum: number }>('add');
       const { near, far, until } = await open();
       const handler = actorHandler(() => {
@@ -381,7 +381,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       [50, 20],
       [100, 10],
     ])(
-      'an actor that ticks every %i ms, %i times in a second of its clock',
+      'a keyed machine with a repeating delay of %i ms fires it %i times in one second of its clock',
       async (everyMs, ticks) => {
         const { near, far } = await open();
         const clock = new PatientClock();

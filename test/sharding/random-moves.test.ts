@@ -7,7 +7,10 @@ import { sleep } from '../api/services.ts';
 import { inGate } from '../support/gate.ts';
 import { KEYS, moving, room, rooms } from './rooms.ts';
 
-/** The short list has seeds with rare orders of announcements, claims and goodbyes. */
+/**
+ * The short list, for runs outside the full CI gate, contains seeds that produce rare orders of
+ * shard announcements, claims and node departures.
+ */
 const SEEDS = inGate(
   Array.from({ length: 200 }, (_, at) => at + 1),
   [1, 2, 133, 144, 155, 164, 183, 194],
@@ -15,7 +18,7 @@ const SEEDS = inGate(
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
 test.each(SEEDS)(
-  'seed %i fails no call, and keeps each state and order',
+  'while nodes join and stop at random (seed %i), no call fails, and each key keeps its state and the order of its messages',
   { tags: 'slow' },
   async (seed) => {
     const random = seededRandom(seed);

@@ -18,7 +18,7 @@ test.each<readonly [string, ServerHandler]>([
   ['the data', ({ data }) => data],
   ['an answer', () => bytes],
   ['the answer of an actor', actorHandler(() => () => bytes, { toEvent: () => null })],
-])('%s may be bytes of another realm', async (_, handler) => {
+])('%s may be a Uint8Array from another JavaScript realm', async (_, handler) => {
   expect(Buffer.from(await ask(handler, bytes)).toString()).toBe('hi');
 });
 

@@ -46,7 +46,7 @@ async function ended(handler: KeyHandler): Promise<void> {
   await expect.poll(() => handler.ending).toBe(0);
 }
 
-describe('a key that takes one message at a time', () => {
+describe('with `serial: true`, a key', () => {
   test('keeps its handler while messages wait, though the cache has no room for it', async () => {
     const gate = new Gate();
     const { handler, log } = counting(gate);

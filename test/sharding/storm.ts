@@ -38,7 +38,7 @@ const LIMITS = { maxConcurrentHandlers: 3, maxWaitingRequests: 10, handlerTimeou
 
 /** With any carrier, all requests settle, and no entry remains. */
 export function shardingStorm(name: string, makeWorld: MakeWorld, numRuns: number): void {
-  test(`over ${name}, requests, cancels, timeouts and closing in any order leave nothing behind`, async () => {
+  test(`over ${name}, every request settles and none stays tracked, for any order of requests, cancels, timeouts and closing`, async () => {
     await fc.assert(
       fc.asyncProperty(plan, async ({ requests, closeAtMs, closeTimeoutMs, leaveAtMs }) => {
         const { near, far, clock, pass, dispose } = await makeWorld(LIMITS);

@@ -10,7 +10,7 @@ import { PatientClock } from './patient-clock.ts';
 
 type Wrap = (keyed: KeyHandler, clock: PatientClock) => ServerHandler;
 
-/** A node with a handler around the handler of serial keys. */
+/** Starts a node whose handler is a wrapper (middleware) around a serial `keyHandler`. */
 async function setUp(wrap: Wrap, options: MemoryTransportOptions = {}, create?: CreateForKey) {
   const clock = new PatientClock();
   const transport = createMemoryTransport(onTestFinished, { clock, ...options });
@@ -36,7 +36,7 @@ async function setUp(wrap: Wrap, options: MemoryTransportOptions = {}, create?: 
   return { clock, transport, client, node, ask, end, begun: () => [...ends.keys()] };
 }
 
-test('a key keeps working when its wrapper answers before the queued message gets a slot', async () => {
+test('a serial key keeps working when a wrapper handler answers a message that is still queued for that key', async () => {
   let store = () => {};
   const stored = new Promise<void>((resolve) => {
     store = resolve;
@@ -77,7 +77,7 @@ const storing =
     return keyed(envelope, context);
   };
 
-test('a wrapper that has run before it waits for its key may finish when its node stops', async () => {
+test('a message that has passed a wrapper handler and is queued for its serial key is still handled when the node stops', async () => {
   const stored: string[] = [];
   const { clock, node, ask, end } = await setUp(storing(stored));
   const asked = [ask('a', 'first'), ask('a', 'second')];
@@ -94,7 +94,7 @@ test('a wrapper that has run before it waits for its key may finish when its nod
   ]);
 });
 
-test('a wrapper that has run before it waits for its key is reported as delivered', async () => {
+test('a message that has passed a wrapper handler and fails in the queue of its serial key is reported as delivered', async () => {
   const { clock, transport, client, ask } = await setUp(storing([]), { handlerTimeoutMs: 1_000 });
   const controller = new AbortController();
   const asked = [ask('a', 'first'), ask('a', 'second')];
@@ -110,7 +110,7 @@ test('a wrapper that has run before it waits for its key is reported as delivere
   expect(await late).toBe('TRANSPORT_CLOSED yes');
 });
 
-test('a wrapper that has run before it waits for its key does not block other handlers', async () => {
+test('a message that has passed a wrapper handler and is queued for its serial key does not block other handlers', async () => {
   const stored: string[] = [];
   const create: CreateForKey = (key) => async (_envelope, context) =>
     key === 'a' ? client.requestKey('b', 'inner', '', { within: context }) : key;
@@ -120,7 +120,7 @@ test('a wrapper that has run before it waits for its key does not block other ha
   expect(await Promise.all(asked)).toEqual(['b', 'b', 'b', 'b']);
 });
 
-test('the fallback of a wrapper whose key fails takes a slot, and is subject to the timeout', async () => {
+test('if a wrapper handler continues after its key handler has failed, it occupies a slot again and is subject to the handler timeout', async () => {
   const instead: Wrap = (keyed) => (envelope, context) =>
     Promise.resolve(keyed(envelope, context)).catch(() => new Promise<undefined>(() => {}));
   let refuse = () => {};

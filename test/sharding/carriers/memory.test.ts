@@ -57,7 +57,7 @@ test('a request can be cancelled before it is sent, or from within its handler',
   expect(transport.load()).toEqual({ pending: 0, working: 0, waiting: 0, lateAnswers: 0 });
 });
 
-test('a nested request ends with its timeout signal, although only the request refers to that', async () => {
+test('a nested request is cancelled by an `AbortSignal.timeout` that nothing else references, even after garbage collection', async () => {
   const transport = memoryTransport();
   await transport.subscribeShard(8, () => new Promise<undefined>(() => {}));
   const failures: unknown[] = [];
@@ -99,7 +99,9 @@ test('a request that has expired behind a blocking handler is not handled', asyn
   ]);
 });
 
-test('20,000 messages may be handed over at once, and no more', { tags: 'slow' }, async () => {
+test('the memory transport accepts 20,000 messages in one tick, and refuses the next with `SHARD_OVERLOADED`', {
+  tags: 'slow',
+}, async () => {
   const transport = memoryTransport();
   const notify = () => transport.notify(new Envelope({ shard: 7, type: 'news' }));
   for (let count = 0; count < 20_000; count += 1) notify();

@@ -8,8 +8,8 @@ import { PatientClock } from '../patient-clock.ts';
 import { shardingPrograms } from '../programs.ts';
 
 /**
- * Number of message crossings at one moment: the request, the answer, and messages caused by the
- * answer.
+ * How many round trips the clock waits for before it advances. That covers a request, its answer,
+ * and the messages that the answer causes.
  */
 const ROUNDS = 2;
 

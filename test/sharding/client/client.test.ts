@@ -41,7 +41,7 @@ async function recording(options: Partial<ClientOptions> = {}) {
 }
 
 describe('a client', () => {
-  test('finds the shard of a key, and says which key it is', async () => {
+  test('sends a request to the shard of its key, with the key in the header `x-clstr-key`', async () => {
     const { client, seen } = await recording();
     expect(Buffer.from(await client.requestKey('user-123', 'GetUser', 'x')).toString()).toBe(
       'answer',
@@ -61,7 +61,7 @@ describe('a client', () => {
     expect(thrownBy(() => client.key(key))).toMatchObject(refusal);
   });
 
-  test('asks a shard without a key', async () => {
+  test('sends `requestShard` without a key header', async () => {
     const { client, seen, last } = await recording();
     await client.requestShard(5, 'GetUser');
     expect(seen[0]).toMatchObject({ shard: 5, type: 'GetUser' });
@@ -69,7 +69,7 @@ describe('a client', () => {
     expect(last().headers).toEqual({});
   });
 
-  test('reaches every shard of three nodes, each with its owner', async () => {
+  test('gets the owner of each shard from `getNodeInfo` in a cluster of three nodes', async () => {
     const { client } = await recording();
     const owners = new Map<number, string>();
     for (let shard = 0; shard < 16; shard += 1) {
@@ -81,7 +81,7 @@ describe('a client', () => {
     expect((await client.key('user-123').getNodeInfo()).nodeId).toBe(owners.get(5));
   });
 
-  test('applies its own options to everything, then those of the scope, then those of the call', async () => {
+  test('applies its own envelope options first, then those of the scope, then those of the call', async () => {
     const { client, last } = await recording({
       envelopeOptions: [withHeader('from', 'client'), withHeader('a', '1'), withTtl(5_000)],
     });
@@ -105,7 +105,7 @@ describe('a client', () => {
     expect(last().headers).toEqual({ from: 'client', a: '1' });
   });
 
-  test('does not mix up the options of calls that are made at once', async () => {
+  test('does not mix up the options of concurrent calls', async () => {
     const { client, seen } = await recording();
     const scope = client.key('k', withHeader('scope', 's'));
     const asked = Array.from({ length: 50 }, (_, index) =>
@@ -136,7 +136,7 @@ describe('a client', () => {
     expect(seen[0]).toMatchObject({ shard: 3, type: 'U', data: Uint8Array.of(0x79) });
   });
 
-  test('notifies keys and shards, and waits for nothing', async () => {
+  test('returns from `notifyKey` and `notifyShard` before the handler has run', async () => {
     const { client, seen, clock } = await recording();
     expect(client.notifyKey('user-123', 'UpdateUser', 'x', withHeader('a', 'b'))).toBe(undefined);
     expect(client.notifyShard(6, 'Tick')).toBe(undefined);
@@ -149,7 +149,7 @@ describe('a client', () => {
     expect({ ...seen[0]?.headers }).toEqual({ a: 'b', 'x-clstr-key': 'user-123' });
   });
 
-  test('reports failed notifies', async () => {
+  test('emits a failed notify on `failures$`', async () => {
     const { client, clock } = await setUp(() => {
       throw new Error('no');
     });
@@ -187,7 +187,7 @@ describe('a client', () => {
       await clock.pass(1);
       expect(failure).toBeInstanceOf(RequestTimeoutError);
       expect(failure).toMatchObject({ timeoutMs: limitMs });
-      // The callers of these handlers wait no longer.
+      // Let the timeouts of the handlers pass too.
       await clock.pass(40_000);
     }
   });
@@ -208,7 +208,7 @@ describe('a client', () => {
     await clock.pass(30_000);
   });
 
-  test('ends a nested request with its handler, whose deadline it inherits', async () => {
+  test('gives a request made with `within` the deadline of the outer handler, and ends it with that handler', async () => {
     let inner: HandlerContext | null = null;
     let innerFailure: Promise<unknown> = Promise.resolve();
     const { client, clock } = await setUp(({ type }, context) => {

@@ -91,7 +91,7 @@ describe('an envelope', () => {
   });
 });
 
-describe('validation', () => {
+describe('`Envelope.validate`', () => {
   test.each([
     ['no headers', {}],
     ['ordinary headers', { headers: { 'trace-id': 'a', 'X-Request': '', clstr: 'x' } }],
@@ -100,7 +100,7 @@ describe('validation', () => {
     ['8 KiB of headers', { headers: { h: 'x'.repeat(8_191) } }],
     ['4 MiB of data', { data: new Uint8Array(4_194_304) }],
     ['the highest shard', { shard: 4_294_967_294 }],
-  ])('accepts %s', (_name, init) => {
+  ])('accepts an envelope with %s', (_name, init) => {
     expect(() => made(init).validate()).not.toThrow();
   });
 
@@ -111,7 +111,7 @@ describe('validation', () => {
     'X-CLSTR-KEY',
     'x-clstr-key2',
     'x-cLSTR-a',
-  ])('refuses the header %s', (header) => {
+  ])('refuses the reserved header %s', (header) => {
     const validate = () => made({ headers: { ok: '1', [header]: 'x' } }).validate();
     expect(validate).toThrow(ReservedHeaderError);
     expect(validate).toThrow(expect.objectContaining({ header, code: 'RESERVED_HEADER' }));
@@ -161,7 +161,7 @@ describe('validation', () => {
       'the data was transferred to another thread',
     ],
     ['no date', { createdAtMs: Number.NaN }, 'the creation time must be 0 or more, got NaN'],
-  ])('refuses %s', (_name, init, reason) => {
+  ])('refuses an envelope with %s, and gives the reason', (_name, init, reason) => {
     const validate = () => made(init).validate();
     expect(validate).toThrow(InvalidEnvelopeError);
     expect(validate).toThrow(expect.objectContaining({ reason, delivered: 'no' }));
@@ -176,13 +176,13 @@ describe('validation', () => {
   });
 });
 
-describe('an option', () => {
-  test('sets one header beside the others', () => {
+describe('envelope options:', () => {
+  test('`withHeader` sets one header and keeps the others', () => {
     const init = withHeader('b', '2')(withHeader('b', '1')({ ...BASE, headers: { a: '1' } }));
     expect(init.headers).toEqual({ a: '1', b: '2' });
   });
 
-  test('sets a TTL in whole milliseconds', () => {
+  test('`withTtl` rounds up to whole milliseconds, and refuses a negative or infinite TTL', () => {
     expect(withTtl(5_000)(BASE).ttlMs).toBe(5_000);
     expect(withTtl(0.2)(BASE).ttlMs).toBe(1);
     expect(withTtl(0)(BASE).ttlMs).toBe(0);

@@ -88,7 +88,7 @@ const ALL: readonly (readonly [error: ShardingError, delivered: Delivered, retry
     [new SubscribeError(3, { cause }), 'no', false],
   ];
 
-describe('an error', () => {
+describe('the errors of keyed requests:', () => {
   test.each(ALL)(
     '%s has a hint and a code, and survives serialization',
     (error, delivered, retryable) => {
@@ -103,7 +103,7 @@ describe('an error', () => {
     },
   );
 
-  test('of every class is in the list of tested errors', () => {
+  test('every exported error class is covered by the list in this test', () => {
     const classes = Object.values({ ...errors, ...handlerErrors, ...carrierErrors }).filter(
       (value) => value !== ShardingError && value.prototype instanceof ShardingError,
     );
@@ -114,7 +114,7 @@ describe('an error', () => {
     expect(new Set(ALL.map(([{ code }]) => code)).size).toBe(known.size - 1);
   });
 
-  test('with a code of a later release arrives as an UnknownFailureError', () => {
+  test('an error with a code of a later release is decoded as an UnknownFailureError', () => {
     const failure = { code: 'MOVED', message: 'the shard has moved', delivered: 'no' };
     const error = readFailure(failure);
     expect(error).toBeInstanceOf(UnknownFailureError);
@@ -125,8 +125,8 @@ describe('an error', () => {
   });
 });
 
-describe('a cause', () => {
-  test('of this package keeps its class, with its own cause', () => {
+describe('when an error is sent to another node, its cause', () => {
+  test('keeps its class and its own cause if it is an error of this package', () => {
     const inner = new HandlerError(4, 'boom', { cause: new RangeError('far') });
     const arrived = readFailure(writeFailure(new HandlerError(3, 'nested', { cause: inner })));
     expect(arrived.cause).toBeInstanceOf(HandlerError);
@@ -143,7 +143,7 @@ describe('a cause', () => {
     expect(JSON.stringify(wire)).not.toContain('.ts:');
   });
 
-  test('that is circular is cut off', () => {
+  test('is cut off after a few levels if it is circular', () => {
     const loop: Error & { cause?: unknown } = new Error('loop');
     loop.cause = loop;
     const wire = writeFailure(new HandlerError(3, 'loop', { cause: loop }));
@@ -175,14 +175,14 @@ describe('a cause', () => {
     ],
     ['is a symbol', Symbol('x')],
     ['is null', null],
-  ])('that %s does not break serialization', (_name, thrown) => {
+  ])('does not break serialization even if it %s', (_name, thrown) => {
     const error = new HandlerError(3, thrownText(thrown), { cause: thrown });
     const arrived = readFailure(JSON.parse(JSON.stringify(writeFailure(error))));
     expect(arrived).toBeInstanceOf(HandlerError);
     expect(arrived.message).toMatch(/^The handler of shard 3 failed: ./);
   });
 
-  test('and a message are truncated, and the message is made well-formed', () => {
+  test('and its message are truncated to 1,000 characters, and the message is made well-formed Unicode', () => {
     const thrown = new Error(`${'ž'.repeat(2_000)}`);
     const failure = writeFailure(
       new HandlerError(3, `\ud800${'x'.repeat(5_000)}`, { cause: thrown }),

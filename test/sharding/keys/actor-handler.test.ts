@@ -90,8 +90,8 @@ async function setUp(
   return { clock, handler, client, ask };
 }
 
-describe('a machine for each key', () => {
-  test('answers by key, each with its own state', async () => {
+describe('with `actorHandler`, the machine of a key', () => {
+  test('has its own state, separate from those of other keys', async () => {
     const { client, ask, handler } = await setUp(() => counter);
     client.notifyKey('a', 'add', '{"by":2}');
     client.notifyKey('b', 'add', '{"by":5}');
@@ -143,7 +143,7 @@ describe('a machine for each key', () => {
   });
 
   test.each([false, true])(
-    'that one of its first messages ends is replaced for the remaining ones; serial: %s',
+    'that finishes while messages are queued is replaced by a new one for the remaining messages; serial: %s',
     async (serial) => {
       const { client, ask } = await setUp(() => counter, { serial });
       for (let time = 0; time < 5; time += 1) client.notifyKey('a', 'finish');
@@ -153,7 +153,7 @@ describe('a machine for each key', () => {
     },
   );
 
-  test('that fails in a delayed transition is replaced, too', async () => {
+  test('that throws in a delayed transition rejects its pending request, and is replaced', async () => {
     const { ask, clock } = await setUp(() => counter);
     const waiting = failureOf(ask('a', 'wait'));
     await clock.pass(1_000);
@@ -223,7 +223,7 @@ describe('a machine for each key', () => {
     expect(await ask('a', 'read')).toBe(0);
   });
 
-  test('may answer later, and from another actor', async () => {
+  test('can store `replyTo` and answer later, after an invoked promise has resolved', async () => {
     const lookUp = setup({
       types: { events: {} as { readonly type: 'find'; readonly replyTo: ReplyTo<string> } },
       actors: { find: fromPromise(async () => 'found') },
@@ -322,7 +322,7 @@ test('a server with a schema also gets SELF_REQUEST when it asks its own key', a
   expect(await made.ask('a', 'read')).toBe('SELF_REQUEST');
 });
 
-describe('other behaviors', () => {
+describe('`actorHandler` with behaviors other than machines:', () => {
   test('a server handles one message at a time, and passes its state on to the next', async () => {
     const server: Server<number, { readonly type: string }, { readonly by: number }> = {
       init: async () => 10,
@@ -429,8 +429,10 @@ describe('other behaviors', () => {
   });
 });
 
-describe('the next actor of a key starts when the previous one', () => {
-  /** Records its work. Each message sets the duration of its own work. */
+describe('after an eviction or a failure, the next actor of a key starts only when the previous one', () => {
+  /**
+   * Returns a factory for servers that log their work. Each cast takes the time given in its `ms`.
+   */
   function slowServer(log: string[], wait: (ms: number) => Promise<void>) {
     let starts = 0;
     return (): KeyBehavior => {
@@ -469,7 +471,7 @@ describe('the next actor of a key starts when the previous one', () => {
     return { ...made, log };
   }
 
-  test('has processed its messages, and has ended', async () => {
+  test('has processed its queued messages and has terminated', async () => {
     const { client, ask, clock, log } = await serving();
     client.notifyKey('a', 'store', '{"ms":100}');
     client.notifyKey('a', 'store', '{"ms":110}');
@@ -498,7 +500,7 @@ describe('the next actor of a key starts when the previous one', () => {
     ]);
   });
 
-  test('has ended after its failure', async () => {
+  test('has terminated, if it had failed', async () => {
     const { ask, clock, log } = await serving();
     expect(await failureOf(ask('a', 'break'))).toMatchObject({ cause: { message: 'broken' } });
     const next = ask('a', 'read');
@@ -507,7 +509,7 @@ describe('the next actor of a key starts when the previous one', () => {
     expect(log.slice(0, 3)).toEqual(['server 1 begins', 'server 1 ends', 'server 2 begins']);
   });
 
-  test('is still busy after 30 s', async () => {
+  test('has had 30 s to finish, if it is still busy then', async () => {
     const { client, ask, clock, log } = await serving();
     client.notifyKey('a', 'store', '{"ms":1000000}');
     await clock.quiet();
@@ -522,7 +524,7 @@ describe('the next actor of a key starts when the previous one', () => {
     expect(clock.pending).toBe(0);
   });
 
-  test('is a function and has returned', async () => {
+  test('has returned, if it is a function', async () => {
     const log: string[] = [];
     const made = await setUp(
       (key) => {
@@ -545,8 +547,8 @@ describe('the next actor of a key starts when the previous one', () => {
   });
 });
 
-describe('its options', () => {
-  test('set the input of an actor, and map messages to events', async () => {
+describe('the options of `actorHandler`:', () => {
+  test('`input` sets the input of an actor, and `toEvent` maps a message to an event', async () => {
     const { client } = await setUp(() => counter, {
       input: (key) => ({ key: `the ${key}` }),
       toEvent: ({ type }) => ({ type: type.toLowerCase() }),
@@ -554,7 +556,7 @@ describe('its options', () => {
     expect(Buffer.from(await client.requestKey('a', 'WHO', 'no JSON')).toString()).toBe('"the a"');
   });
 
-  test('keep a message that fails the schema from the actor', async () => {
+  test('a message that fails `schema` is refused, and does not reach the actor', async () => {
     const event = v.object({ type: v.string(), by: v.optional(v.number()) });
     const { ask, client, clock } = await setUp(() => counter, { schema: event });
     const failures: NotifyFailure[] = [];
@@ -571,7 +573,7 @@ describe('its options', () => {
     expect(await ask('a', 'read')).toBe(0);
   });
 
-  test('keep a request that is cancelled during `toEvent` from the actor', async () => {
+  test('a request that is cancelled during `toEvent` does not reach the actor', async () => {
     const seen: string[] = [];
     const controller = new AbortController();
     const { client, clock } = await setUp(() => (event) => void seen.push((event as Event).type), {
@@ -586,7 +588,7 @@ describe('its options', () => {
     expect(seen).toEqual([]);
   });
 
-  test('refuse a notify or a request when `toEvent` returns no event for a machine', async () => {
+  test('a notify or a request to a machine is refused if `toEvent` does not return an event', async () => {
     const { client, clock } = await setUp(() => counter, { toEvent: () => 'no event' });
     const failures: NotifyFailure[] = [];
     client.failures$.subscribe((failure) => failures.push(failure));
@@ -601,7 +603,7 @@ describe('its options', () => {
     expect(await failureOf(client.requestKey('a', 'read'))).toMatchObject(refused);
   });
 
-  test('refuse data that is not JSON', async () => {
+  test('without `toEvent`, data that is not JSON is refused', async () => {
     const { client } = await setUp(() => counter);
     expect(await failureOf(client.requestKey('a', 'read', '{'))).toMatchObject({
       ...{
@@ -617,14 +619,14 @@ describe('its options', () => {
     [{ idle: 5 }, 'unknown option "idle"'],
     [{ schema: {} }, 'schema must implement Standard Schema v1'],
     [{ cacheSize: -1 }, 'cacheSize must be'],
-  ])('%o are refused', (options, text) => {
+  ])('the invalid options %o are refused', (options, text) => {
     expect(thrownBy(() => actorHandler(() => counter, options))).toMatchObject({
       message: expect.stringContaining(text),
     });
   });
 });
 
-test('a notify that crashes a machine is reported, and so is a failed cast of a server', async () => {
+test('a notify that crashes a machine is emitted on `failures$`, and a failed `handleCast` of a server goes to `onError`', async () => {
   const failed: KeyFailure[] = [];
   const options: ActorHandlerOptions = { onError: (failure) => failed.push(failure) };
   const machines = await setUp(() => counter, options);
@@ -647,7 +649,9 @@ test('a notify that crashes a machine is reported, and so is a failed cast of a 
   expect(await servers.ask('a', 'read')).toBe(0);
 });
 
-test('1,100 keys through a cache of 1,024 leave 1,024 actors', { tags: 'slow' }, async () => {
+test('after requests to 1,100 keys, only 1,024 actors run, which is the default `cacheSize`', {
+  tags: 'slow',
+}, async () => {
   let running = 0;
   const { ask, handler, clock } = await setUp((key) => {
     const actor = createActor(counter, { input: { key } });

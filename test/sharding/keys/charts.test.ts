@@ -64,8 +64,8 @@ async function setUp(options: ActorHandlerOptions = {}, behavior: () => KeyBehav
   return { clock, handler, failures, serve, node: await serve(), send, read };
 }
 
-describe('a chart without messages for a long time', () => {
-  test('stays until its delay has passed, and ends two minutes later', async () => {
+describe('the machine of a key that receives no messages for a long time', () => {
+  test('keeps running while it has a pending delay, and is stopped after two further idle minutes', async () => {
     const { clock, handler, send, read } = await setUp();
     await send('a', 'delay');
     await clock.pass(3_500_000);
@@ -76,7 +76,7 @@ describe('a chart without messages for a long time', () => {
     expect(handler.size).toBe(0);
   });
 
-  test('stays until its promise has settled', async () => {
+  test('keeps running until its invoked promise has settled', async () => {
     const { clock, handler, send, read } = await setUp();
     await send('a', 'promise');
     await clock.pass(600_000);
@@ -87,7 +87,7 @@ describe('a chart without messages for a long time', () => {
     expect(handler.size).toBe(0);
   });
 
-  test('ends despite an invoked callback, which may never finish', async () => {
+  test('is stopped even if it has an invoked callback actor, which may never finish', async () => {
     const { clock, handler, send } = await setUp();
     await send('a', 'listen');
     await clock.pass(160_000);
@@ -118,15 +118,15 @@ test('a chart that fails with no pending request is reported once, with its key 
   expect(failures).toMatchObject([{ key: 'a', error }]);
 });
 
-describe('a full cache', () => {
-  test('evicts waiting charts last', async () => {
+describe('the full cache of an `actorHandler`', () => {
+  test('evicts idle machines before those with a pending delay', async () => {
     const { failures, send, read } = await setUp({ cacheSize: 2 });
     await send('a', 'delay');
     for (const key of ['b', 'c', 'd']) await read(key);
     expect([await read('a'), failures]).toEqual(['delayed', []]);
   });
 
-  test('evicts the oldest chart when all are waiting, and reports its key', async () => {
+  test('evicts the oldest machine if all have a pending delay, and reports its key to `onError`', async () => {
     const { handler, failures, send, read } = await setUp({ cacheSize: 2 });
     for (const key of ['a', 'b', 'c']) await send(key, 'delay');
     expect(handler.size).toBe(2);
@@ -146,7 +146,7 @@ test('a chart ends when its node releases the shard, and starts afresh when the 
   expect(await read('a')).toBe('idle');
 });
 
-test('charts end on a node that gives some of its shards to a newcomer', async () => {
+test('a node stops the machines of the shards that it gives to a joining node', async () => {
   const serve = async (nodeName: string, seeds: readonly string[] = []) => {
     const { cluster, id } = await LocalNode.start({ nodeName, seeds });
     const transport = meshTransport(cluster);
@@ -179,11 +179,14 @@ test.each([
       })(),
     ),
   ],
-])('an event of `toEvent` may be %s, and is never written to', async (_name, event) => {
-  const { read } = await setUp({ toEvent: () => event });
-  expect(await Promise.all([read('a'), read('a')])).toEqual(['idle', 'idle']);
-  expect(event).toEqual({ type: 'read' });
-});
+])(
+  'the event that `toEvent` returns is never mutated, so it may be an object that is %s',
+  async (_name, event) => {
+    const { read } = await setUp({ toEvent: () => event });
+    expect(await Promise.all([read('a'), read('a')])).toEqual(['idle', 'idle']);
+    expect(event).toEqual({ type: 'read' });
+  },
+);
 
 test('the inspector of a cluster sees the charts of keys, with their children', async () => {
   const events: InspectionEvent[] = [];

@@ -1,4 +1,7 @@
-/** What `handOver` keeps or reports beyond a plain state, and what stays as it is without it. */
+/**
+ * What `handOver` moves or reports besides a plain state, and which behavior is unchanged without
+ * `handOver`.
+ */
 // @module-tag slow
 
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -47,7 +50,7 @@ async function twoNodes(handOver = true, config = {}) {
   return { ...site, stall, seconds };
 }
 
-test('references to own actors move in contexts, collections, inputs and delayed events', async () => {
+test('references to a machine’s own actors still work after a move, in contexts, Maps, Sets, inputs and delayed events', async () => {
   const found: AnyActorRef[] = [];
   const child = createMachine({
     context: ({ input }) => ({
@@ -74,7 +77,7 @@ test('references to own actors move in contexts, collections, inputs and delayed
   expect([await ask('add'), warnings]).toEqual([7, []]);
 });
 
-test('a machine with its own persisted form keeps it', async () => {
+test('a move uses a machine’s own `getPersistedSnapshot`', async () => {
   const inner = counter({ context: { n: 0, socket: fail } });
   const getPersistedSnapshot: AnyStateMachine['getPersistedSnapshot'] = (snapshot) =>
     inner.getPersistedSnapshot({ ...snapshot, context: { n: snapshot.context.n } });
@@ -82,12 +85,12 @@ test('a machine with its own persisted form keeps it', async () => {
   expect(await ask('add')).toBe(2);
 });
 
-test('a pending delay without a target moves', async () => {
+test('a machine with a pending delay that has no target moves without a warning', async () => {
   const { ask, warnings } = await deploy(counter({ after: { 600000: {} } }));
   expect([await ask('add'), warnings]).toEqual([2, []]);
 });
 
-test('an added delay and invocation are reported, and do not start', async () => {
+test('a delay and an invocation that a deploy adds to the current state do not start, and cause a warning', async () => {
   const added = { after: { 100: { actions: add } }, invoke: { id: 'feed', src: counter() } };
   const { sim, ask, warnings } = await deploy(counter(), counter(added));
   await sim.advance(1_000);
@@ -97,7 +100,7 @@ test('an added delay and invocation are reported, and do not start', async () =>
   ]);
 });
 
-test('a request that erases a machine is reported', async () => {
+test('a request that makes a machine throw causes a `STATE_LOST` warning, and the key starts afresh', async () => {
   const { ask, warnings } = await deploy(
     counter({ on: { bad: { actions: assign(() => fail('no card')) } } }),
   );
@@ -107,7 +110,7 @@ test('a request that erases a machine is reported', async () => {
   ]);
 });
 
-test('actorHandler shares a constant context, as XState does', async () => {
+test('`actorHandler` does not copy a context that is an object literal, so all keys share it as in XState', async () => {
   const settings = { isOpen: true };
   const on = { get: { actions: reply(({ context }) => context) } };
   const { join, askAll } = await rooms(moving(() => counter({ context: { settings }, on })));
@@ -120,31 +123,34 @@ test('actorHandler shares a constant context, as XState does', async () => {
 test.for([
   ['before', 50_000],
   ['after', 61_000],
-] as const)('a cron fires once if it moves to a slow clock %s its time', async ([, atMs]) => {
-  let ticks = 0;
-  const machine = setup({ delays: { next: cron('* * * * *', 'UTC') } }).createMachine({
-    initial: 'working',
-    states: {
-      working: { on: { done: { target: 'waiting', actions: reply(() => true) } } },
-      waiting: { after: { next: { target: 'working', actions: () => ticks++ } } },
-    },
-  });
-  const { sim, join, start, serve, stop, ask } = await rooms(moving(() => machine));
-  await join('a');
-  await start('b');
-  sim.clock.jumpWall(61_000 - (sim.clock.wallNow() % 60_000));
-  sim.jumpWall('b', -10_000);
-  await sim.settle(ask('k0', 'done'));
-  await sim.advance(atMs - 1_000);
-  await sim.settle(serve('b').node.started);
-  await stop('a');
-  await sim.advance(62_000 - atMs);
-  expect(await sim.settle(ask('k0', 'done'))).toBe(true);
-  await sim.advance(30_000);
-  expect(ticks).toBe(1);
-});
+] as const)(
+  'a `cron` delay fires once if its machine moves, %s its due time, to a node whose clock is behind',
+  async ([, atMs]) => {
+    let ticks = 0;
+    const machine = setup({ delays: { next: cron('* * * * *', 'UTC') } }).createMachine({
+      initial: 'working',
+      states: {
+        working: { on: { done: { target: 'waiting', actions: reply(() => true) } } },
+        waiting: { after: { next: { target: 'working', actions: () => ticks++ } } },
+      },
+    });
+    const { sim, join, start, serve, stop, ask } = await rooms(moving(() => machine));
+    await join('a');
+    await start('b');
+    sim.clock.jumpWall(61_000 - (sim.clock.wallNow() % 60_000));
+    sim.jumpWall('b', -10_000);
+    await sim.settle(ask('k0', 'done'));
+    await sim.advance(atMs - 1_000);
+    await sim.settle(serve('b').node.started);
+    await stop('a');
+    await sim.advance(62_000 - atMs);
+    expect(await sim.settle(ask('k0', 'done'))).toBe(true);
+    await sim.advance(30_000);
+    expect(ticks).toBe(1);
+  },
+);
 
-test('a joining node waits for a former owner that stalls', async () => {
+test('a joining node waits for the states of a former owner that is frozen for 9 s', async () => {
   // Of two nodes that announce a shard, the one with the lower id gets its requests.
   const { sim, start, serve, stop, stall, askAll } = await twoNodes();
   await stop('a');
@@ -162,7 +168,7 @@ test.for([
   { handOver: true, config: { leaveTimeoutMs: 2_000 }, stallMs: 9_000, takes: 2, isLost: true },
   { handOver: false, config: {}, stallMs: 9_000, takes: 2, isLost: false },
 ])(
-  'a stop beside a stalled node says goodbye after $takes s with handOver: $handOver',
+  'while the next owner is frozen, a stop waits $takes s before the node leaves, with handOver: $handOver',
   async (given) => {
     const { sim, stall, seconds, warnings } = await twoNodes(given.handOver, given.config);
     stall('b', given.stallMs);
@@ -175,7 +181,7 @@ test.for([
   },
 );
 
-test('a reset link starts no second machine', async () => {
+test('a reset of the link between two nodes does not start a second machine for a key', async () => {
   const { sim, clientOn, warnings } = await twoNodes();
   sim.resetLinks('a', 'b');
   await sim.advance(1);
@@ -190,7 +196,7 @@ test.for([
   { handOver: true, timeoutMs: 400, takes: 0 },
   { handOver: false, timeoutMs: 5_000, takes: 0 },
 ])(
-  'after a crash, requests with handOver: $handOver and $timeoutMs ms wait $takes s',
+  'after a node crashes, requests for new keys with handOver: $handOver and a timeout of $timeoutMs ms are answered after $takes s',
   async (given) => {
     const { sim, ask, seconds } = await twoNodes(given.handOver);
     sim.kill('a');
@@ -215,7 +221,7 @@ test('a move may take longer than 30 s while states keep arriving', async () => 
   expect([await askAll('add'), warnings]).toEqual([forAll(2), []]);
 });
 
-test('a singleton outlasts a stall of its next node, which reports added work and a failure', async () => {
+test('a singleton keeps its state although its next node freezes during the hand-over, and that node reports an added delay and a failure', async () => {
   const lines: string[] = [];
   const ports = () => ({ print: (line: string) => void lines.push(line) });
   const { sim, start, stop, warnings } = await rooms(moving(), { ports });
@@ -239,7 +245,7 @@ test('a singleton outlasts a stall of its next node, which reports added work an
   expect(lines).toEqual([expect.stringMatching(/ACTOR_FAILED.*clerk.*no table/)]);
 });
 
-test('startEntity warns once in the actors of a node, and not in plain XState', async () => {
+test('`startEntity` warns once when it runs in a keyed actor, and not at all in a plain XState actor', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const count = () => warn.mock.calls.filter(([text]) => String(text).includes('"parcels"')).length;

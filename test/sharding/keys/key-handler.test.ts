@@ -66,7 +66,7 @@ describe('a key handler', () => {
     expect([answers, log, handler.size]).toEqual([['a1', 'b1', 'a1'], ['+a1', '+b1'], 2]);
   });
 
-  test('is reached by key, through a cluster', async () => {
+  test('receives requests for keys from a client, and refuses a request without a key', async () => {
     const transport = createMemoryTransport(onTestFinished);
     const handler = keyHandler((key) => () => `tenant: ${key}`);
     await createTestCluster(transport, 3, 64, 'seed', handler);
@@ -106,7 +106,7 @@ describe('a key handler', () => {
     expect(handler.size).toBe(3);
   });
 
-  test('without a limit keeps all of them', async () => {
+  test('evicts no handler if `cacheSize` is Infinity', async () => {
     const { handler, log } = recording({ cacheSize: Number.POSITIVE_INFINITY });
     for (let use = 0; use < 200; use += 1) await ask(handler, String.fromCharCode(97 + (use % 26)));
     expect([handler.size, log.length]).toEqual([26, 26]);
@@ -118,7 +118,7 @@ describe('a key handler', () => {
     expect(handler.size).toBe(1_024);
   });
 
-  test('does not let a slow key keep others waiting', async () => {
+  test('answers other keys while the handler of one key is still being created', async () => {
     const gate = new Gate();
     const handler = keyHandler(async (key) => {
       if (key === 'slow') await gate.opened;
@@ -188,8 +188,8 @@ describe('a key handler', () => {
   });
 });
 
-describe('the end of a handler', () => {
-  test('by `lease.leave()` during its eviction also delays its successor', async () => {
+describe('the handler that `keyHandler` has created for a key', () => {
+  test('delays its successor until the promise passed to `lease.leave()` resolves, even if it was already being evicted', async () => {
     const log: string[] = [];
     const [failed, rest] = [new Gate(), new Gate()];
     const create: CreateForKey = (key, lease) => {
@@ -216,7 +216,7 @@ describe('the end of a handler', () => {
     await handler.close();
   });
 
-  test('comes after its work, and before the next handler of its key is created', async () => {
+  test('is closed after its running work ends, and before the next handler of that key is created', async () => {
     const log: string[] = [];
     const work = new Gate();
     const closing = new Gate();
@@ -255,7 +255,7 @@ describe('the end of a handler', () => {
     expect(log).toEqual(['+a1', 'a1 done', 'a1 closing', '-a1', '+a2', 'a2 done']);
   });
 
-  test('does not come while its key is used, though the cache has no room for it', async () => {
+  test('is not closed while it is in use, even if the cache is full', async () => {
     const work = new Gate();
     const log: string[] = [];
     const handler = keyHandler(
@@ -281,7 +281,7 @@ describe('the end of a handler', () => {
     expect(log).toEqual(['-b', '-a']);
   });
 
-  test('does not interrupt a chain of nested requests', async () => {
+  test('is not evicted in the middle of a chain of nested requests', async () => {
     const transport = createMemoryTransport(onTestFinished);
     const handler = keyHandler(
       (key) =>
@@ -298,7 +298,7 @@ describe('the end of a handler', () => {
     expect(Buffer.from(await client.requestKey('a', 'Ask', 'bacab')).toString()).toBe('abacab');
   });
 
-  test('on `close()` waits at most 30 s for a busy handler', async () => {
+  test('is closed 30 s after `close()` if it is still busy', async () => {
     const clock = new PatientClock();
     const log: string[] = [];
     const handler = keyHandler(
@@ -314,7 +314,7 @@ describe('the end of a handler', () => {
     expect([log, clock.pending]).toEqual([['closed'], 0]);
   });
 
-  test('by `lease.leave()` makes room for a new one at once, and skips its `close`', async () => {
+  test('is replaced for the next message after it calls `lease.leave()`, and its own `close` is not called', async () => {
     const log: string[] = [];
     let created = 0;
     const handler = keyHandler((_key, lease) => {
@@ -334,7 +334,7 @@ describe('the end of a handler', () => {
     expect(log).toEqual(['-a2']);
   });
 
-  test('during its creation leaves no message waiting forever', async () => {
+  test('leaves no message unanswered if it calls `lease.leave()` while it is being created', async () => {
     let created = 0;
     const handler = keyHandler(async (_key, lease) => {
       created += 1;
@@ -345,7 +345,7 @@ describe('the end of a handler', () => {
     expect(created).toBe(2);
   });
 
-  test('that fails is reported to `onError`, and the key can be used again', async () => {
+  test('has a rejection of its `close` reported to `onError`, and the key can be used again', async () => {
     const failures: KeyFailure[] = [];
     const handler = keyHandler(
       (key) => ({ handle: () => key, close: () => Promise.reject(new Error(`${key} stuck`)) }),
@@ -360,7 +360,7 @@ describe('the end of a handler', () => {
     ]);
   });
 
-  test('that fails emits a warning when there is no `onError`', async () => {
+  test('causes a process warning if its `close` rejects and there is no `onError`', async () => {
     const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warned.mockRestore());
     const close = () => Promise.reject(new Error('stuck'));
@@ -372,7 +372,7 @@ describe('the end of a handler', () => {
     ]);
   });
 
-  test('comes after it has been idle for `idleMs`', async () => {
+  test('is closed after it has been idle for `idleMs`', async () => {
     const clock = new PatientClock();
     const { handler, log } = recording({ idleMs: 1_000, clock });
     await ask(handler, 'a');
@@ -387,7 +387,7 @@ describe('the end of a handler', () => {
     expect(clock.pending).toBe(0);
   });
 
-  test('does not come while it is busy, however long that takes', async () => {
+  test('is not closed by `idleMs` while it is busy, however long that takes', async () => {
     const clock = new PatientClock();
     const gate = new Gate();
     const log: string[] = [];
@@ -410,7 +410,7 @@ describe('the end of a handler', () => {
     expect([log, handler.size]).toEqual([['closed'], 0]);
   });
 
-  test('comes for all keys on `close()`, after which new messages are refused', async () => {
+  test('is closed by `close()`, like those of all other keys, and new messages are then refused', async () => {
     const { handler, log } = recording();
     await ask(handler, 'a');
     await ask(handler, 'b');
@@ -511,7 +511,7 @@ function heapUsed(): number {
   return process.memoryUsage().heapUsed;
 }
 
-test('30,000 keys through a cache of 1,000 leave 1,000 handlers and leak no memory', {
+test('after 30,000 keys with a `cacheSize` of 1,000, only 1,000 handlers remain and no memory has leaked', {
   tags: 'slow',
 }, async () => {
   let [alive, most, created] = [0, 0, 0];
@@ -612,7 +612,7 @@ test.each<readonly [KeyHandlerOptions | object, string]>([
   [{ cacheSize: 0 }, 'cacheSize must be a whole number of 1 or more, 1000000 at most, got 0'],
   [{ idleMs: 0 }, 'idleMs must be more than 0 ms, got 0'],
   [{ size: 5 }, 'unknown option "size"'],
-])('the options %o are refused', (options, text) => {
+])('`keyHandler` refuses the invalid options %o', (options, text) => {
   expect(() => keyHandler(() => () => 'x', options)).toThrow(InvalidShardingOptionError);
   expect(() => keyHandler(() => () => 'x', options)).toThrow(text);
 });

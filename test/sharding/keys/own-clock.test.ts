@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import { now, reply } from '../../../src/machine.ts';
 import { moving, rooms } from '../rooms.ts';
 
-test('after a clock correction, the delay of one key does not stop the time of another', async () => {
+test('after the wall clock is set back, a delay that fires for one key does not freeze `now()` for another key', async () => {
   const machine = createMachine({
     context: { at: 0 },
     after: { 5000: {} },

@@ -87,7 +87,7 @@ describe('per-key tasks', () => {
     expect(await working).toBe('done');
   });
 
-  test('have room in the queue of a key up to `maxWaiting`', async () => {
+  test('can be queued up to `maxWaiting` for each key, as `hasRoom` reports', async () => {
     const tasks = new PerKey({ maxWaiting: 1 });
     const gate = new Gate();
     expect(tasks.hasRoom('a')).toBe(true);
@@ -137,7 +137,9 @@ describe('per-key tasks', () => {
   });
 });
 
-test('a hundred thousand keys leave nothing behind', { tags: 'slow' }, async () => {
+test('`PerKey` holds no entries after tasks for 100,000 keys have finished', {
+  tags: 'slow',
+}, async () => {
   const tasks = new PerKey();
   for (let key = 0; key < 100_000; key += 1) await tasks.run(`key-${key}`, () => key);
   await turns();
@@ -145,7 +147,7 @@ test('a hundred thousand keys leave nothing behind', { tags: 'slow' }, async () 
   expect(await tasks.run('key-1', () => 'again')).toBe('again');
 });
 
-test('a storm of cancels: tasks of a key never overlap, keep their order, and all settle', {
+test('despite random cancels, the tasks of a key never overlap, keep their order, and all settle', {
   tags: 'slow',
 }, async () => {
   const task = fc.record({

@@ -12,7 +12,7 @@ import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { room, rooms } from '../rooms.ts';
 
-test('the inspector, ls and show find a machine by its key, which is no actor number', {
+test('the inspector, `ls` and `show` find a keyed machine by its key, and `send` does not mistake a numeric key for an actor number', {
   tags: 'slow',
 }, async () => {
   const [shown, own]: [unknown[], string[]] = [[], []];
@@ -49,7 +49,7 @@ test.for([
   [undefined, 1],
   [1_024, 0],
 ])(
-  'evictions with cacheSize: %s cause %i warnings',
+  'evictions warn only under the default cache size: with cacheSize: %s there are %i warnings',
   { tags: 'slow' },
   async ([cacheSize, count]) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});

@@ -340,7 +340,7 @@ describe('a node', () => {
     );
   });
 
-  test('may have no shards', async () => {
+  test('with an empty list of shards starts and stops normally', async () => {
     const { node } = setUp();
     const one = node({ shards: [] });
     const run = one.run();

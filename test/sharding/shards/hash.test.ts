@@ -55,7 +55,7 @@ describe('the shard of a key', () => {
     ['half a pair in the key', () => shardFromString('a\ud800', 16), 'key'],
     ['half a pair in the seed', () => shardFromString('a', 16, '\udc00'), 'seed'],
     ['a NUL in the seed', () => shardFromString('a', 16, 's\0'), 'seed'],
-  ])('is refused for %s', (_name, call, what) => {
+  ])('cannot be computed, and throws UnhashableTextError, with %s', (_name, call, what) => {
     expect(call).toThrow(UnhashableTextError);
     expect(call).toThrow(expect.objectContaining({ what, delivered: 'no', retryable: false }));
   });
@@ -65,12 +65,15 @@ describe('the shard of a key', () => {
     expect(shardFromString('user-123', 64, 'seed')).toBe(53);
   });
 
-  test.each([-1, 1.5, Number.NaN, 2 ** 32])('is refused for %s shards', (numShards) => {
-    expect(() => shardFromString('a', numShards)).toThrow(InvalidShardCountError);
-  });
+  test.each([-1, 1.5, Number.NaN, 2 ** 32])(
+    'cannot be computed, and throws InvalidShardCountError, for %s shards',
+    (numShards) => {
+      expect(() => shardFromString('a', numShards)).toThrow(InvalidShardCountError);
+    },
+  );
 });
 
-test('the scores of nodes match the test vectors', () => {
+test('the rendezvous hashing scores of nodes match the test vectors', () => {
   expect(VECTORS.scores).toHaveLength(15);
   for (const { shard, node, seed, score64 } of VECTORS.scores) {
     expect({ shard, node, score64: hex(new Scorer(node, seed).score(shard)) }).toEqual({

@@ -45,7 +45,7 @@ describe('the owners of shards', () => {
     expect(shardsForNode('node-1', ['node-1'], 0)).toEqual([]);
   });
 
-  test('are never the empty id while there is another', () => {
+  test('never include a node with an empty id if there is another node', () => {
     expect(shardsForNode('', ['', 'node-1'], 16)).toEqual([]);
     expect(shardsForNode('node-1', ['node-1', ''], 16)).toHaveLength(16);
     expect(ownerOfShard(3, ['', 'node-1'])).toBe('node-1');
@@ -70,7 +70,7 @@ describe('the owners of shards', () => {
     ['a node id with a NUL', () => ownerOfShard(0, ['a\0'])],
     ['half a pair in a node id', () => shardsForNode('a', ['a', '\ud800'], 16)],
     ['a seed with a NUL', () => new OwnershipTable(16, '\0')],
-  ])('are refused for %s', (_name, call) => {
+  ])('cannot be computed, and throw UnhashableTextError, with %s', (_name, call) => {
     expect(call).toThrow(UnhashableTextError);
   });
 });
@@ -78,7 +78,7 @@ describe('the owners of shards', () => {
 describe('when a node', () => {
   const { base, join, leave } = VECTORS.movement;
 
-  test('joins, only it gets shards: 58 of 256', () => {
+  test('joins, shards move only to that node: 58 of 256', () => {
     const table = tableOf(base, 256);
     const moved = table.join('node-4');
     expect(moved).toHaveLength(58);
@@ -96,7 +96,9 @@ describe('when a node', () => {
     expect(table.leave('node-2')).toEqual([]);
   });
 
-  test('joins or leaves, the table matches the remaining nodes', { tags: 'slow' }, () => {
+  test('joins or leaves, the incrementally updated table equals one computed from scratch', {
+    tags: 'slow',
+  }, () => {
     const ids = ['a', 'b', 'c', 'd', '\ue000', '\u{10000}', ''];
     const steps = fc.array(fc.constantFrom(...ids), { minLength: 1, maxLength: 40, size: 'max' });
     fc.assert(
@@ -119,7 +121,8 @@ describe('when a node', () => {
   });
 });
 
-// Hashes take nearly all the time of a change, so the test counts hashes instead of time.
+// Hashing takes nearly all the time of a join or leave, so the test counts hashes instead of
+// measuring time.
 test('a tenth node costs one hash for each of 4,096 shards when it joins, and none when it leaves', {
   tags: 'slow',
 }, () => {

@@ -9,7 +9,7 @@ const HELD = /secret|"0":115,"1":101|115,101,99/;
 const textOf = (report: RequestOutcome | NotifyFailure) =>
   `${JSON.stringify(report)} ${report.error?.message}`;
 
-test('reports of requests have only the documented fields, and no data or headers', async () => {
+test('`onOutcome` and `onNotifyFailure` receive only the documented fields, and never the data or headers of a request', async () => {
   const outcomes: RequestOutcome[] = [];
   const failures: NotifyFailure[] = [];
   const transport = memoryTransport({ onOutcome: (outcome) => outcomes.push(outcome) });

@@ -55,7 +55,7 @@ test('a request that expired in the queue does not start, even before its timer 
   expect(failures()).toEqual([new EnvelopeExpiredError(7)]);
 });
 
-test('a request that expired in the queue of its key does not start either', async () => {
+test('a request that expired in the queue of a serial key does not start, even before its timer fires', async () => {
   const { time, take, failures } = setUp();
   const begun: string[] = [];
   let end = () => {};

@@ -48,7 +48,7 @@ function setUp(
   return { slots, begun, task };
 }
 
-test('tasks run and queue up to their limits, in arrival order', () => {
+test('tasks start in arrival order up to the concurrency limit, and are refused when the queue is full', () => {
   const { slots, begun, task } = setUp(2, 2);
   const [a, b, c, d] = [task('a'), task('b'), task('c'), task('d')];
   const entered = [a, b, c, d, task('e')].map((it) => slots.admit(it));
@@ -62,7 +62,9 @@ test('tasks run and queue up to their limits, in arrival order', () => {
   expect(slots.working).toBe(0);
 });
 
-test('100,000 tasks that finish synchronously pass through one slot', { tags: 'slow' }, () => {
+test('100,000 queued tasks that finish synchronously all run in one slot, without a stack overflow', {
+  tags: 'slow',
+}, () => {
   const { slots, begun, task } = setUp(1, 100_000);
   const first = task('first');
   slots.admit(first);
@@ -73,7 +75,7 @@ test('100,000 tasks that finish synchronously pass through one slot', { tags: 's
   expect([begun.length, slots.working, slots.waiting.size]).toEqual([100_001, 0, 0]);
 });
 
-test('without a limit all tasks run at once', () => {
+test('with an infinite concurrency limit, every task starts immediately', () => {
   const { slots, begun, task } = setUp(Number.POSITIVE_INFINITY, 1);
   for (let number = 0; number < 1_000; number += 1) slots.admit(task('any'));
   expect([begun.length, slots.waiting.size]).toEqual([1_000, 0]);
@@ -109,7 +111,7 @@ test('a task that is removed just before its turn lets the next one of its shard
   expect(begun).toEqual(['0', '2']);
 });
 
-test('the queue is limited by bytes', () => {
+test('a task is refused if the queue would exceed `maxWaitingBytes`', () => {
   const { slots, task } = setUp(1, 100);
   const half = task('half', { bytes: 500_000 });
   const entered = [task('any', { bytes: 5_000_000 }), half, task('more', { bytes: 500_001 })];
@@ -118,7 +120,7 @@ test('the queue is limited by bytes', () => {
   expect(slots.admit(task('all', { bytes: 1_000_000 }))).toBe(true);
 });
 
-test('the next task runs in a lent slot, and the limit applies again once it is taken back', () => {
+test('a task that lends its slot lets the next task start, and after `reclaim` nothing more starts until the limit is met again', () => {
   const { slots, begun, task } = setUp(1, 100, 1);
   const [a, b, c] = [task('a'), task('b'), task('c')];
   for (const it of [a, b, c]) slots.admit(it);
@@ -191,7 +193,10 @@ test('a parked task gets the slot of one that finishes synchronously, before new
   expect([begun.slice(5), slots.working]).toEqual([['y'], 0]);
 });
 
-/** Takes random valid steps, one after another. */
+/**
+ * A task that makes one valid call to `Slots` (admit, lend, park, resume or release) on each
+ * `step`.
+ */
 class Wanderer {
   readonly #slots: Slots<Wanderer>;
   readonly #endsAtOnce: boolean;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Cancels } from '../../../../src/sharding/carriers/mesh/incoming-requests.ts';
 
-test('stations without a running request are forgotten, however many a node names', () => {
+test('`Cancels` drops its entries for remote endpoints without a running request, so it stays small however many a peer uses', () => {
   const cancels = new Cancels();
   const cancelled: string[] = [];
   cancels.set(1, 7, () => cancelled.push('first'));

@@ -7,7 +7,9 @@ const frame = (shard: number, bytes = 0, ttlMs = 0) => ({
   ...{ ttlMs, timeoutMs: 0 },
 });
 
-test('at most 1,000 requests wait, with at most 64 MiB in total', { tags: 'slow' }, () => {
+test('`EarlyRequests` buffers at most 1,000 requests, with at most 64 MiB in total', {
+  tags: 'slow',
+}, () => {
   const small = new EarlyRequests(new TestClock());
   const large = new EarlyRequests(new TestClock());
   const put = (early: EarlyRequests, bytes: number, count: number) =>
@@ -18,7 +20,7 @@ test('at most 1,000 requests wait, with at most 64 MiB in total', { tags: 'slow'
   expect(put(large, 4_194_304, 17)).toBe(16);
 });
 
-test('they are sent in order, with their remaining time', () => {
+test('`EarlyRequests` returns the buffered requests of a shard in order, with the waiting time deducted from their TTLs', () => {
   const clock = new TestClock();
   const early = new EarlyRequests(clock);
   for (const [shard, ttlMs] of [[1, 500] as const, [2, 0] as const, [1, 100] as const]) {

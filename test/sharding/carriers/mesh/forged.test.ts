@@ -5,13 +5,13 @@ import { startEnd } from '../../../actors/actor-pair.ts';
 import { failureOf } from '../../failure-of.ts';
 
 /**
- * The number of a node's first endpoint, and of a transport's first request: a slot in the first
- * round.
+ * The number of a node's first endpoint (`STATION`), and the id of a transport's first request
+ * (`FIRST`), which a forger can therefore guess.
  */
 const STATION = 1;
 const FIRST = 131_072;
 
-test('answers from a node that was not asked are dropped and counted, like malformed messages', {
+test('answers from a node that was not asked are dropped and counted as late, and malformed messages are ignored', {
   tags: 'slow',
 }, async () => {
   const far = await startEnd('far');
@@ -52,7 +52,7 @@ test('answers from a node that was not asked are dropped and counted, like malfo
   await expect.poll(() => transport.load().lateAnswers === 2).toBe(true);
   expect(transport.load().pending).toBe(1);
   const wayToFar = forger.actors.running().association(far.id);
-  // A fraction would create a separate entry in each array.
+  // A fractional request id would become an extra property of the arrays that are indexed by id.
   wayToFar?.send(STATION, [1, 1, 0.5, 7, 'x', data, 0, 0, 0]);
   await wayToFar?.ask(0, ['station.gone', 9]);
   expect(working.load().working).toBe(1);

@@ -1,4 +1,7 @@
-/** Invalid frames of moves, and the limits of their buffers. */
+/**
+ * Invalid messages of the protocol that moves shards between nodes, and the limits on requests that
+ * are buffered during a move.
+ */
 import { pack } from 'msgpackr';
 import { expect, test } from 'vitest';
 import { ActorsOwner } from '../../../../src/actors/actor-owners.ts';
@@ -7,7 +10,7 @@ import { HeldFrames } from '../../../../src/sharding/carriers/mesh/held-frames.t
 import { TestClock } from '../../../../src/testing/index.ts';
 import { forAll, moving, rooms } from '../../rooms.ts';
 
-test('invalid frames change no state, and an unreadable state is reported', async () => {
+test('invalid shard hand-over messages change no key’s state, and a state in an unknown format is reported as lost', async () => {
   const { sim, join, askAll, warnings } = await rooms(moving());
   await join('a');
   await askAll('add', 1);
@@ -42,19 +45,22 @@ test('invalid frames change no state, and an unreadable state is reported', asyn
 test.for([
   [0, 20_000],
   [4_194_304, 16],
-] as const)('of requests with %i bytes, %i can wait for a move', ([bytes, count]) => {
-  const held = new HeldFrames(new TestClock());
-  const frame = {
-    exchange: 0,
-    shard: 1,
-    type: 'x',
-    data: new Uint8Array(bytes),
-    headers: {},
-    ttlMs: 0,
-    timeoutMs: 0,
-  };
-  const added = Array.from({ length: count + 1 }, () => held.add(frame, null));
-  expect(added.indexOf(null)).toBe(count);
-  expect(held.take(1)).toHaveLength(count);
-  expect(held.add(frame, null)).not.toBeNull();
-});
+] as const)(
+  'with requests of %i bytes, at most %i are buffered while a shard moves',
+  ([bytes, count]) => {
+    const held = new HeldFrames(new TestClock());
+    const frame = {
+      exchange: 0,
+      shard: 1,
+      type: 'x',
+      data: new Uint8Array(bytes),
+      headers: {},
+      ttlMs: 0,
+      timeoutMs: 0,
+    };
+    const added = Array.from({ length: count + 1 }, () => held.add(frame, null));
+    expect(added.indexOf(null)).toBe(count);
+    expect(held.take(1)).toHaveLength(count);
+    expect(held.add(frame, null)).not.toBeNull();
+  },
+);

@@ -5,7 +5,7 @@ import { readNotice, writeNotice } from '../../../../src/sharding/carriers/mesh/
 const textOf = (shards: readonly number[]) =>
   Buffer.from(writeNotice({ shards, services: ['a'] })).toString();
 
-test('shards are run-length encoded', () => {
+test('the notice in which a node announces its shards is run-length encoded', () => {
   expect(textOf([])).toBe('{"runs":[],"services":["a"]}');
   expect(textOf([0, 1, 2, 7, 9, 10])).toBe('{"runs":[0,3,4,1,1,2],"services":["a"]}');
   expect(textOf(Array.from({ length: 4_096 }, (_, shard) => shard))).toBe(
@@ -13,7 +13,7 @@ test('shards are run-length encoded', () => {
   );
 });
 
-test('any set of shards survives a round trip', () => {
+test('any set of shards is the same after `writeNotice` and `readNotice`', () => {
   const some = fc.uniqueArray(fc.nat({ max: 60 }), { maxLength: 60 });
   fc.assert(
     fc.property(some, (given) => {
@@ -31,6 +31,6 @@ test.each([
   ['half a run', '{"runs":[1,1,5]}', [1]],
   ['more shards than there are', '{"runs":[4294967295,1]}', []],
   ['more shards than may be told', '{"runs":[0,65537]}', []],
-])('nothing invalid is accepted from %s', (_name, text, shards) => {
+])('`readNotice` returns only valid shards for a malformed notice: %s', (_name, text, shards) => {
   expect(readNotice(Buffer.from(text))).toEqual({ shards, services: [] });
 });

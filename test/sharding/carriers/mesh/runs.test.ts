@@ -85,7 +85,7 @@ test('stopping the cluster ends subscriptions and requests; after a restart it w
   await transport.close();
 });
 
-test('transports of one name share their shards, also on one node; others are separate', async () => {
+test('mesh transports with the same `name` reach each other’s shards, even on one node, and those with different names do not', async () => {
   const { near, far } = await pair();
   const orders = { name: 'orders' };
   const answer = async (cluster: LocalCluster, options: MeshTransportOptions, text: string) => {
@@ -112,7 +112,7 @@ test('when several nodes subscribe to a shard, all clients ask the same one', as
   }
 });
 
-test('two nodes with the same shard handle each message once', async () => {
+test('if two nodes subscribe to the same shard, each message is handled by only one of them', async () => {
   const { near, far } = await pair();
   const handled: string[] = [];
   for (const { cluster } of [near, far]) {
@@ -164,7 +164,7 @@ test('cancelling while the send queue is full causes no dead letter', async () =
   expect(letters).toEqual([]);
 });
 
-test('requests and answers of any size pass a cluster with the smallest messages', async () => {
+test('requests and answers of up to 1 MB arrive intact although the cluster’s `maxMessageBytes` is 4,096', async () => {
   const { near, far } = await pair({ limits: { maxMessageBytes: 4_096 } });
   await meshTransport(far.cluster).subscribeShard(7, ({ data }) => data);
   const transport = meshTransport(near.cluster);
@@ -175,7 +175,9 @@ test('requests and answers of any size pass a cluster with the smallest messages
   }
 });
 
-test('4,096 shards are subscribed at once, and use up no names', { tags: 'slow' }, async () => {
+test('a node can subscribe to 4,096 shards without using any of the cluster’s registered names', {
+  tags: 'slow',
+}, async () => {
   const { near, far } = await pair({ limits: { maxNames: 1 } });
   const shards = Array.from({ length: 4_096 }, (_, shard) => shard);
   const node = new Node({ transport: meshTransport(far.cluster), shards, handler: () => 'x' });
@@ -191,14 +193,14 @@ test.each([
   [{ name: '' }, 'name must be a string of 1 to 255 bytes, got ""'],
   [{ nam: 'x' }, 'unknown option "nam"; did you mean "name"?'],
   [{ maxPendingRequests: 0 }, 'maxPendingRequests must be a whole number of 1 or more, 65000'],
-])('the options %o are refused', async (options: object, reason) => {
+])('`meshTransport` refuses the invalid options %o', async (options: object, reason) => {
   const { cluster } = new LocalNode({ nodeName: 'idle' });
   expect(thrownBy(() => meshTransport(cluster, options))).toMatchObject({
     ...{ code: 'INVALID_SHARDING_OPTION', reason: expect.stringContaining(reason) },
   });
 });
 
-test('a cluster is distinguished from objects that look like one', () => {
+test('`meshTransport` refuses an object that only looks like a cluster', () => {
   const { cluster } = new LocalNode({ nodeName: 'idle' });
   const forged = Object.create(cluster.actors);
   expect(thrownBy(() => meshTransport({ actors: forged }))).toMatchObject({

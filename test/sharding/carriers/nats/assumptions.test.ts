@@ -1,4 +1,7 @@
-/** What the NATS server and its client do, and users would not expect. */
+/**
+ * Behavior of the NATS server and its client library that would surprise users, and that the
+ * transport has to handle.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -48,14 +51,14 @@ describeNats('a node with more shards than its server allows subscriptions', () 
   const shards = Array.from({ length: 8 }, (_, shard) => shard);
   const cause = { cause: { message: expect.stringMatching(/^maximum subscriptions exceeded/i) } };
 
-  test('does not run', async () => {
+  test('fails to start with `SUBSCRIBE_FAILED`', async () => {
     const { server } = await startServer('max_subscriptions: 10');
     const transport = await open({ servers: server.url });
     const node = new Node({ transport, shards, handler: () => 'x' });
     expect(await failureOf(node.run())).toMatchObject({ code: 'SUBSCRIBE_FAILED', cause });
   });
 
-  test('stops when the limit comes later', async () => {
+  test('stops with `SUBSCRIBE_FAILED` if the server restarts with that limit', async () => {
     const { server, reconfigure } = await startServer();
     const transport = await open({ servers: server.url });
     const node = new Node({ transport, shards, handler: () => 'x' });

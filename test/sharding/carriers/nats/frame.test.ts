@@ -9,7 +9,7 @@ import {
 
 const text = fc.string({ unit: 'binary', maxLength: 80 });
 
-test('every request survives a round trip', () => {
+test('any request is the same after `writeRequest` and `readRequest`', () => {
   const frame = fc.record({
     exchange: fc.constantFrom(0, 1),
     shard: fc.constant(7),
@@ -54,7 +54,7 @@ test('a truncated request is rejected, and no bytes make the decoder throw', () 
   );
 });
 
-test('the time that a request took to be reassembled is deducted from its limits', () => {
+test('the time that reassembling a request took is deducted from its TTL', () => {
   const frame = { exchange: 1, shard: 7, type: 'x', data: Buffer.alloc(0), headers: {} };
   const written = writeRequest({ ...frame, ttlMs: 100, timeoutMs: 0 });
   expect(readRequest(7, written, 30)).toMatchObject({ ttlMs: 70, timeoutMs: 0 });
@@ -62,7 +62,7 @@ test('the time that a request took to be reassembled is deducted from its limits
   expect(readRequest(7, written, 200)?.ttlMs).toBe(Number.MIN_VALUE);
 });
 
-test('an answer is bytes or a failure', () => {
+test('an answer is encoded as either bytes or a failure, and anything else decodes to null', () => {
   expect(writeAnswer({ data: Buffer.from('ab') }).toString('hex')).toBe('066162');
   expect(readAnswer(Buffer.from('066162', 'hex'))).toEqual({ data: Uint8Array.of(0x61, 0x62) });
   const failure = { code: 'X', message: 'no', delivered: 'no' } as const;

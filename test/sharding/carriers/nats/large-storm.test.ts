@@ -16,7 +16,7 @@ describeNats('messages above the maximum payload of NATS', () => {
   });
   afterAll(() => server.kill());
 
-  test('leave nothing behind when they are cancelled, or either end is closed, at any moment', {
+  test('leak no timers, whenever they are cancelled or either transport is closed', {
     tags: 'slow',
   }, async () => {
     const turns = fc.nat({ max: 60 });

@@ -91,7 +91,7 @@ describeNats('messages above the maximum payload of NATS', () => {
     expect(clock.pending).toBe(0);
   });
 
-  test('arrive also when no answer is expected and the transport is closed at once', async () => {
+  test('arrive when they are sent with `notify` right before the transport is closed', async () => {
     const [near, far] = [await open(), await open()];
     const handled: number[] = [];
     await far.subscribeShard(7, ({ data }) => void handled.push(data.length));

@@ -82,7 +82,7 @@ test('an answer that is given while disconnected is sent after reconnecting', as
   await transport.close();
 });
 
-test('a sender of parts is notified that they did not arrive when the connection was lost', async () => {
+test('if the connection is lost while a large request arrives in parts, its sender is told after the reconnect that it was not delivered', async () => {
   const connection = new StagedConnection();
   const transport = await natsTransport({ connection });
   await transport.subscribeShard(7, () => 'x');
@@ -99,7 +99,7 @@ test('a sender of parts is notified that they did not arrive when the connection
   await transport.close();
 });
 
-test('all answers of a connection come to one inbox', async () => {
+test('a transport receives the answers to all its requests through one NATS inbox subscription', async () => {
   const connection = new StagedConnection();
   const transport = await natsTransport({ connection });
   const asked = Array.from({ length: 200 }, (_, shard) =>
@@ -113,7 +113,7 @@ test('all answers of a connection come to one inbox', async () => {
   ).toEqual(new Set(['TRANSPORT_CLOSED']));
 });
 
-test('64 MiB may wait for a server that does not read, and no more', async () => {
+test('at most 64 MiB of messages are buffered for a server that does not read, and more fail with `SHARD_OVERLOADED`', async () => {
   const connection = new StagedConnection();
   const transport = await natsTransport({ connection });
   const data = Buffer.alloc(1_000_000);
@@ -131,7 +131,7 @@ test('64 MiB may wait for a server that does not read, and no more', async () =>
   await transport.close();
 });
 
-test('answers wait for a server that does not read up to the same limit; the rest is dropped', {
+test('at most 64 MiB of answers are buffered for a server that does not read, and further answers are dropped', {
   tags: 'slow',
 }, async () => {
   const connection = new StagedConnection();
@@ -154,7 +154,7 @@ test('answers wait for a server that does not read up to the same limit; the res
   await transport.close();
 });
 
-test('a subscription that the server refuses later has ended', async () => {
+test('`onEnd` is called with the cause when the server revokes a subscription', async () => {
   const connection = new StagedConnection();
   const transport = await natsTransport({ connection });
   const ended: string[] = [];
@@ -167,7 +167,7 @@ test('a subscription that the server refuses later has ended', async () => {
   await transport.close();
 });
 
-test('a connection that closes right after it has confirmed a subscription ends it', async () => {
+test('`subscribeShard` fails with `TRANSPORT_CLOSED` if the connection closes right after the server has confirmed the subscription', async () => {
   const connection = new StagedConnection();
   let isLast = false;
   const endOfTurn = (run: () => void) => {
@@ -193,7 +193,7 @@ test.each([
   [{ servers: 'x' }, 'connection cannot be given together with servers, user, pass or token'],
   [{ maxWaitingRequests: 0 }, /^maxWaitingRequests must be/],
   [{ server: 'x' }, /^unknown option "server"; did you mean "servers"\?/],
-])('the options %o are refused', async (options: object, reason) => {
+])('`natsTransport` refuses the invalid options %o', async (options: object, reason) => {
   const connection = new StagedConnection();
   await expect(natsTransport({ connection, ...options })).rejects.toMatchObject({
     reason: reason instanceof RegExp ? expect.stringMatching(reason) : reason,

@@ -60,7 +60,7 @@ async function load(client: Client, name: string, outcomes: Outcome[], signal: A
 }
 
 describeNats('when the NATS server is unavailable', () => {
-  test('two clients and three nodes fail fast, go on afterwards, and do nothing twice', {
+  test('requests fail with `TRANSPORT_DOWN`, succeed again once the server is back, and never run twice', {
     tags: 'slow',
   }, async () => {
     const server = await startServer();
@@ -146,7 +146,9 @@ describeNats('when the NATS server is unavailable', () => {
     expect(Buffer.from(await ask(near)).toString()).toBe('seven');
   });
 
-  test('subscribing waits until it is back, and closing does not', { tags: 'slow' }, async () => {
+  test('`subscribeShard` waits until the server is back, but `close` does not', {
+    tags: 'slow',
+  }, async () => {
     const server = await startServer();
     const [near, far, third] = await Promise.all(
       [1, 2, 3].map(() => open({ servers: server.url })),
@@ -174,7 +176,7 @@ describeNats('when the NATS server is unavailable', () => {
     expect(Buffer.from(eight).toString()).toBe('eight');
   });
 
-  test('and was never reached, opening a transport fails at once', async () => {
+  test('from the start, `natsTransport` rejects with `TransportDownError`', async () => {
     const port = await freePort();
     const failure = await shardingFailureOf(natsTransport({ servers: `127.0.0.1:${port}` }));
     expect(failure).toBeInstanceOf(TransportDownError);

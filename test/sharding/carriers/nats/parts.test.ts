@@ -5,7 +5,7 @@ import { TestClock } from '../../../../src/testing/clock/clock.ts';
 
 const PART = 5;
 
-test('a message is split into parts within the size limit', () => {
+test('a large message is split into parts within the size limit, and is reassembled from them', () => {
   const whole = Buffer.from('0123456789');
   const sent = [...partsOf(whole, PART, 13)];
   expect(sent.map((part) => [part.length, part[0]])).toEqual([
@@ -33,13 +33,13 @@ test('a message with a missing part, or with parts out of order, is dropped', ()
   expect(wholes).toEqual(['0123456789']);
 });
 
-test('unexpected parts start no message where only expected parts are accepted', () => {
+test('parts of a message that was not announced are ignored when `add` gets no callback', () => {
   const parts = new Parts(new TestClock());
   for (const part of partsOf(Buffer.from('0123456789'), PART, 13)) parts.add('a', part, null);
   expect(parts.size).toBe(0);
 });
 
-test('16 messages of the largest size may be incomplete, for 10 s after their last part', () => {
+test('at most 16 messages of the largest size are reassembled at a time, and each expires 10 s after its latest part', () => {
   const clock = new TestClock();
   const parts = new Parts(clock);
   const expectOne = (name: number, bytes = 4_259_840) => parts.expect(`${name}`, bytes, () => {});
@@ -60,7 +60,7 @@ test('16 messages of the largest size may be incomplete, for 10 s after their la
   expect(clock.pending).toBe(0);
 });
 
-test('stopping notifies only the callers that wait for an incomplete message', () => {
+test('`stop` calls the abandon callback only for messages that are still incomplete', () => {
   const parts = new Parts(new TestClock());
   const abandoned: string[] = [];
   for (const name of ['whole', 'part', 'dropped']) {
@@ -77,7 +77,7 @@ test('stopping notifies only the callers that wait for an incomplete message', (
   expect(abandoned).toEqual(['part']);
 });
 
-test('10,000 messages may be incomplete, however small they claim to be', () => {
+test('at most 10,000 messages are reassembled at a time, however small they claim to be', () => {
   const parts = new Parts(new TestClock());
   const taken = Array.from({ length: 10_001 }, (_, name) => parts.expect(`${name}`, 0, () => {}));
   expect([taken.indexOf(false), parts.size]).toEqual([10_000, 10_000]);

@@ -70,7 +70,7 @@ describeNats('a NATS user who loses the permission to subscribe to a shard', () 
 });
 
 describeNats('a NATS user who may not send to a shard', () => {
-  test('goes on handling its requests', async () => {
+  test('still handles the requests to that shard, while its own requests to it fail with `TRANSPORT_DOWN`', async () => {
     const { open } = await startServer('nothing');
     const [silent, free] = [await open('silent'), await open('free')];
     const ended: unknown[] = [];
@@ -78,7 +78,7 @@ describeNats('a NATS user who may not send to a shard', () => {
     await silent.subscribeShard(8, () => 'eight');
     const seven = new Envelope({ shard: 7, type: 'x' });
     const refused = failureOf(silent.request(seven));
-    // The server has refused the subscription before answering a later message.
+    // The server reports the refused publish before it delivers the answer to this later request.
     await silent.request(new Envelope({ shard: 8, type: 'x' }));
     expect(Buffer.from(await free.request(seven)).toString()).toBe('seven');
     expect(await refused).toMatchObject({
@@ -96,7 +96,9 @@ describeNats('a NATS user who may not send to a shard', () => {
 });
 
 describeNats('a NATS user who may not answer', () => {
-  test('is warned once', { tags: 'slow' }, async () => {
+  test('gets one `ANSWERS_DROPPED` warning, and its callers time out', {
+    tags: 'slow',
+  }, async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const { open } = await startServer('nothing');
@@ -116,7 +118,7 @@ describeNats('a NATS user who may not answer', () => {
 });
 
 describeNats('a NATS user who may not listen to the inbox', () => {
-  test('fails at once, and can use another inbox prefix', async () => {
+  test('cannot open a transport, except with another `inboxPrefix`', async () => {
     const { open } = await startServer('_INBOX.>');
     expect(await failureOf(open('bound'))).toMatchObject({
       ...{ code: 'TRANSPORT_DOWN', delivered: 'no' },
@@ -128,7 +130,7 @@ describeNats('a NATS user who may not listen to the inbox', () => {
     expect(Buffer.from(answer).toString()).toBe('seven');
   });
 
-  test('any more fails at once, runs no request in vain, and recovers when permitted again', {
+  test('any more has new requests fail without being sent, and recovers when the permission returns', {
     tags: 'slow',
   }, async () => {
     const { open, deny } = await startServer('nothing');

@@ -104,7 +104,7 @@ describeNats('over a NATS server that others use, too,', () => {
     expect(handled).toEqual(['x']);
   });
 
-  test('two nodes with the same shard handle each message once', async () => {
+  test('if two nodes subscribe to the same shard, each message is handled by only one of them', async () => {
     const near = await open();
     const handled: string[] = [];
     for (const node of [await open(), await open()]) {
@@ -139,7 +139,7 @@ describeNats('over a NATS server that others use, too,', () => {
     expect(new Set(answers)).toEqual(new Set(['all at once']));
   });
 
-  test('a large request is taken by one of several nodes, also as a notify, and can be cancelled', {
+  test('a large request or notify is handled by exactly one of several subscribers, and a large request can be cancelled', {
     tags: 'slow',
   }, async () => {
     const large = 'x'.repeat(3_000_000);
@@ -171,7 +171,7 @@ describeNats('over a NATS server that others use, too,', () => {
     await expect.poll(() => failures).toEqual(['to nobody NO_SHARD_SUBSCRIBER']);
   });
 
-  test('requests, cancels and closing in any order leave nothing behind', {
+  test('no request stays pending, running or queued after any order of requests, cancels and closing', {
     tags: 'slow',
   }, async () => {
     const request = fc.record({

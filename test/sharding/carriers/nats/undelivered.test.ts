@@ -18,7 +18,10 @@ import { PatientClock } from '../../patient-clock.ts';
 
 const news = new Envelope({ shard: 7, type: 'news', data: Buffer.alloc(2_000_000) });
 
-/** A transport with a paused clock, and a foreign client that gets the offers to shard 7. */
+/**
+ * Opens a transport with a paused clock, and a plain NATS client that receives the offers for shard
+ * 7. An offer announces a large message, whose parts follow once a subscriber accepts it.
+ */
 async function setUp() {
   const server = await NatsServer.start();
   const clock = new PatientClock();
@@ -43,7 +46,10 @@ async function setUp() {
   return { server, clock, near, stranger, failures, offered };
 }
 
-/** The reply to an offer for shard 7. */
+/**
+ * Offers a large message of this size to shard 7. Returns the replies, and the subject to which the
+ * parts should be sent.
+ */
 async function offering(stranger: NatsConnection, bytes: number) {
   const heard: Uint8Array[] = [];
   stranger.subscribe('offering', { callback: (_, { data }) => void heard.push(data) });
@@ -55,7 +61,7 @@ async function offering(stranger: NatsConnection, bytes: number) {
 }
 
 describeNats('a message that exceeds the maximum payload of NATS, and does not arrive,', () => {
-  test('is reported when no subscriber has taken it for 10 s, also to a waiting requester', async () => {
+  test('fails with `NO_SHARD_SUBSCRIBER` when no subscriber has accepted it for 10 s, both as a notify and as a request', async () => {
     const { near, clock, failures, offered } = await setUp();
     near.notify(news);
     await offered();
@@ -67,7 +73,9 @@ describeNats('a message that exceeds the maximum payload of NATS, and does not a
     expect(await failure).toMatchObject({ code: 'NO_SHARD_SUBSCRIBER' });
   });
 
-  test('is reported once when the connection is lost first', { tags: 'slow' }, async () => {
+  test('is reported as failed only once if the connection is lost before a subscriber accepts it', {
+    tags: 'slow',
+  }, async () => {
     const { server, near, stranger, failures, offered } = await setUp();
     near.notify(news);
     const offer = await offered();
@@ -83,7 +91,7 @@ describeNats('a message that exceeds the maximum payload of NATS, and does not a
     expect(failures).toEqual(['7 news TRANSPORT_DOWN no']);
   });
 
-  test('is reported when the transport has waited for it in vain while closing', async () => {
+  test('is reported as `TRANSPORT_CLOSED` if no subscriber accepts it before `close` times out', async () => {
     const { near, clock, failures, offered } = await setUp();
     near.notify(news);
     await offered();
@@ -101,7 +109,7 @@ describeNats('a message that exceeds the maximum payload of NATS, and does not a
     await expect.poll(() => failures).toEqual(['7 news TRANSPORT_DOWN no']);
   });
 
-  test('is refused when no part has come for 10 s, or one is missing', {
+  test('is refused by the receiver when no part has arrived for 10 s, or when a part is missing', {
     tags: 'slow',
   }, async () => {
     const { near, clock, stranger } = await setUp();

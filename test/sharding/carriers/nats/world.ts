@@ -5,7 +5,10 @@ import { natsTransport } from '../../../../src/sharding/carriers/nats.ts';
 import type { MakeWorld } from '../../contract.ts';
 import { PatientClock } from '../../patient-clock.ts';
 
-/** Number of crossings over the server: request, offer, parts and answer. */
+/**
+ * How many trips through the server the clock waits for before it advances: the request or offer,
+ * its acceptance, the parts and the answer.
+ */
 const ROUNDS = 4;
 
 /** The clock is paused while messages are in flight over the server. */

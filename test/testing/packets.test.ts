@@ -48,7 +48,7 @@ function numbers(count: number, from = 0): Uint8Array {
   return Uint8Array.from({ length: count }, (_, at) => (from + at) * 31 + ((from + at) >> 8));
 }
 
-describe('packets below a stream', () => {
+describe('the simulated packets of a TCP connection', () => {
   const chance = fc.double({ min: 0, max: 0.6, noNaN: true });
   const troubles = fc.record({ loss: chance, duplicate: chance, reorder: chance });
   const writes = fc.array(fc.integer({ min: 1, max: 4_000 }), {
@@ -57,7 +57,7 @@ describe('packets below a stream', () => {
     size: 'max',
   });
 
-  it('are lost, duplicated and reordered, while every byte arrives once and in order', () => {
+  it('may be lost, duplicated and reordered, but every byte still arrives once and in order', () => {
     fc.assert(
       fc.property(fc.nat(1_000), troubles, writes, (seed, conditions, lengths) => {
         const { clock, network, near, farSeen } = connection(seed);
@@ -103,7 +103,8 @@ describe('packets below a stream', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, loss: 1 });
     near.write(Uint8Array.of(1));
-    // Uses single packets, but loses no more packets.
+    // A negligible fault rate keeps the network simulating individual packets, without losing any
+    // more.
     network.setConditions(A, B, { ...ONE_MS, duplicate: 1e-9 });
     for (const byte of [2, 3, 4]) near.write(Uint8Array.of(byte));
     clock.advance(1);
@@ -125,7 +126,7 @@ describe('packets below a stream', () => {
     expect(farSeen.bytes).toEqual([1, 2, 3, 4]);
   });
 
-  it('are really duplicated and really delayed', () => {
+  it('are sent twice with `duplicate: 1`, and are delayed with `reorder: 1`', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, duplicate: 1 });
     const before = clock.pending;
@@ -142,7 +143,7 @@ describe('packets below a stream', () => {
     expect(Math.max(...times)).toBeGreaterThan(8);
   });
 
-  it('share the bandwidth of the path: other connections wait', () => {
+  it('arrive no faster than the `bytesPerSecond` of their path', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, bytesPerSecond: 10_000 });
     near.write(new Uint8Array(20_000));
@@ -155,7 +156,7 @@ describe('packets below a stream', () => {
   });
 });
 
-describe('the end of a connection', () => {
+describe('the end of a simulated connection', () => {
   it('goes unnoticed by the peer when the reset is lost, until the peer sends something', () => {
     const { clock, network, near, far, nearSeen } = connection();
     network.setConditions(B, A, { ...ONE_MS, loss: 1 });
@@ -179,7 +180,7 @@ describe('the end of a connection', () => {
     expect(nearSeen.closed).toMatchObject([{ code: 'ECONNRESET' }]);
   });
 
-  it('is signalled again when that reset is lost too, because the data is retransmitted', () => {
+  it('is signalled by a further reset when the peer retransmits, if earlier resets were lost', () => {
     const { clock, network, near, far, nearSeen } = connection();
     network.setConditions(B, A, { ...ONE_MS, loss: 1 });
     far.destroy();
@@ -192,7 +193,7 @@ describe('the end of a connection', () => {
     expect(nearSeen.closed).toMatchObject([{ code: 'ECONNRESET' }]);
   });
 
-  it('does not wait for what was lost before a reset', () => {
+  it('by a reset reaches the peer without waiting for earlier data that was lost', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, loss: 1 });
     near.write(Uint8Array.of(1));
@@ -214,7 +215,7 @@ describe('the end of a connection', () => {
     expect([nearSeen.closed, farSeen.closed]).toEqual([[null], [null]]);
   });
 
-  it('comes after a quarter of an hour in which nothing was acknowledged', () => {
+  it('comes with ETIMEDOUT after about 15 minutes in which nothing was acknowledged', () => {
     const { clock, network, near, nearSeen } = connection();
     network.cut(A, B);
     near.write(Uint8Array.of(1));
@@ -236,7 +237,7 @@ describe('the end of a connection', () => {
   });
 });
 
-describe('a path', () => {
+describe('a simulated network path between two hosts', () => {
   it('that stalls holds packets in flight and later ones, and delivers them in order', () => {
     const { clock, network, near, far, nearSeen, farSeen } = connection();
     near.write(Uint8Array.of(1));
@@ -261,7 +262,7 @@ describe('a path', () => {
   });
 
   it.each<PathConditions>([{}, { duplicate: 1e-9 }])(
-    'that is cut for a moment loses what is in flight, with %o',
+    'that is cut for a moment loses the packets in flight, which arrive after a retransmission, with %o',
     (conditions) => {
       const { clock, network, near, farSeen } = connection();
       network.setConditions(A, B, { ...ONE_MS, ...conditions });
@@ -331,7 +332,7 @@ describe('a path', () => {
     expect(answeredMs.map(Math.round)).toEqual([1_002]);
   });
 
-  it('gives up on a dial after two minutes', () => {
+  it('that stays cut fails a dial as `unreachable` after about two minutes', () => {
     const { clock, network } = connection();
     network.cut(A, B);
     const results: unknown[] = [];

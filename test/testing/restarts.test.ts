@@ -105,7 +105,7 @@ describe('waiting for convergence', () => {
   });
 });
 
-describe('a start is not lost', () => {
+describe('a `start` of a simulated node that is frozen or stopping', () => {
   type Verb = 'freeze' | 'thaw' | 'stop' | 'start';
   it.each<[Verb[]]>([
     [['freeze', 'stop', 'start', 'thaw']],
@@ -113,7 +113,7 @@ describe('a start is not lost', () => {
     [['freeze', 'stop', 'start', 'stop', 'start', 'thaw']],
     [['stop', 'freeze', 'start', 'thaw']],
     [['stop', 'start', 'freeze', 'thaw']],
-  ])('%j', async (verbs) => {
+  ])('takes effect after the calls %j', async (verbs) => {
     const sim = await converged();
     for (const verb of verbs) sim[verb]('n2');
     await sim.waitForConvergence();
@@ -121,7 +121,7 @@ describe('a start is not lost', () => {
     expect(sim.trace.filter((line) => line.endsWith(' n2 stopped'))).toHaveLength(1);
   });
 
-  it('by a node that had stopped before it was frozen and asked to stop again', async () => {
+  it('takes effect if the node had already stopped before it was frozen and asked to stop again', async () => {
     const sim = await converged();
     sim.stop('n2');
     await sim.advance(5_000);
@@ -130,7 +130,7 @@ describe('a start is not lost', () => {
     expect(statuses(sim)).toEqual(['running', 'running']);
   });
 
-  it('unless it is cancelled or redundant', async () => {
+  it('has no effect if a later `stop` cancels it, or if the node is already running', async () => {
     const sim = await converged();
     for (const verb of ['freeze', 'stop', 'start', 'stop', 'thaw'] as const) sim[verb]('n2');
     await sim.advance(60_000);
@@ -140,7 +140,7 @@ describe('a start is not lost', () => {
     expect(sim.trace.filter((line) => line.endsWith(' n1 stopped'))).toEqual([]);
   });
 
-  it('but uses the options of the latest call', async () => {
+  it('uses the options of the latest `start` call', async () => {
     const sim = await converged();
     sim.stop('n2');
     sim.start('n2', { address: '10.0.0.8' });

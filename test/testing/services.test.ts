@@ -4,7 +4,7 @@ import { setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { createSimulation, type Timer } from '../../src/testing/index.ts';
 
-it('survives the loss of its seed', async () => {
+it('a simulated cluster converges again after its seed loses power, and after the seed restarts', async () => {
   const sim = createSimulation({ seed: 7, nodes: 3 });
   onTestFinished(() => sim.dispose());
   sim.start();
@@ -18,7 +18,7 @@ it('survives the loss of its seed', async () => {
   await sim.waitForConvergence();
 });
 
-it('counts the connected nodes', async () => {
+it('a service that runs on the simulated clock of each node sees two connected peers', async () => {
   const counts = new Map<string, number>();
   const sim = createSimulation({
     onStart: ({ name, cluster, clock }) => {
@@ -50,7 +50,7 @@ const trial = setup({ delays: { trial: 30 * DAY_MS } }).createMachine({
 });
 const trialKind = defineKind({ name: 'trials', machine: trial });
 
-it('ends a trial after thirty days, although nodes die', async () => {
+it('in a simulation, a delay of thirty days fires although two of three nodes are killed', async () => {
   const sim = createSimulation({
     onStart: ({ cluster }) => {
       entities(cluster, trialKind);
@@ -68,7 +68,7 @@ it('ends a trial after thirty days, although nodes die', async () => {
   expect(await sim.settle(ann.snapshot())).toMatchObject({ value: 'expired' });
 });
 
-it('measures the round trip to a node, or reports why it cannot', async () => {
+it('in a simulation, `roundTrip` measures the time to a node, and times out when the link is cut', async () => {
   const sim = createSimulation({ nodes: 2 });
   onTestFinished(() => sim.dispose());
   sim.start();
@@ -81,13 +81,13 @@ it('measures the round trip to a node, or reports why it cannot', async () => {
   await expect(sim.settle(cluster.roundTrip(id))).rejects.toMatchObject({ reason: 'timeout' });
 });
 
-it('recovers from a degraded network', async () => {
+it('a simulated cluster converges again after a degraded network is restored', async () => {
   const sim = createSimulation({ network: { latencyMs: { min: 20, max: 40 }, loss: 0.02 } });
   onTestFinished(() => sim.dispose());
   sim.start();
   await sim.waitForConvergence();
 
-  sim.cut('n1', 'n2'); // a bridge: n3 still sees both
+  sim.cut('n1', 'n2'); // n3 still reaches both
   sim.degrade({ loss: 0.3, duplicate: 0.1, reorder: 0.2, bytesPerSecond: 20_000 }, 'n3', 'n1');
   sim.slowReceiver('n2', 2_000);
   await sim.advance(60_000);

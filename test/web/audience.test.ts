@@ -7,7 +7,7 @@ import { openClub } from './club.ts';
 import { ENGINES } from './engines.ts';
 
 describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
-  test('counts a caller once through tabs, renewed streams and a reload', async () => {
+  test('counts a caller once despite several tabs, renewed streams and a reload', async () => {
     const { page, doorAfter, errors } = await openClub(engine, { nodes: 2 });
     const [closeFirst, closeSecond] = [page('ann', 'n1'), page('ann', 'n2')];
     for (const user of ['eve', 'spectator']) page(user);
@@ -23,7 +23,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(errors).toEqual([]);
   });
 
-  test('lasts between the polls of a hidden page', async () => {
+  test('keeps a caller present between the polls of a hidden page', async () => {
     const { watch, doorAfter } = await openClub(engine);
     for (let polls = 0; polls < 3; polls += 1) {
       await watch('ann', { poll: true });
@@ -32,7 +32,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(await doorAfter(10_000)).toBe('ann in, ann out');
   });
 
-  test('ends with a ban, even if the page does not read its stream', async () => {
+  test('ends when the caller loses read access, even if the page does not read its stream', async () => {
     const { stream, tell, doorAfter } = await openClub(engine);
     await stream('ann');
     await doorAfter(1_000);
@@ -40,7 +40,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(await doorAfter(6_000)).toBe('ann in, ann out');
   });
 
-  test('lasts through a deploy, after which a closed tab is noticed as soon as before', async () => {
+  test('keeps a caller present during a deploy, and notices a closed tab within 8 s afterwards', async () => {
     const { page, deploy, doorAfter, errors, warnings } = await openClub(engine, { nodes: 2 });
     const close = page('ann');
     await doorAfter(1_000);
@@ -51,7 +51,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect([errors, warnings]).toEqual([[], []]);
   });
 
-  test('lasts while the arrival of another caller throws, also through a deploy', async () => {
+  test('keeps a caller present while the machine throws on another caller’s `viewer.joined`, even during a deploy', async () => {
     const { page, deploy, doorAfter, errors } = await openClub(engine, { nodes: 2 });
     page('ann');
     await doorAfter(1_000);
@@ -65,7 +65,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(await doorAfter(30_000)).toBe('ann in, bob in');
   });
 
-  test('admits a caller who arrives behind one whose arrival throws', async () => {
+  test('admits callers who arrive after one whose `viewer.joined` throws', async () => {
     const { page, doorAfter, errors } = await openClub(engine);
     page('seatless');
     await doorAfter(1_000);
@@ -76,7 +76,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(errors[0]).toContain('threw on a report of presence');
   });
 
-  test('gives the pages of a closed handler 20 s to return', async () => {
+  test('keeps callers present for 20 s after their handler is closed, so that their pages can reconnect', async () => {
     const { watch, on, doorAfter } = await openClub(engine);
     await watch('ann');
     on().api.close();
@@ -84,7 +84,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(await doorAfter(2_000)).toBe('ann in, ann out');
   });
 
-  test('ends after a killed process only for the pages that do not reconnect', async () => {
+  test('removes only the callers whose pages do not reconnect after their server process is killed', async () => {
     const { page, watch, kill, doorAfter } = await openClub(engine, { nodes: 2 });
     page('ann', 'n1');
     await doorAfter(1_000);
@@ -93,7 +93,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect(await doorAfter(46_000)).toBe('ann in, bob in, bob out');
   });
 
-  test('does not disturb the stop of the last node', async () => {
+  test('neither delays the stop of the last node nor causes errors', async () => {
     const { watch, sim, settle, errors, warnings } = await openClub(engine);
     await watch('ann', { keys: ['t', 'none'] });
     await watch('bob', { poll: true });
@@ -104,7 +104,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect([errors, warnings.filter((code) => code !== 'CHARTMESH_STATE_LOST')]).toEqual([[], []]);
   });
 
-  test("bypasses the kind's schema, which neither a page nor an ask can do", async () => {
+  test('is reported to the machine despite a `schema` that refuses presence events from pages and asks', async () => {
     const kind = () => ({ schema: v.object({ type: v.literal('play') }) });
     const { watch, ask, tell, doorAfter } = await openClub(engine, { kind });
     await watch('ann');
@@ -116,7 +116,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
   });
 
   test.each([{ by: 'ann' }, { callers: 'bob' }, { callers: [1] }])(
-    'refuses a report with %o',
+    'refuses a forged or malformed `presence` event with %o',
     async (fields) => {
       const { tell, doorAfter } = await openClub(engine);
       const event = { type: 'presence', from: 'x', callers: ['bob'], ...fields };
@@ -125,7 +125,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     },
   );
 
-  test('does not create a deleted key again', async () => {
+  test('does not recreate an entity or room that was forgotten', async () => {
     const { watch, on, settle, doorAfter, errors } = await openClub(engine, {
       kind: () => ({ input: () => undefined }),
     });
@@ -134,7 +134,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
     expect([await doorAfter(30_000), errors]).toEqual([undefined, []]);
   });
 
-  test('refuses the caller after the first 1,000 of a handler', async () => {
+  test('tracks at most 1,000 callers of one key per handler, and a further caller sees `unavailable`', async () => {
     const { stream, watch, sim, context, errors } = await openClub(engine);
     for (let n = 0; n < 1_000; n += 1) await stream(`user ${n}`, { poll: true });
     await sim.advance(2_000);
@@ -146,7 +146,7 @@ describe.each(ENGINES)('presence in %s', { tags: 'slow' }, (engine) => {
 });
 
 test.each([12_000, 28_000, 70_000])(
-  'a database outage of %i ms removes nobody',
+  'no caller is reported as having left during a database outage of %i ms',
   { tags: 'slow' },
   async (ms) => {
     const { page, sim, doorAfter } = await openClub('entities', { nodes: 2 });
@@ -160,7 +160,7 @@ test.each([12_000, 28_000, 70_000])(
   },
 );
 
-test('a room that stalls during a grace period extends it once', async () => {
+test('if a room’s node freezes during the grace period before `viewer.left`, the period is extended once', async () => {
   const { tell, sim, doorAfter } = await openClub('rooms');
   for (const callers of [['ann'], []]) await tell({ type: 'presence', from: 'x', callers });
   sim.freeze('n1');
@@ -169,7 +169,7 @@ test('a room that stalls during a grace period extends it once', async () => {
   expect([await doorAfter(14_000), await doorAfter(2_000)]).toEqual(['ann in', 'ann in, ann out']);
 });
 
-describe('`expose` refuses', () => {
+describe('`expose` refuses an invalid setup of presence or of a room', () => {
   const presence = { actions: trackPresence() };
   const tracking = { context: { online: [] }, on: { presence } };
 
@@ -186,7 +186,7 @@ describe('`expose` refuses', () => {
     ],
     ['a room has no `progress`', {}, { progress: {} }],
     ['no event creates a room', {}, { create: () => true }],
-  ])('with the words: %s', async (words, config, rules) => {
+  ])('with an error that contains: %s', async (words, config, rules) => {
     const machine = createMachine({ ...tracking, ...config } as object);
     await expect(openClub('rooms', { kind: () => ({ machine }), rules })).rejects.toThrow(words);
   });

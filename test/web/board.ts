@@ -66,7 +66,10 @@ export async function openBoard(limits: Options['limits'] = {}, build = TODAY) {
     return frames;
   }
 
-  /** `line` has all that the page has received, and can delay or lose the next chunk. */
+  /**
+   * Opens a client. Its `line` records everything that the page has received, and can delay or lose
+   * the next chunk.
+   */
   function page(user: string, open = connect) {
     const line = { received: '', requests: 0, delayMs: 0, loses: '' };
     const fetch = async (url: string, init: RequestInit) => {

@@ -1,4 +1,6 @@
-/** Mistakes and outages that a page sees little of. The log has their causes. */
+/**
+ * Mistakes and outages for which a page gets only a generic error. Their causes go to `onError`.
+ */
 import * as v from 'valibot';
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
@@ -39,14 +41,14 @@ async function padsOf(shop: Shop) {
   };
 }
 
-test('a `caller` that hangs is reported, and its request may be retried', async () => {
+test('a `caller` function that hangs is reported to `onError`, and the page gets `unavailable` with `delivered: no`', async () => {
   const shop = await Shop.open({ caller: never });
   const { error } = await shop.ask('ann', { type: 'pay' });
   expect(error).toEqual({ reason: 'unavailable', delivered: 'no', id: shop.errors[0]?.id });
   expect(String(shop.errors[0]?.error)).toContain('`caller` did not return within 10000 ms');
 });
 
-test('a schema that hangs is reported', async () => {
+test('an async event schema that hangs is reported to `onError`, and the page gets `unavailable`', async () => {
   const shop = await Shop.open();
   const post = await padsOf(shop);
   const answer = await post({ type: 'check' });
@@ -54,13 +56,13 @@ test('a schema that hangs is reported', async () => {
   expect(String(shop.errors[0]?.error)).toContain('A schema did not return');
 });
 
-test('a login expiry given in seconds, as in tokens, is reported', async () => {
+test('a caller’s `until` in seconds instead of milliseconds causes a 500, and an error that says so', async () => {
   const shop = await Shop.open({ caller: () => ({ id: 'ann', until: 1_800_000_000 }) });
   expect(await shop.ask('ann', { type: 'pay' })).toMatchObject({ status: 500 });
   expect(String(shop.errors[0]?.error)).toContain('`until` of a caller is in seconds');
 });
 
-test('data that the rules allow but the schema of the kind refuses is reported', async () => {
+test('an event that passes the schema of `expose` but not that of the kind is `invalid`, and is reported to `onError`', async () => {
   const shop = await Shop.open();
   const post = await padsOf(shop);
   const answer = await post({ type: 'grow', size: 11 });
@@ -95,7 +97,7 @@ test('a stream shorter than `askMs` reports an entity without a state as unavail
   expect(shop.errors[0]).toMatchObject({ error: { reason: 'stopped' } });
 });
 
-test('so does a stream whose caller is checked again after a few seconds', async () => {
+test('a stream that ends early because of the caller’s `until` reports an entity without a state as unavailable', async () => {
   const caller = () => ({ id: 'ann', until: shop.sim.clock.wallNow() + 5_000 });
   const shop: Shop = await Shop.open({ caller });
   await shop.settle(shop.sim.node('n1').cluster.stop());

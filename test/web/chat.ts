@@ -38,7 +38,10 @@ export const machine = setup({ actors: { write, audit } }).createMachine({
 });
 const kind = defineKind({ name: 'chats', machine });
 
-/** Ann sees the text, Bob only the chat, and Eve nothing. */
+/**
+ * Ann may see the progress text, Bob may read the chat but not its progress, and Eve may read
+ * nothing.
+ */
 function apiOf(chats: EntitiesOf<typeof kind>) {
   const exposed = expose(chats, {
     read: ({ caller }) => caller.id !== 'eve',
@@ -92,7 +95,10 @@ export class Chat {
     return frames;
   }
 
-  /** `open`: the `connect` of any build. */
+  /**
+   * Opens a client for the user. `open` is the `connect` function, which may come from another
+   * build.
+   */
   async page(user: string, open = connect) {
     const client = open<ReturnType<typeof apiOf>>('http://chat.test/api', {
       headers: () => ({ user }),

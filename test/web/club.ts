@@ -149,7 +149,7 @@ export async function openClub(
       .subscribe(() => {});
     return () => subscription.unsubscribe();
   }
-  /** One request, whose body is unread. */
+  /** Sends one watch request, and returns the response with its body unread. */
   const stream = (user: string, { keys = ['t'], node = '', poll = false } = {}) => {
     const entities = keys.map((key) => ({ kind: 'tables', key }));
     return on(node).api(requestOf('watch', { entities, poll }, { user }));
@@ -198,7 +198,7 @@ export async function openClub(
           .tables.get('t')
           .ask(event as never),
       ),
-    /** The arrivals and departures after this much more time. */
+    /** Advances the time, and returns the table's log of arrivals and departures. */
     doorAfter: (ms: number) => sim.advance(ms).then(async () => (await context())?.door.join(', ')),
   };
 }

@@ -1,4 +1,7 @@
-/** An idle entity keeps its record through a deploy, yet its readers get a different state. */
+/**
+ * A deploy does not rewrite the record of an idle entity, but a migration changes the state that
+ * its watchers must get.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
@@ -50,7 +53,7 @@ test.each([
   ['a new version with the same context', [first, second(1)], 5],
   ['a corrected migration', [first, second(10), second(100)], 500],
 ])(
-  'a watcher that joins others after the deploy of %s gets its state',
+  'after a deploy of %s, a new watcher gets the migrated state, although earlier watchers are still subscribed',
   { tags: 'slow' },
   async (_, kinds, cents) => {
     const seen = await seenAfter(kinds);
@@ -58,7 +61,7 @@ test.each([
   },
 );
 
-test('a watcher that joins others after a corrected deploy gets the current delays', {
+test('after a deploy of a corrected migration, a new watcher gets the current delays, although earlier watchers are still subscribed', {
   tags: 'slow',
 }, async () => {
   const timed = (version: number, delays: Record<string, null> = {}) =>

@@ -1,4 +1,4 @@
-/** Rules of all shapes, on a kind whose entities begin with their first event. */
+/** Different rules for `expose`, on a kind whose entities are created by their first event. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
@@ -20,7 +20,7 @@ const board = setup({
 const boardKind = defineKind({ name: 'boards', machine: board, input: () => undefined });
 const open = { read: () => true, view: () => ({}), events: { sign: null } };
 
-describe.each(SETUPS)('with %s through %s:', (engine, path) => {
+describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   async function boards(rules: object) {
     const shop = await Shop.open();
     const handle = serve(engine, shop.sim.node('n1').cluster, boardKind);
@@ -49,13 +49,13 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     return { shop, errors, post, watch };
   }
 
-  test('without `send` and `create` nothing is sent or created', async () => {
+  test('without the rules `send` and `create`, events and creations are refused', async () => {
     const { shop, post } = await boards({});
     const all = Promise.all([post('ask', 'b'), post('ask', 'new'), post('create', 'new')]);
     expect(await shop.settle(all)).toEqual([403, 404, 403]);
   });
 
-  test('only `true` allows', async () => {
+  test('a rule that returns a truthy value other than `true` denies access', async () => {
     const { shop, post } = await boards({ send: () => 'yes' });
     expect(await shop.settle(post('ask', 'b'))).toBe(403);
   });
@@ -66,7 +66,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(errors).toEqual([expect.stringContaining('`send` must not return a promise')]);
   });
 
-  test('of two first events only one passes by `create`; the other needs `send`', async () => {
+  test('of two concurrent first events for a key, `create` authorizes only one, and the other needs `send`', async () => {
     const { shop, post } = await boards({ create: () => true });
     const both = Promise.all([post('ask', 'new'), post('ask', 'new', 'bob')]);
     expect((await shop.settle(both)).sort()).toEqual([200, 403]);
@@ -80,7 +80,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       (context: object) => !['ann', 'bob'].some((n) => Object.hasOwn(context, n)),
     ],
   ])(
-    'a rule that %s still holds when its event is processed',
+    'of two concurrent events, only one runs if the first changes the context that `send` has inspected (the rule %s)',
     { tags: 'slow' },
     async (_, isFree) => {
       const { shop, post } = await boards({
@@ -91,7 +91,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     },
   );
 
-  test('a view that fails makes its entity unavailable, and is reported once a second', {
+  test('a `view` that fails makes only its entity unavailable, and is reported at most once a second', {
     tags: 'slow',
   }, async () => {
     const view = ({ key }: { key: string }) => ({ n: key === 'fine' ? 1 : 1n });
@@ -131,7 +131,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     [{ delays: [900_000] }, '`delays` must be an array of strings'],
     [{ create: () => true }, 'no event creates an entity of "orders"'],
     [{ create: { schema: null, input: () => 1 } }, '`create.allow` must be a function'],
-  ])('`expose` refuses %o', async (rules, text) => {
+  ])('`expose` refuses the invalid rules %o', async (rules, text) => {
     const shop = await Shop.open();
     const handle = entities(shop.sim.node('n1').cluster, orderKind);
     expect(() => Reflect.apply(expose, null, [handle, { ...open, ...rules }])).toThrow(text);
@@ -174,12 +174,15 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     ['https://shop.test?page=1', 'as browsers send it: "https://shop.test"'],
     ['https://bücher.test', 'as browsers send it: "https://xn--bcher-kva.test"'],
     ['https://shop.test:port', 'an origin must be like'],
-  ])('`web` refuses the origin %s, which no page has', async (origin, text) => {
-    await expect(webFor(origin)).rejects.toMatchObject({
-      code: 'INVALID_WEB_OPTION',
-      message: expect.stringContaining(text),
-    });
-  });
+  ])(
+    '`web` refuses the origin %s, because no browser sends it in that form',
+    async (origin, text) => {
+      await expect(webFor(origin)).rejects.toMatchObject({
+        code: 'INVALID_WEB_OPTION',
+        message: expect.stringContaining(text),
+      });
+    },
+  );
 
   test.each(['https://shop.test:80', 'http://[::1]:5173', 'capacitor://localhost'])(
     '`web` accepts the listed origin %s',

@@ -11,8 +11,8 @@ import { callerOf, requestOf } from './shop.ts';
 const PLAY = { type: 'play' } as const;
 const rules = { present: undefined };
 
-describe('a retried event', { tags: 'slow' }, () => {
-  test('runs once through moves, for five minutes', async () => {
+describe('an event for a room that a page retries with the same `once`', { tags: 'slow' }, () => {
+  test('does not run again for five minutes, even if the room moves to another node', async () => {
     const { ask, deploy, sim } = await openClub('rooms', { nodes: 2 });
     await ask('ann', PLAY, 'a');
     await deploy();
@@ -22,7 +22,7 @@ describe('a retried event', { tags: 'slow' }, () => {
     expect(await ask('ann', PLAY, 'a')).toBe('2');
   });
 
-  test('does not end the room that has replaced its own', async () => {
+  test('does not run in a new room that has replaced the finished one', async () => {
     const { ask, on, settle } = await openClub('rooms');
     await ask('ann', { type: 'end' }, 'a');
     await settle(on().tables.create('t', undefined, { ifExists: 'replaceFinished' }));
@@ -32,7 +32,7 @@ describe('a retried event', { tags: 'slow' }, () => {
     ]);
   });
 
-  test('waits for the same later reply', async () => {
+  test('gets the same reply as the first attempt if the room replies later', async () => {
     const { post, tell, sim, settle, context } = await openClub('rooms');
     const both = Promise.all([0, 1].map(() => post('ann', { type: 'wait' }, 'a')));
     await sim.advance(1_000);
@@ -40,7 +40,7 @@ describe('a retried event', { tags: 'slow' }, () => {
     expect([await settle(both), (await context())?.plays]).toEqual([['released', 'released'], 1]);
   });
 
-  test('has failed if a move cuts off its reply', async () => {
+  test('fails as delivered, and does not run again, if the room moved before it replied', async () => {
     const { post, ask, sim, stop, settle, context } = await openClub('rooms', { nodes: 2 });
     const first = post('ann', { type: 'wait' }, 'a', 'n1');
     await sim.advance(100);
@@ -52,7 +52,7 @@ describe('a retried event', { tags: 'slow' }, () => {
     expect((await context())?.plays).toBe(1);
   });
 
-  test('has failed, and does not run again, if larger replies have displaced its own', async () => {
+  test('fails as delivered, and does not run again, if larger replies have evicted its stored reply', async () => {
     const { ask, context } = await openClub('rooms');
     const send = async () => [
       await ask('bob', PLAY, 'a'),
@@ -66,7 +66,7 @@ describe('a retried event', { tags: 'slow' }, () => {
     expect((await context())?.plays).toBe(3);
   });
 
-  test('is remembered in a full room, which refuses new callers and still moves', async () => {
+  test('is still recognized in a room that has reached its limit of remembered events, refuses new callers, and has moved', async () => {
     const { ask, on, settle, deploy, errors } = await openClub('rooms', { nodes: 2 });
     const live = liveRooms.get(on().tables);
     await ask('ann', PLAY, 'a');
@@ -83,7 +83,7 @@ describe('a retried event', { tags: 'slow' }, () => {
     expect(errors).toEqual([expect.stringContaining('has had 50000 events of pages')]);
   });
 
-  test('never keeps a large room from moving', async () => {
+  test('does not keep a large room from moving, because older stored replies are dropped with a warning', async () => {
     const { ask, tell, stop, warnings } = await openClub('rooms', { nodes: 2 });
     for (let n = 1; n <= 50; n += 1) await ask('ann', PLAY, `${n}`);
     await tell({ type: 'fill', size: 3_998_000 });
@@ -94,7 +94,7 @@ describe('a retried event', { tags: 'slow' }, () => {
 });
 
 describe('a watched room', { tags: 'slow' }, () => {
-  test('sends at most one state in 50 ms, and a new page gets the current one', async () => {
+  test('sends at most one state every 50 ms, and a new page gets the current state', async () => {
     const { watch, tell, sim } = await openClub('rooms', { rules });
     const early = await watch('ann');
     for (let n = 0; n < 12; n += 1) await tell(PLAY).then(() => sim.advance(9));
@@ -134,7 +134,7 @@ describe('a watched room', { tags: 'slow' }, () => {
     expect(errors).toEqual([expect.stringContaining('Raise `limits.maxObservers`')]);
   });
 
-  test('is kept from `forgetAfterMs` only by a caller who may read it', async () => {
+  test('is kept alive past `forgetAfterMs` only by a watcher who may read it', async () => {
     const { sim, settle } = await openClub('rooms');
     const booths = rooms(sim.node('n1').cluster, {
       name: 'booths',
@@ -162,7 +162,7 @@ describe('a watched room', { tags: 'slow' }, () => {
     expect((await settle(booths.list())).map(({ key }) => key)).toEqual(['ann']);
   });
 
-  test('keeps the version of its final state on a node of another version', async () => {
+  test('that finished under another machine version is unavailable after it has moved, and the error names that version', async () => {
     const kind = (version: string) => ({
       machine: createMachine(
         { ...table.config, version } as object,
@@ -176,7 +176,7 @@ describe('a watched room', { tags: 'slow' }, () => {
     expect(errors).toEqual([expect.stringContaining(`A room of 'tables' has version "n2"`)]);
   });
 
-  test('in a state that only newer nodes have is reported with a remedy', async () => {
+  test('in a state that only the machine of newer nodes has is reported to `onError` with a remedy', async () => {
     const older = createMachine({ initial: 'open', states: { open: {} } });
     const newer = createMachine({ initial: 'overtime', states: { overtime: {} } });
     const { sim, settle } = await openClub('rooms', { nodes: 2 });
@@ -196,7 +196,7 @@ describe('a watched room', { tags: 'slow' }, () => {
     });
   });
 
-  test('whose machine throws on a click has that error in the warning', async () => {
+  test('whose machine throws on a page’s event causes a warning that contains the error, with secrets hidden', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const score = () => {
@@ -219,16 +219,19 @@ describe('a watched room', { tags: 'slow' }, () => {
   test.each([
     ['n1', 'n2'],
     ['n2', 'n1'],
-  ])('on %s does not replace a played one after a partition', async (watched, played) => {
-    const { sim, on, settle, page, ask, context } = await openClub('rooms', { nodes: 2 });
-    sim.cut('n1', 'n2');
-    await sim.advance(30_000);
-    for (const node of [watched, played]) await settle(on(node).tables.create('t'));
-    page('ann', watched);
-    await ask('bob', PLAY, 'a', played);
-    await sim.advance(40_000);
-    sim.restore();
-    await sim.advance(60_000);
-    expect(await context()).toMatchObject({ plays: 1, online: ['ann'] });
-  });
+  ])(
+    'on %s that has had only presence reports does not replace a copy with real events when a partition heals',
+    async (watched, played) => {
+      const { sim, on, settle, page, ask, context } = await openClub('rooms', { nodes: 2 });
+      sim.cut('n1', 'n2');
+      await sim.advance(30_000);
+      for (const node of [watched, played]) await settle(on(node).tables.create('t'));
+      page('ann', watched);
+      await ask('bob', PLAY, 'a', played);
+      await sim.advance(40_000);
+      sim.restore();
+      await sim.advance(60_000);
+      expect(await context()).toMatchObject({ plays: 1, online: ['ann'] });
+    },
+  );
 });

@@ -44,7 +44,7 @@ const requests = fc.tuple(
   fc.oneof({ arbitrary: json, weight: 8 }, damaged, fc.uint8Array(), fc.json()),
 );
 
-describe.each(SETUPS)('with %s through %s:', (engine, path) => {
+describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   test("no input crashes the handler, leaks a secret, or changes another user's order", {
     tags: 'slow',
   }, async () => {

@@ -12,7 +12,7 @@ test.each([
   [50, 150, 12, 20],
   [50, 400, 18, 100],
 ])(
-  '%i idle viewers, %i ms away, cause %i to %i writes a minute',
+  'the presence of %i idle viewers with a latency of %i ms causes %i to %i writes a minute',
   { tags: 'slow' },
   async (viewers, latencyMs, least, most) => {
     let writes = 0;

@@ -19,7 +19,7 @@ const FORMS: [string, (names: string[]) => Turns][] = [
 const namesIn = (turns: Turns) =>
   turns instanceof Set || turns instanceof Map ? [...turns.keys()] : Object.keys(turns);
 
-describe.each(SETUPS)('with %s through %s:', (engine, path) => {
+describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   async function open(turnsOf: (names: string[]) => Turns) {
     const machine = setup({
       types: {
@@ -62,18 +62,21 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     return { sim, game: games.get('g'), page, hooks };
   }
 
-  test.each(FORMS)('a page shows the new order of %s at once', async (_, turnsOf) => {
-    const { sim, game, page } = await open(turnsOf);
-    page.subscribe(() => {});
-    await sim.advance(500);
-    await sim.settle(game.ask({ type: 'pass' }));
-    await sim.advance(500);
-    expect(Object.keys(page.getSnapshot().context ?? {})).toEqual(['bob', 'ann']);
-    expect(page.getSnapshot().can({ type: 'move' })).toBe(false);
-  });
+  test.each(FORMS)(
+    'a page gets a new view after a transition that only reorders %s',
+    async (_, turnsOf) => {
+      const { sim, game, page } = await open(turnsOf);
+      page.subscribe(() => {});
+      await sim.advance(500);
+      await sim.settle(game.ask({ type: 'pass' }));
+      await sim.advance(500);
+      expect(Object.keys(page.getSnapshot().context ?? {})).toEqual(['bob', 'ann']);
+      expect(page.getSnapshot().can({ type: 'move' })).toBe(false);
+    },
+  );
 
   test.each(FORMS)(
-    'a permission that depends on the order of %s ends when that order changes',
+    'an event is forbidden if `send` depends on the order of %s, and that order changes before the event runs',
     async (_, turnsOf) => {
       const { sim, game, page, hooks } = await open(turnsOf);
       hooks.checked = () => {

@@ -1,4 +1,7 @@
-/** What a page and the log learn of an event that meets a deploy, a limit or a silent machine. */
+/**
+ * What a page and `onError` are told about an event that runs into a deploy, a size limit, or a
+ * machine that does not reply.
+ */
 import * as v from 'valibot';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, setup } from 'xstate';
@@ -70,14 +73,14 @@ async function open() {
   return { sim, pads, errors, client, settle, pad: client.entity('pads', 'p') };
 }
 
-test('an event or a creation is reported as delivered, although its state cannot be read', async () => {
+test('an event or a creation whose resulting state is too large to read fails with `delivered: yes`', async () => {
   const { client, pad, settle } = await open();
   const stored = { reason: 'failed', delivered: 'yes' };
   expect(await settle(pad.ask({ type: 'fill', size: TOO_LARGE }))).toMatchObject(stored);
   expect(await settle(client.entity('pads', 'q').create(TOO_LARGE))).toMatchObject(stored);
 });
 
-test('an event that rules have allowed does not run on another version', {
+test('an event that the rules have allowed for version 1 does not run if the entity has meanwhile moved to version 2', {
   tags: 'slow',
 }, async () => {
   const { sim, pads, pad, errors, settle } = await open();
@@ -95,14 +98,14 @@ test('an event that rules have allowed does not run on another version', {
   expect(errors[0]).toMatch(/^OtherVersionError: .* expected while a deploy lasts$/);
 });
 
-test('a machine that keeps a click waiting for an unlisted reply is reported', async () => {
+test('if a machine stores the `replyTo` of a page’s event and never replies, the ask times out and `onError` names the field', async () => {
   const { pad, errors, settle } = await open();
   const outcome = await settle(pad.ask({ type: 'hold' }));
   expect(outcome).toMatchObject({ reason: 'timeout', delivered: 'yes' });
   expect(errors[0]).toMatch(/"hold".*keeps its replyTo at .*asker/);
 });
 
-test('the next login does not see input of the previous one that a schema error quotes', async () => {
+test('`reconnect` clears the validation issues of a failed event, because they may quote the previous user’s input', async () => {
   const { sim, client, pad, settle } = await open();
   const card = { type: 'fill', size: '4111' as never } as const;
   await settle(pad.ask(card));

@@ -4,7 +4,7 @@ import { expose } from '../../src/web/index.ts';
 import { Chat, machine, TRANSCRIPT } from './chat.ts';
 import { statesIn } from './shop.ts';
 
-test('a report reaches the page without the unchanged view, and ends with its step', {
+test('a step’s progress report reaches the page without resending the view, and is cleared when the step ends', {
   tags: 'slow',
 }, async () => {
   const chat = await Chat.open();
@@ -29,7 +29,9 @@ test('a report reaches the page without the unchanged view, and ends with its st
   expect(page.getSnapshot().progress).toEqual({});
 });
 
-test('a retry replaces the text, and a reloaded page gets it whole', { tags: 'slow' }, async () => {
+test('the progress of a retried step replaces that of the failed attempt, and a new page gets the current progress', {
+  tags: 'slow',
+}, async () => {
   const chat = await Chat.open();
   const page = await chat.page('ann');
   await chat.report('Helo, An');
@@ -41,7 +43,7 @@ test('a retry replaces the text, and a reloaded page gets it whole', { tags: 'sl
   expect((await chat.page('ann')).getSnapshot().progress).toEqual({ write: 'Hello' });
 });
 
-test('no report is sent without a rule, and a rule decides for each reader', async () => {
+test('a step’s progress is sent only if it has a `progress` rule, which decides separately for each caller', async () => {
   const chat = await Chat.open();
   const [ann, bob, eve] = [
     await chat.watch('ann'),
@@ -56,7 +58,7 @@ test('no report is sent without a rule, and a rule decides for each reader', asy
   expect(eve.slice(1)).toMatchObject([{ state: { status: 'missing' } }]);
 });
 
-test('a report that the rule hides again is removed from the page', async () => {
+test('progress disappears from the page when its `progress` rule returns undefined', async () => {
   const chat = await Chat.open();
   const page = await chat.page('ann');
   await chat.report('Hello');
@@ -64,7 +66,7 @@ test('a report that the rule hides again is removed from the page', async () => 
   expect(page.getSnapshot().progress).toEqual({});
 });
 
-test('the snapshot of the entity has the whole report', async () => {
+test('`snapshot` on the server has the complete progress of every step, whatever the `progress` rules expose', async () => {
   const chat = await Chat.open();
   await chat.report('Hello');
   const state = await chat.sim.settle(chat.chats.get('c').snapshot());
@@ -78,7 +80,7 @@ test.each([
   [{ wirte: () => 1 }, `there are ${Object.keys(machine.implementations.actors).join(', ')}`],
   [{ write: true }, '`progress.write` must be a function'],
   [() => 1, '`progress` must be an object'],
-])('`expose` refuses the rule %o', async (progress, message) => {
+])('`expose` refuses the invalid `progress` option %o', async (progress, message) => {
   const { chats } = await Chat.open();
   const rules = { read: () => true, view: () => null, progress: progress as never };
   expect(() => expose(chats, rules)).toThrow(message);

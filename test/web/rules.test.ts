@@ -63,7 +63,7 @@ const room = setup({
 });
 const roomKind = defineKind({ name: 'rooms', machine: room });
 
-describe.each(SETUPS)('with %s through %s:', (engine, path) => {
+describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   async function open(rules: object = {}, kind = roomKind) {
     const sim = createSimulation({ seed: 1, nodes: 1 });
     sim.start();
@@ -129,7 +129,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     return { sim, rooms, errors, requests, settle, tell, hold, entityOf, watched };
   }
 
-  test('what a view writes into its context reaches no other caller', async () => {
+  test('a `view` that mutates its context does not affect the view of another caller', async () => {
     const view = ({ caller, context: { lamp, guests } }: Facts) => {
       if (caller.id === 'bob') lamp.price = 7;
       guests.delete(caller.id);
@@ -143,7 +143,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     ]);
   });
 
-  test('what a view writes into bytes or an error reaches no other caller', async () => {
+  test('a `view` that mutates bytes or an Error in its context does not affect the view of another caller', async () => {
     const view = ({ caller, context: { code, fault } }: Facts) => {
       if (caller.id === 'bob') code.sort();
       fault.message += `, ${caller.id}`;
@@ -179,18 +179,25 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     ]);
   });
 
-  test.each(['read', 'view', 'send'])('what `%s` changes reaches no other rule', async (name) => {
-    const rule = (own: string) => (facts: Facts) =>
-      (own === name ? facts.context.members.pop() : facts.context.members.at(-1)) === 'ann';
-    const rules = { read: rule('read'), view: rule('view'), send: rule('send') };
-    const { watched, settle } = await open(rules);
-    const page = await watched('ann');
-    const { context, can } = page.getSnapshot();
-    expect([context, can({ type: 'toggle' }), can({ type: 'visit' })]).toEqual([true, true, true]);
-    await expect(settle(page.ask({ type: 'toggle' }))).resolves.toBeUndefined();
-  });
+  test.each(['read', 'view', 'send'])(
+    'a mutation of the context by `%s` is not visible to the other rules',
+    async (name) => {
+      const rule = (own: string) => (facts: Facts) =>
+        (own === name ? facts.context.members.pop() : facts.context.members.at(-1)) === 'ann';
+      const rules = { read: rule('read'), view: rule('view'), send: rule('send') };
+      const { watched, settle } = await open(rules);
+      const page = await watched('ann');
+      const { context, can } = page.getSnapshot();
+      expect([context, can({ type: 'toggle' }), can({ type: 'visit' })]).toEqual([
+        true,
+        true,
+        true,
+      ]);
+      await expect(settle(page.ask({ type: 'toggle' }))).resolves.toBeUndefined();
+    },
+  );
 
-  test('a guard that sorts an array of the context disables no other button', async () => {
+  test('a guard that sorts an array of the context in place does not change `can` for other events', async () => {
     const { watched } = await open({ events: { greet: null, lead: null } });
     const { can } = (await watched('zoe')).getSnapshot();
     expect(['greet', 'lead'].map((type) => can({ type } as never))).toEqual([true, true]);
@@ -199,7 +206,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   test.each([
     ['asks whether its event has a field', 'dim', v.object({ level: v.number() }), { level: 1 }],
     ['asks whether somebody waits for a reply', 'call', null, {}],
-  ])('a guard that %s leaves the button enabled', async (_, type, schema, data) => {
+  ])('`can` is true for an event whose guard %s', async (_, type, schema, data) => {
     const { watched, settle } = await open({ events: { [type]: schema } });
     const page = await watched('ann');
     expect(page.getSnapshot().can({ type } as never)).toBe(true);
@@ -278,7 +285,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(page.getSnapshot().context).toEqual({ isOn: false, visits: 1 });
   });
 
-  test('a `send` that throws disables the button, and is reported without a click', async () => {
+  test('a `send` rule that fails makes `can` false, and is reported before any event is sent', async () => {
     const { watched, errors } = await open({ send: async () => true });
     expect((await watched('ann')).getSnapshot().can({ type: 'toggle' })).toBe(false);
     expect(errors).toEqual([expect.stringContaining('`send` must not return a promise')]);
@@ -314,17 +321,20 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     ['a Map', new Map([['ann', 1]])],
     ['a FormData', new FormData()],
     ['a Promise', Promise.resolve(['ann'])],
-  ])('an event with %s is refused, and does not run with other data', async (what, members) => {
-    const events = { seat: v.object({ members: v.any() }) };
-    const { entityOf, settle, requests } = await open({ events });
-    const asked = settle(entityOf(() => 'ann').ask({ type: 'seat', members } as never));
-    await expect(asked).rejects.toMatchObject({
-      reason: 'bad_request',
-      delivered: 'no',
-      cause: { message: `"members" is ${what}, which JSON cannot hold` },
-    });
-    expect(requests).toEqual([]);
-  });
+  ])(
+    'the client refuses an event that contains %s, instead of letting JSON change the value',
+    async (what, members) => {
+      const events = { seat: v.object({ members: v.any() }) };
+      const { entityOf, settle, requests } = await open({ events });
+      const asked = settle(entityOf(() => 'ann').ask({ type: 'seat', members } as never));
+      await expect(asked).rejects.toMatchObject({
+        reason: 'bad_request',
+        delivered: 'no',
+        cause: { message: `"members" is ${what}, which JSON cannot hold` },
+      });
+      expect(requests).toEqual([]);
+    },
+  );
 
   test('an event can carry null, dates, bytes and the fields of an instance', async () => {
     const events = { seat: v.object({ members: v.any() }) };
@@ -339,7 +349,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(page.getSnapshot().context).toEqual(sent);
   });
 
-  test('a rule that reads a constantly changing field is reported with the name of the field', async () => {
+  test('if a rule reads a field that changes before every attempt, the event times out and `onError` names the field', async () => {
     let disturb = () => {};
     const send = ({ context }: Facts) => {
       disturb();
@@ -352,7 +362,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(errors).toEqual([expect.stringContaining('context.lamp')]);
   });
 
-  test('the state from a response is replaced, even if the stream skipped it and its reversal', async () => {
+  test('a page does not keep the state from an ask’s response if a later event has reverted it and the stream skipped both changes', async () => {
     const { sim, watched, settle, tell, hold } = await open();
     const page = await watched('ann');
     const release = hold('watch');
@@ -369,12 +379,15 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   test.each([
     ['the stream tells', {}],
     ['changes nothing for its caller', { view: () => ({}) }],
-  ])('an event that %s needs no new stream', async (_, rules) => {
-    const { sim, watched, settle, requests } = await open(rules);
-    await settle((await watched('ann')).ask({ type: 'toggle' }));
-    await sim.advance(10_000);
-    expect(requests).toEqual(['watch', 'ask']);
-  });
+  ])(
+    'the client opens no new stream after an ask in the case of an event that %s',
+    async (_, rules) => {
+      const { sim, watched, settle, requests } = await open(rules);
+      await settle((await watched('ann')).ask({ type: 'toggle' }));
+      await sim.advance(10_000);
+      expect(requests).toEqual(['watch', 'ask']);
+    },
+  );
 
   test('a late response for the previous login does not disturb the state of the next login', async () => {
     const { sim, entityOf, settle, hold } = await open();
@@ -396,25 +409,28 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(page.getSnapshot()).toMatchObject({ status: 'active', stale: false });
   });
 
-  // A room loses its receipts with `forget`.
+  // After `forget`, a room no longer remembers which requests it has processed.
   if (engine === 'entities') {
     test.each([
       ['has made its entity', false],
       ['has found its entity', true],
-    ])('a creation that %s, and lost its response, does not undo `forget`', async (_, isThere) => {
-      const create = { schema: null, allow: () => true, input: () => undefined };
-      const { sim, entityOf, settle, hold, rooms, requests } = await open({ create });
-      if (!isThere) await settle(rooms.forget('r'));
-      const release = hold('create');
-      const created = entityOf(() => 'ann').create(undefined as never);
-      await sim.advance(500);
-      expect(await settle(rooms.get('r').snapshot())).toMatchObject({ status: 'active' });
-      await settle(rooms.forget('r'));
-      await sim.advance(16_000);
-      release();
-      await settle(created);
-      expect(requests).toEqual(['create', 'create']);
-      expect(await settle(rooms.get('r').snapshot())).toBeUndefined();
-    });
+    ])(
+      'the retry of a `create` that %s, but whose response was lost, does not recreate the entity after `forget`',
+      async (_, isThere) => {
+        const create = { schema: null, allow: () => true, input: () => undefined };
+        const { sim, entityOf, settle, hold, rooms, requests } = await open({ create });
+        if (!isThere) await settle(rooms.forget('r'));
+        const release = hold('create');
+        const created = entityOf(() => 'ann').create(undefined as never);
+        await sim.advance(500);
+        expect(await settle(rooms.get('r').snapshot())).toMatchObject({ status: 'active' });
+        await settle(rooms.forget('r'));
+        await sim.advance(16_000);
+        release();
+        await settle(created);
+        expect(requests).toEqual(['create', 'create']);
+        expect(await settle(rooms.get('r').snapshot())).toBeUndefined();
+      },
+    );
   }
 });

@@ -21,7 +21,7 @@ function watchRequests() {
 test.each([
   ['on this node needs no read', 'n2', ['askIf']],
   ['on another node is read first', 'n1', ['read', 'askIf']],
-])('an event for a watched room %s', async (_, node, expected) => {
+])('before the rules judge a page’s event, a watched room %s', async (_, node, expected) => {
   const { watch, ask } = await openClub('rooms', { nodes: 2, rules });
   await watch('ann', { node });
   const requests = watchRequests();
@@ -32,7 +32,7 @@ test.each([
 test.each([
   ['does not allow an event after a ban', 'eve', 'ann', 'missing, no'],
   ['does not deny an event after a pardon', 'ann', 'eve', '1'],
-])('an outdated watched state %s', async (_, before, after, expected) => {
+])('an outdated cached state of a watched room %s', async (_, before, after, expected) => {
   const { watch, ask, tell, on } = await openClub('rooms', { rules });
   await tell({ type: 'ban', id: before });
   await watch('bob');
@@ -44,7 +44,7 @@ test.each([
   expect(await ask('ann', PLAY, 'a')).toBe(expected);
 });
 
-test('viewers share the result of a guard only within one delivery, and never that of `send`', async () => {
+test('`can` evaluates a guard once for all viewers of one update unless it reads the caller, and evaluates `send` for each viewer', async () => {
   const { sim, settle } = await openClub('rooms');
   let isOpen = false;
   let runs = 0;
@@ -88,7 +88,7 @@ test('viewers share the result of a guard only within one delivery, and never th
   ]);
 });
 
-test('a hidden step makes no frame while a stream switches between changes and whole views', async () => {
+test('a transition that does not change the view sends no frame, even while the stream switches between patches and whole views', async () => {
   const { sim, on, tell } = await openClub('rooms', {
     rules: {
       ...rules,

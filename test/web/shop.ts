@@ -89,7 +89,7 @@ export class Shop {
     });
   }
 
-  /** With the order `o-1` of Ann, which has no cents yet. */
+  /** Opens a shop in which Ann owns the order `o-1`, with a total of 0 cents. */
   static async open({ nodes = 1, seed = 1, ...options }: Options & Record<string, unknown> = {}) {
     const shop = new Shop(Number(nodes), Number(seed), options);
     onTestFinished(async () => {
@@ -118,7 +118,7 @@ export class Shop {
     return this.sim.settle(promise, { withinMs: 120_000 });
   }
 
-  /** An event of the server itself. */
+  /** Sends an event from server-side code, bypassing the web handler. */
   tell(event: Exclude<OrderEvent, { type: 'add' }>, key = 'o-1'): Promise<unknown> {
     return this.settle(this.orders().get(key).ask(event));
   }

@@ -49,7 +49,7 @@ async function open() {
   return { sim, own, other, rows };
 }
 
-test('entities that leave a page do not keep a slow stream from updating the others', async () => {
+test('a stream that is slow to open still updates its entities while the page keeps unsubscribing from others', async () => {
   const { sim, other, rows } = await open();
   for (const row of rows) {
     row.unsubscribe();
@@ -58,7 +58,7 @@ test('entities that leave a page do not keep a slow stream from updating the oth
   expect(other.getSnapshot()).toMatchObject({ context: 1, stale: false });
 });
 
-test('clicks do not keep a slow stream from updating the other entities', {
+test('a stream that is slow to open still updates other entities while the page keeps sending events', {
   tags: 'slow',
 }, async () => {
   const { sim, own, other } = await open();

@@ -8,7 +8,7 @@ import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
 const ANN = { user: 'ann' };
 const MISSING = { status: 'missing' };
 
-describe.each(SETUPS)('with %s through %s:', (engine, path) => {
+describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   /** A room that is missing, or that no watcher may read, is polled. */
   const pollMs = engine === 'rooms' ? 2_000 : 0;
 
@@ -90,7 +90,9 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(second?.life).not.toBe(first?.life);
   });
 
-  test('a slow reader gets the newest state, and delays no other', { tags: 'slow' }, async () => {
+  test('a slow reader skips to the newest state, and does not delay other readers', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open({ engine, path });
     const slow = await shop.stream(ANN);
     const quick = await shop.watch(ANN);
@@ -104,7 +106,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(statesIn(late)).toMatchObject([{ context: { cents: 20 } }]);
   });
 
-  test('a reader that reads nothing loses its slot, and gets no state afterwards', async () => {
+  test('the stream of a client that reads nothing ends, stops counting toward `streamsPerCaller`, and delivers no state afterwards', async () => {
     const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 1 } });
     const stuck = await shop.stream(ANN);
     await shop.sim.advance(60_000);
@@ -114,7 +116,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     expect(frames.map(({ type }) => type)).toEqual(['hello', 'bye']);
   });
 
-  test('an abort ends the stream of a request that the server no longer references', async () => {
+  test('aborting a request ends its stream even after the Request object could have been garbage collected', async () => {
     const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 1 } });
     const leaving = new AbortController();
     await shop.api()(new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal }));
@@ -162,7 +164,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   });
 
   test.each(['stateBytesPerCaller', 'stateBytes'])(
-    'beyond %s an entity is unavailable, until a stream frees its memory',
+    'an entity whose state would exceed the limit %s is unavailable, until another stream ends and frees memory',
     async (limit) => {
       const shop = await Shop.open({ engine, path, limits: { [limit]: 30_000 } });
       await shop.settle(shop.orders().create('o-2', { owner: 'ann', cents: 0 }));
@@ -186,7 +188,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     },
   );
 
-  test('a poll ends after the first states', async () => {
+  test('a watch request with `poll: true` ends after one state for each entity', async () => {
     const shop = await Shop.open({ engine, path });
     const entities = ['o-1', 'o-2'].map((key) => ({ kind: 'orders', key }));
     const frames = framesOf(await shop.api()(requestOf('watch', { entities, poll: true })));

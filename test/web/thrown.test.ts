@@ -20,7 +20,7 @@ async function brokenClub() {
   return { ...club, messages };
 }
 
-test('fifty clicks that throw cause two warnings, and no response contains the error', async () => {
+test('fifty events that make a room throw cause only two warnings, and no response contains the error', async () => {
   const { on, settle, sim, messages } = await brokenClub();
   for (let click = 0; click < 50; click += 1) {
     const body = { kind: 'tables', key: 't', event: { type: 'play' }, once: `click-${click}` };
@@ -33,7 +33,7 @@ test('fifty clicks that throw cause two warnings, and no response contains the e
   expect(messages).toEqual([expect.stringMatching(warning), expect.stringMatching(warning)]);
 });
 
-test('the report of an arrival that throws names its line', async () => {
+test('if a room throws on `viewer.joined`, the error passed to `onError` names the source line', async () => {
   const { page, sim, errors } = await brokenClub();
   page('seatless');
   await sim.advance(1_000);

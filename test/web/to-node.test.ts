@@ -45,7 +45,9 @@ async function guestOf(kind: typeof orderKind, options?: Options) {
   return { api, orders };
 }
 
-test('a guest serves a page: it creates, asks and watches', { tags: 'slow' }, async () => {
+test('a page can create, ask and watch an entity through a web handler that runs on a guest', {
+  tags: 'slow',
+}, async () => {
   const { api, orders } = await guestOf(orderKind);
   const url = await serve(toNode(api));
   const entity = connect<Api>(url, { headers: () => ({ user: 'ann' }) }).entity('orders', 'o-1');
@@ -61,7 +63,9 @@ test('a guest serves a page: it creates, asks and watches', { tags: 'slow' }, as
   expect((await orders.get('o-1').snapshot())?.context.intrusions).toBe(0);
 });
 
-test('the rules of a guest see no entity of another version', { tags: 'slow' }, async () => {
+test('a web handler on a guest treats an entity of another version as unavailable, instead of applying its rules', {
+  tags: 'slow',
+}, async () => {
   const errors: unknown[] = [];
   const newer = defineKind({ name: 'orders', machine: order, version: 2 });
   const { api, orders } = await guestOf(newer, { onError: (error) => errors.push(error) });
@@ -95,16 +99,19 @@ test.each([
   ['nobody', async () => undefined],
   ['a parser of JSON', json],
   ['a parser of text', text],
-])('the handler gets the Node.js request, and a body that %s has read', async (_, parse) => {
-  const listener = toNode(async (got, req: IncomingMessage & { user: string }) =>
-    Response.json([req.user, await got.json()], { status: 201 }),
-  );
-  const url = await serve(async (req, res) => {
-    await listener(Object.assign(req, { body: await parse(req), user: 'ann' }), res);
-  });
-  const response = await fetch(url, { method: 'POST', body: '{"a":"ä"}' });
-  expect([response.status, await response.json()]).toEqual([201, ['ann', { a: 'ä' }]]);
-});
+])(
+  '`toNode` passes the handler the Node.js request, and the body after %s has read it',
+  async (_, parse) => {
+    const listener = toNode(async (got, req: IncomingMessage & { user: string }) =>
+      Response.json([req.user, await got.json()], { status: 201 }),
+    );
+    const url = await serve(async (req, res) => {
+      await listener(Object.assign(req, { body: await parse(req), user: 'ann' }), res);
+    });
+    const response = await fetch(url, { method: 'POST', body: '{"a":"ä"}' });
+    expect([response.status, await response.json()]).toEqual([201, ['ann', { a: 'ä' }]]);
+  },
+);
 
 test('after `close`, a proxy that keeps its connection alive does not keep the server open', {
   tags: 'slow',
@@ -172,7 +179,7 @@ test('a reader that reads nothing gets no more data, and loses its socket after 
   expect(megabytes).toBeLessThan(100);
 });
 
-test('a slow reader of a large frame gets 30 s for each part of it', async () => {
+test('`toNode` writes a large frame in parts of 64 KiB, and gives the reader a new timeout for each part', async () => {
   const waits: number[] = [];
   const clock = {
     ...systemClock,
@@ -200,178 +207,182 @@ test.each([
   ['shop.example/admin?', '/api/ask', 'http://localhost/api/ask'],
   ['ann@shop.example', '/api/ask', 'http://localhost/api/ask'],
   ['shop.example:99999', '/api/ask', 'http://localhost/api/ask'],
-])('the `Host` %s and the path %s make the URL %s', async (host, path, expected) => {
+])('`toNode` turns the `Host` %s and the path %s into the URL %s', async (host, path, expected) => {
   const url = await serve(toNode(async (given) => new Response(given.url)));
   const headers = { host, 'x-forwarded-host': 'other.example', 'x-forwarded-proto': 'https' };
   const [response] = await once(request(url, { path, headers }).end(), 'response');
   expect(await text(response)).toBe(expected);
 });
 
-describe.each(['direct', 'general'])('on the %s path', { tags: 'slow' }, (path) => {
-  const ADD = { kind: 'orders', key: 'o-1', event: { type: 'add', cents: 5 }, once: 'a' };
-  const WATCH = JSON.stringify({ entities: [{ kind: 'orders', key: 'o-1' }] });
-  type Middleware = (req: IncomingMessage, res: ServerResponse) => unknown;
+describe.each(['direct', 'general'])(
+  '`toNode` on its %s code path (the direct one serves the result of `web` itself):',
+  { tags: 'slow' },
+  (path) => {
+    const ADD = { kind: 'orders', key: 'o-1', event: { type: 'add', cents: 5 }, once: 'a' };
+    const WATCH = JSON.stringify({ entities: [{ kind: 'orders', key: 'o-1' }] });
+    type Middleware = (req: IncomingMessage, res: ServerResponse) => unknown;
 
-  async function open(options: Options = {}, middleware: Middleware = () => {}) {
-    const { api, orders } = await guestOf(orderKind, options);
-    await orders.create('o-1', { owner: 'ann', cents: 0 });
-    const listener = toNode(path === 'direct' ? api : (given, req) => api(given, req));
-    const served: Promise<void>[] = [];
-    const url = await serve(async (req, res) => {
-      const waiting = middleware(req, res);
-      if (waiting instanceof Promise) await waiting;
-      served.push(listener(req, res));
+    async function open(options: Options = {}, middleware: Middleware = () => {}) {
+      const { api, orders } = await guestOf(orderKind, options);
+      await orders.create('o-1', { owner: 'ann', cents: 0 });
+      const listener = toNode(path === 'direct' ? api : (given, req) => api(given, req));
+      const served: Promise<void>[] = [];
+      const url = await serve(async (req, res) => {
+        const waiting = middleware(req, res);
+        if (waiting instanceof Promise) await waiting;
+        served.push(listener(req, res));
+      });
+      const begin = (action: string) =>
+        request(`${url}/${action}`, { method: 'POST', headers: HEADERS });
+      const post = (action: string, body: string | Uint8Array<ArrayBuffer> = JSON.stringify(ADD)) =>
+        fetch(`${url}/${action}`, { method: 'POST', headers: HEADERS, body });
+      return { orders, served, begin, post, listener };
+    }
+
+    test('an answer has a `content-length` header only on the direct path', async () => {
+      const response = await (await open()).post('ask');
+      expect(await response.json()).toMatchObject({ answer: 5 });
+      expect(response.headers.has('content-length')).toBe(path === 'direct');
     });
-    const begin = (action: string) =>
-      request(`${url}/${action}`, { method: 'POST', headers: HEADERS });
-    const post = (action: string, body: string | Uint8Array<ArrayBuffer> = JSON.stringify(ADD)) =>
-      fetch(`${url}/${action}`, { method: 'POST', headers: HEADERS, body });
-    return { orders, served, begin, post, listener };
-  }
 
-  test('only the direct path sends an answer with its length', async () => {
-    const response = await (await open()).post('ask');
-    expect(await response.json()).toMatchObject({ answer: 5 });
-    expect(response.headers.has('content-length')).toBe(path === 'direct');
-  });
-
-  test('`caller` gets a complete request, and may read a clone of it', async () => {
-    const found: unknown[] = [];
-    const caller = async (given: Request) => {
-      const { method, body, bodyUsed, signal } = given;
-      found.push(given instanceof Request, method, body !== null, bodyUsed, signal.aborted);
-      found.push(await given.clone().json(), await given.clone().json());
-      return { id: 'ann' };
-    };
-    const response = await (await open({ caller })).post('ask');
-    expect(await response.json()).toMatchObject({ answer: 5 });
-    expect(found).toEqual([true, 'POST', true, false, false, ADD, ADD]);
-  });
-
-  test('each clone has the headers that `caller` has changed before it', async () => {
-    const found: unknown[] = [];
-    const caller = (given: Request) => {
-      found.push(given.clone().headers.get('user'));
-      given.headers.delete('user');
-      given.headers.set('role', 'guest');
-      const { headers } = given.clone();
-      found.push(headers.get('user'), headers.get('role'));
-      return { id: 'ann' };
-    };
-    expect((await (await open({ caller })).post('ask')).status).toBe(200);
-    expect(found).toEqual(['ann', null, 'guest']);
-  });
-
-  test('`caller` gets an instance of the global `Request` after that is replaced', async () => {
-    const caller = (given: Request) => (given instanceof Request ? { id: 'ann' } : null);
-    const { post } = await open({ caller });
-    vi.stubGlobal('Request', class extends Request {});
-    onTestFinished(() => void vi.unstubAllGlobals());
-    expect((await post('ask')).status).toBe(200);
-  });
-
-  test('a client of HTTP/2 that leaves while `caller` waits keeps no stream open', async () => {
-    let leave = async () => {};
-    const caller = () => leave().then(() => ({ id: 'ann' }));
-    const { listener, post } = await open({ caller, limits: { streamsPerCaller: 1 } });
-    const server = createHttp2Server().listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const session = connectHttp2(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
-    onTestFinished(() => void server.close());
-    onTestFinished(() => session.destroy());
-    session.request({ ':method': 'POST', ':path': '/watch', ...HEADERS }).end(WATCH);
-    const [req, res] = await once(server, 'request');
-    req.body = await text(req);
-    leave = async () => {
-      leave = async () => {};
-      session.destroy();
-      await once(res, 'close');
-    };
-    await listener(req, res);
-    expect((await post('watch', '{"entities":[],"poll":true}')).status).toBe(200);
-  });
-
-  test('a `caller` that consumes the body causes a logged server error', async () => {
-    const errors: unknown[] = [];
-    const caller = async (given: Request) => ({ id: (await given.text()) && 'ann' });
-    const { post } = await open({ caller, onError: (error) => errors.push(error) });
-    expect([(await post('ask')).status, errors.length]).toEqual([500, 1]);
-  });
-
-  test('middleware that listens for data does not take the body while `caller` waits', async () => {
-    let bytes = 0;
-    const caller = () => setImmediate({ id: 'ann' }).then(setImmediate);
-    const { post } = await open({ caller }, (req) =>
-      req.on('data', (chunk) => {
-        bytes += chunk.length;
-      }),
-    );
-    expect(await (await post('ask')).json()).toMatchObject({ answer: 5 });
-    expect(bytes).toBe(JSON.stringify(ADD).length);
-  });
-
-  test('the result of a body parser is used, within the size limit', async () => {
-    const { post, begin } = await open({}, async (req) =>
-      Object.assign(req, { body: await json(req) }),
-    );
-    expect(await (await post('ask')).json()).toMatchObject({ answer: 5 });
-    const sending = begin('ask');
-    sending.write(JSON.stringify({ ...ADD, more: 'x'.repeat(65_536) }));
-    expect((await once(sending.end(), 'response'))[0].resume().statusCode).toBe(413);
-  });
-
-  test('a body that is not UTF-8 gets a 400, and one that never ends a 408', async () => {
-    const { post, begin } = await open({ limits: { bodyMs: 1_000 } });
-    const broken = Buffer.from(JSON.stringify({ ...ADD, once: 'ä' }), 'latin1');
-    expect((await post('ask', broken)).status).toBe(400);
-    const sending = begin('ask');
-    onTestFinished(() => void sending.destroy());
-    sending.write('{');
-    expect((await once(sending, 'response'))[0].resume().statusCode).toBe(408);
-  });
-
-  test('a request that is cut off runs no event', async () => {
-    const { begin, served, orders } = await open({ limits: { bodyMs: 3_600_000 } });
-    const sending = begin('ask').on('error', () => {});
-    sending.write(JSON.stringify(ADD));
-    await expect.poll(() => served.length).toBe(1);
-    sending.destroy();
-    await served[0];
-    expect((await orders.get('o-1').snapshot())?.context.cents).toBe(0);
-  });
-
-  test('a stream shows its content type to `getHeader`, and ends when its client leaves', async () => {
-    let response: ServerResponse | undefined;
-    const { begin, served, post } = await open({ limits: { streamsPerCaller: 1 } }, (_, res) => {
-      response = res;
+    test('`caller` gets a complete request, and may read a clone of it', async () => {
+      const found: unknown[] = [];
+      const caller = async (given: Request) => {
+        const { method, body, bodyUsed, signal } = given;
+        found.push(given instanceof Request, method, body !== null, bodyUsed, signal.aborted);
+        found.push(await given.clone().json(), await given.clone().json());
+        return { id: 'ann' };
+      };
+      const response = await (await open({ caller })).post('ask');
+      expect(await response.json()).toMatchObject({ answer: 5 });
+      expect(found).toEqual([true, 'POST', true, false, false, ADD, ADD]);
     });
-    const [stream] = await once(begin('watch').end(WATCH), 'response');
-    expect(response?.getHeader('content-type')).toBe('text/event-stream');
-    stream.destroy();
-    await served[0];
-    expect((await post('watch', '{"entities":[],"poll":true}')).status).toBe(200);
-  });
 
-  test('a large frame and a large answer arrive whole, in parts of 64 kB', async () => {
-    const sizes: number[] = [];
-    const { post } = await open({ limits: { bodyBytes: 1_000_000 } }, (_, res) => {
-      const write = res.write.bind(res);
-      res.write = (part: Uint8Array) => sizes.push(Buffer.byteLength(part)) > 0 && write(part);
+    test('a clone of the request includes the changes that `caller` has made to the headers before cloning', async () => {
+      const found: unknown[] = [];
+      const caller = (given: Request) => {
+        found.push(given.clone().headers.get('user'));
+        given.headers.delete('user');
+        given.headers.set('role', 'guest');
+        const { headers } = given.clone();
+        found.push(headers.get('user'), headers.get('role'));
+        return { id: 'ann' };
+      };
+      expect((await (await open({ caller })).post('ask')).status).toBe(200);
+      expect(found).toEqual(['ann', null, 'guest']);
     });
-    const note = '€'.repeat(50_000);
-    const key = note;
-    const poll = await post(
-      'watch',
-      JSON.stringify({ entities: [{ kind: 'x', key }], poll: true }),
-    );
-    expect(await poll.text()).toContain(
-      `${key}","state":{"status":"missing"}}\n\ndata: {"type":"bye"}`,
-    );
-    const answer = await post(
-      'ask',
-      JSON.stringify({ ...ADD, event: { type: 'note', text: note } }),
-    );
-    expect(await answer.json()).toMatchObject({ state: { context: { note: `ann: ${note}` } } });
-    expect(Math.max(...sizes)).toBe(65_536);
-  });
-});
+
+    test('`caller` gets an instance of the global `Request` even after that class has been replaced', async () => {
+      const caller = (given: Request) => (given instanceof Request ? { id: 'ann' } : null);
+      const { post } = await open({ caller });
+      vi.stubGlobal('Request', class extends Request {});
+      onTestFinished(() => void vi.unstubAllGlobals());
+      expect((await post('ask')).status).toBe(200);
+    });
+
+    test('a client of HTTP/2 that leaves while `caller` waits keeps no stream open', async () => {
+      let leave = async () => {};
+      const caller = () => leave().then(() => ({ id: 'ann' }));
+      const { listener, post } = await open({ caller, limits: { streamsPerCaller: 1 } });
+      const server = createHttp2Server().listen(0, '127.0.0.1');
+      await once(server, 'listening');
+      const session = connectHttp2(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+      onTestFinished(() => void server.close());
+      onTestFinished(() => session.destroy());
+      session.request({ ':method': 'POST', ':path': '/watch', ...HEADERS }).end(WATCH);
+      const [req, res] = await once(server, 'request');
+      req.body = await text(req);
+      leave = async () => {
+        leave = async () => {};
+        session.destroy();
+        await once(res, 'close');
+      };
+      await listener(req, res);
+      expect((await post('watch', '{"entities":[],"poll":true}')).status).toBe(200);
+    });
+
+    test('a `caller` that consumes the body causes a logged server error', async () => {
+      const errors: unknown[] = [];
+      const caller = async (given: Request) => ({ id: (await given.text()) && 'ann' });
+      const { post } = await open({ caller, onError: (error) => errors.push(error) });
+      expect([(await post('ask')).status, errors.length]).toEqual([500, 1]);
+    });
+
+    test('middleware that listens for data does not take the body while `caller` waits', async () => {
+      let bytes = 0;
+      const caller = () => setImmediate({ id: 'ann' }).then(setImmediate);
+      const { post } = await open({ caller }, (req) =>
+        req.on('data', (chunk) => {
+          bytes += chunk.length;
+        }),
+      );
+      expect(await (await post('ask')).json()).toMatchObject({ answer: 5 });
+      expect(bytes).toBe(JSON.stringify(ADD).length);
+    });
+
+    test('the result of a body parser is used, within the size limit', async () => {
+      const { post, begin } = await open({}, async (req) =>
+        Object.assign(req, { body: await json(req) }),
+      );
+      expect(await (await post('ask')).json()).toMatchObject({ answer: 5 });
+      const sending = begin('ask');
+      sending.write(JSON.stringify({ ...ADD, more: 'x'.repeat(65_536) }));
+      expect((await once(sending.end(), 'response'))[0].resume().statusCode).toBe(413);
+    });
+
+    test('a body that is not UTF-8 gets a 400, and one that never ends a 408', async () => {
+      const { post, begin } = await open({ limits: { bodyMs: 1_000 } });
+      const broken = Buffer.from(JSON.stringify({ ...ADD, once: 'ä' }), 'latin1');
+      expect((await post('ask', broken)).status).toBe(400);
+      const sending = begin('ask');
+      onTestFinished(() => void sending.destroy());
+      sending.write('{');
+      expect((await once(sending, 'response'))[0].resume().statusCode).toBe(408);
+    });
+
+    test('a request that is cut off runs no event', async () => {
+      const { begin, served, orders } = await open({ limits: { bodyMs: 3_600_000 } });
+      const sending = begin('ask').on('error', () => {});
+      sending.write(JSON.stringify(ADD));
+      await expect.poll(() => served.length).toBe(1);
+      sending.destroy();
+      await served[0];
+      expect((await orders.get('o-1').snapshot())?.context.cents).toBe(0);
+    });
+
+    test('middleware can read a stream’s content type with `getHeader`, and the stream ends when its client disconnects', async () => {
+      let response: ServerResponse | undefined;
+      const { begin, served, post } = await open({ limits: { streamsPerCaller: 1 } }, (_, res) => {
+        response = res;
+      });
+      const [stream] = await once(begin('watch').end(WATCH), 'response');
+      expect(response?.getHeader('content-type')).toBe('text/event-stream');
+      stream.destroy();
+      await served[0];
+      expect((await post('watch', '{"entities":[],"poll":true}')).status).toBe(200);
+    });
+
+    test('a large frame and a large answer arrive whole, in parts of 64 kB', async () => {
+      const sizes: number[] = [];
+      const { post } = await open({ limits: { bodyBytes: 1_000_000 } }, (_, res) => {
+        const write = res.write.bind(res);
+        res.write = (part: Uint8Array) => sizes.push(Buffer.byteLength(part)) > 0 && write(part);
+      });
+      const note = '€'.repeat(50_000);
+      const key = note;
+      const poll = await post(
+        'watch',
+        JSON.stringify({ entities: [{ kind: 'x', key }], poll: true }),
+      );
+      expect(await poll.text()).toContain(
+        `${key}","state":{"status":"missing"}}\n\ndata: {"type":"bye"}`,
+      );
+      const answer = await post(
+        'ask',
+        JSON.stringify({ ...ADD, event: { type: 'note', text: note } }),
+      );
+      expect(await answer.json()).toMatchObject({ state: { context: { note: `ann: ${note}` } } });
+      expect(Math.max(...sizes)).toBe(65_536);
+    });
+  },
+);

@@ -1,5 +1,8 @@
 // @module-tag slow
-/** Reports that reach a page on another node before they are stored. */
+/**
+ * Progress reports of steps that reach a page on another node before they are stored ("live"
+ * reports).
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, setup } from 'xstate';
 import { connect } from '../../src/client/index.ts';
@@ -129,7 +132,7 @@ async function start({ reportMs = 60_000, config = {}, ...options }: Setting = {
   return { sim, owner, other, chats, attempts, rules, errors, report, open, stream, watch };
 }
 
-test('a page gets reports that are not stored, and text travels as its tail', async () => {
+test('a page gets progress reports before they are stored, and for a growing string only the appended text is sent', async () => {
   const { sim, chats, rules, report, open, watch } = await start();
   const [{ texts }, frames] = [await open(), await watch()];
   const { views } = rules;
@@ -143,7 +146,7 @@ test('a page gets reports that are not stored, and text travels as its tail', as
   expect(stored?.steps?.filter((each) => 'progress' in each)).toEqual([]);
 });
 
-test('`all` has the report of each step with one name, even with one idempotency key', async () => {
+test('the `all` argument of a `progress` rule has the report of each running step of that name, even if they share an idempotency key', async () => {
   const { report, open, watch } = await start();
   const [{ page }, frames] = [await open(), await watch()];
   await report({ lines: 1, log: 'b' }, 'second');
@@ -161,7 +164,7 @@ test('`all` has the report of each step with one name, even with one idempotency
   });
 });
 
-test('a live report passes the rules `read` and `progress`', async () => {
+test('a progress report that is not yet stored is still filtered by the rules `read` and `progress`', async () => {
   const { rules, report, watch } = await start();
   const [ann, bob, eve] = [await watch('ann'), await watch('bob'), await watch('eve')];
   await report('Hello');
@@ -176,7 +179,7 @@ test('a live report passes the rules `read` and `progress`', async () => {
   expect([bob.length, eve.length]).toEqual([2, 2]);
 });
 
-test('text does not go back after a click, a reconnect or a reload', async () => {
+test('a page never falls back to an older, stored progress report after an ask, a reconnect or a reload', async () => {
   const { sim, report, open } = await start({ reportMs: 1_000 });
   const { client, page, texts, close } = await open();
   await report('a');
@@ -195,7 +198,7 @@ test('text does not go back after a click, a reconnect or a reload', async () =>
   expect((await open()).texts).toEqual(['abcd']);
 });
 
-test('the reply to a click has the live report, even without a stream', async () => {
+test('the response to an ask contains the latest unstored progress report, even without a stream', async () => {
   const { sim, report, open } = await start();
   const { page, close } = await open();
   close();
@@ -205,7 +208,7 @@ test('the reply to a click has the live report, even without a stream', async ()
   expect(page.getSnapshot().progress).toEqual({ think: 'Hello' });
 });
 
-test('a retry replaces the text, a new invocation has none, and a stop ends it', async () => {
+test('a retry replaces the progress on the page, a new invocation starts without progress, and leaving the state clears it', async () => {
   const { sim, attempts, report, open } = await start();
   const { page, texts } = await open();
   await report('Helo');
@@ -225,20 +228,23 @@ test('a retry replaces the text, a new invocation has none, and a stop ends it',
 test.each([
   ['hand-over', 'stop', ['a', 'ab', 'abc']],
   ['crash', 'kill', ['a', 'ab', 'a', 'abc']],
-] as const)('after a %s the page follows the next owner', async (_, end, expected) => {
-  const { sim, owner, other, attempts, report, open } = await start({ reportMs: 5_000 });
-  const { texts } = await open();
-  await report('a');
-  await sim.advance(5_000);
-  await report('ab');
-  sim[end](owner);
-  await sim.advance(15_000);
-  expect(attempts.get('think')?.node).toBe(other);
-  await report('abc');
-  expect(texts).toEqual(expected);
-});
+] as const)(
+  'after a %s, the page shows the progress that the step reports on the next owner',
+  async (_, end, expected) => {
+    const { sim, owner, other, attempts, report, open } = await start({ reportMs: 5_000 });
+    const { texts } = await open();
+    await report('a');
+    await sim.advance(5_000);
+    await report('ab');
+    sim[end](owner);
+    await sim.advance(15_000);
+    expect(attempts.get('think')?.node).toBe(other);
+    await report('abc');
+    expect(texts).toEqual(expected);
+  },
+);
 
-test('a live report replaces only that of the same running attempt', () => {
+test('an unstored progress report replaces the stored one only for the same running attempt of the same step', () => {
   const own = { id: 'think', key: 'k', attempt: 2, status: 'running', progress: 'stored' };
   const others = [{ id: 'tool' }, { key: 'other' }, { attempt: 3 }, { status: 'paused' }];
   const steps = [own, ...others.map((change) => ({ ...own, ...change }))];
@@ -247,7 +253,7 @@ test('a live report replaces only that of the same running attempt', () => {
 });
 
 test.each(['a failure', 'a stop', 'forget', 'a hand-over'] as const)(
-  'the owner frees a report after %s',
+  'the owner of an entity discards its unstored progress report after %s',
   async (end) => {
     const { sim, owner, chats, attempts, report } = await start();
     const set = vi.spyOn(LiveReports.prototype, 'set');
@@ -264,7 +270,7 @@ test.each(['a failure', 'a stop', 'forget', 'a hand-over'] as const)(
   },
 );
 
-test('the reports of a time without a link arrive after it', async () => {
+test('progress that is reported while the link between two nodes is cut reaches the page once the link is back', async () => {
   const { sim, owner, other, report, open } = await start();
   const { texts } = await open();
   await report('a');
@@ -277,7 +283,7 @@ test('the reports of a time without a link arrive after it', async () => {
   expect([texts[0], ...texts.slice(-2)]).toEqual(['a', 'abc', 'abcd']);
 });
 
-test('after a lost notice the text is fetched whole', async () => {
+test('after an incremental progress update is lost, the whole text is fetched again', async () => {
   const { report, open } = await start();
   const { texts } = await open();
   await report('a');
@@ -286,7 +292,7 @@ test('after a lost notice the text is fetched whole', async () => {
   expect(texts).toEqual(['a', 'abc', 'abcd']);
 });
 
-test('a slow page gets only the newest report', async () => {
+test('a page that reads slowly gets only the newest progress report', async () => {
   const { sim, report, stream } = await start();
   const response = await stream();
   for (const text of ['a', 'ab', 'abc']) await report(text);
@@ -295,21 +301,21 @@ test('a slow page gets only the newest report', async () => {
   expect(frames.slice(1)).toMatchObject([{ type: 'state', state: { progress: { think: 'abc' } } }]);
 });
 
-test('a report that exceeds `maxMessageBytes` is skipped', async () => {
+test('a progress report that exceeds `maxMessageBytes` is skipped, and later ones still arrive', async () => {
   const { errors, report, open } = await start({ config: { limits: { maxMessageBytes: 8_192 } } });
   const { texts } = await open();
   for (const text of ['a', 'b'.repeat(9_000), 'ab']) await report(text);
   expect([texts, errors]).toEqual([['a', 'ab'], []]);
 });
 
-test('a tail may begin inside a surrogate pair', async () => {
+test('text that is appended to a progress report arrives intact even if it begins inside a surrogate pair', async () => {
   const { report, open } = await start();
   const { texts } = await open();
   for (const text of ['a', 'a\ud83d', 'a😀', 'a😀😁']) await report(text);
   expect(texts).toEqual(['a', 'a\ud83d', 'a😀', 'a😀😁']);
 });
 
-test('a report that cannot be stored throws, and is not shown', async () => {
+test('`report` throws for a value that cannot be stored, and the page does not show it', async () => {
   const { report, open } = await start();
   const { texts } = await open();
   await report('a');
@@ -318,7 +324,7 @@ test('a report that cannot be stored throws, and is not shown', async () => {
   expect(texts).toEqual(['a', 'ab']);
 });
 
-test('a client without patches follows the pace of the writes', async () => {
+test('a client that does not support patches gets progress only when it is stored, every `reportMs`', async () => {
   const { sim, report, watch } = await start({ reportMs: 1_000 });
   const frames = await watch('ann', false);
   for (const text of ['a', 'ab', 'abc']) await report(text);
@@ -342,7 +348,7 @@ test('the last progress of each stream counts towards `stateBytes`', async () =>
   ]);
 });
 
-test('notices are sent only for exposed steps, once for each node, and less often if large', async () => {
+test('progress updates are sent only for watched and exposed steps, once for each node, and less often if they are large', async () => {
   const { sim, attempts, report, open } = await start();
   const offer = vi.spyOn(Reply.prototype, 'offer');
   const noticesFor = async (id: string, text = '') => {
@@ -366,7 +372,7 @@ test('notices are sent only for exposed steps, once for each node, and less ofte
   expect(await noticesFor('think', 'x'.repeat(245_000))).toBe(4);
 });
 
-test('reports wait while the link is congested', async () => {
+test('while the link is congested, progress reports are held back, and only the latest is sent afterwards', async () => {
   const { sim, report, open } = await start();
   const { texts } = await open();
   const isCongested = vi.spyOn(Reply.prototype, 'isCongested', 'get').mockReturnValue(true);
@@ -376,7 +382,7 @@ test('reports wait while the link is congested', async () => {
   expect(texts).toEqual(['ab']);
 });
 
-test('over links through the store, 4 kB in 10 s take bounded traffic', async () => {
+test('with links through the store, a progress text that grows to 4 kB in 10 s causes less than 100 kB of traffic', async () => {
   const config = {
     links: 'store',
     clusterSecret: 'the secret of a chat without a network',
@@ -395,7 +401,8 @@ test('over links through the store, 4 kB in 10 s take bounded traffic', async ()
   expect(lengths.at(-1)).toBe(4_000);
   expect(lengths.length).toBeGreaterThan(150);
   const bytes = write.mock.calls.reduce((sum, [chunk]) => sum + chunk.length, 0);
-  // Each second has 20 notices, and two more for its write.
+  // Each second has 20 progress updates, and two more messages for the write that stores the
+  // progress.
   expect(offer.mock.calls.length).toBeLessThanOrEqual(220);
   // Whole reports would take 400 kB.
   expect(bytes).toBeGreaterThan(4_000);

@@ -12,9 +12,9 @@ const refusal = (status: number, reason: string, delivered = 'no') => ({
 });
 const ADD = { kind: 'orders', key: 'o-1', event: { type: 'add', cents: 5 }, once: 'a' };
 
-describe.each(SETUPS)('with %s through %s:', (engine, path) => {
+describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   describe('an event', () => {
-    test('gets the listed part of its reply, and the view of its caller', async () => {
+    test('is answered with the part of its reply that `answers` exposes, and with the caller’s view', async () => {
       const shop = await Shop.open({ engine, path });
       const outcome = await shop.ask('ann', { type: 'add', cents: 420 });
       expect(outcome).toEqual({
@@ -34,7 +34,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       });
     });
 
-    test('reaches the machine with its caller, whatever the client claims', async () => {
+    test('reaches the machine with the caller’s id in `by`, whatever `by` the client has sent', async () => {
       const shop = await Shop.open({ engine, path });
       await shop.ask('ann', { type: 'note', text: 'hi', by: 'clerk' });
       expect(await shop.stored()).toMatchObject({ note: 'ann: hi' });
@@ -48,7 +48,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     });
 
     test.each(['review', 'xstate.after.payWithin.(machine).open', 'constructor', '*'])(
-      'of the type %s, which is not listed, is refused',
+      'of the type %s, which is not listed in `events`, is refused',
       async (type) => {
         const shop = await Shop.open({ engine, path });
         expect(await shop.ask('ann', { type })).toMatchObject(refusal(422, 'invalid'));
@@ -103,7 +103,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       });
     }
 
-    test('that was clicked under another login does not run', async () => {
+    test('that was queued under another user’s login is refused with `other_caller`', async () => {
       const shop = await Shop.open({ engine, path });
       expect(await shop.ask('ann', ADD.event, { as: 'bob' })).toEqual(refusal(409, 'other_caller'));
     });
@@ -139,16 +139,16 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       });
     }
 
-    test('reports the success of an event that has revoked the permission of its caller', async () => {
+    test('makes a retry succeed even if the event has revoked its caller’s read access', async () => {
       const shop = await Shop.open({ engine, path });
       const giveAway = () => shop.ask('ann', { type: 'transfer', to: 'bob' }, { once: 'a' });
       const success = { status: 200, caller: 'ann', state: { status: 'missing' } };
       expect([await giveAway(), await giveAway()]).toEqual([success, success]);
     });
 
-    // A room loses its receipts with `forget`.
+    // After `forget`, a room no longer remembers which requests it has processed.
     if (engine === 'entities') {
-      test('does not run the event again in a later generation of the entity', async () => {
+      test('keeps an event from running again after the entity was forgotten and created anew', async () => {
         const shop = await Shop.open({ engine, path });
         await shop.answerTo(requestOf('ask', ADD));
         await shop.settle(shop.orders().forget('o-1'));
@@ -159,7 +159,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     }
   });
 
-  describe('a permission', () => {
+  describe('the permission that the rules give an event', () => {
     /** Ann adds 60 cents, one every few milliseconds, while the server sends events, too. */
     async function race(
       other: (n: number) => { type: 'review' } | { type: 'transfer'; to: string },
@@ -177,7 +177,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       return { done: responses.filter(({ ok }) => ok).length, stored: await shop.stored() };
     }
 
-    test('still holds when its event is processed, while the order changes owner', {
+    test('is checked again if the order changes owner before the event runs, so no event of a former owner runs', {
       tags: 'slow',
     }, async () => {
       const { done, stored } = await race((n) => ({ type: 'transfer', to: n % 2 ? 'ann' : 'bob' }));
@@ -185,7 +185,9 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       expect(stored).toMatchObject({ intrusions: 0, cents: done });
     });
 
-    test('is not affected by changes that no rule has read', { tags: 'slow' }, async () => {
+    test('stays valid if concurrent events change only fields that no rule has read', {
+      tags: 'slow',
+    }, async () => {
       expect(await race(() => ({ type: 'review' }))).toMatchObject({ done: 60 });
     });
   });
@@ -204,7 +206,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
 
     // Rooms have no history.
     if (engine === 'entities') {
-      test('has its caller in the history, as each event has', async () => {
+      test('records its caller in the history, and so does each event', async () => {
         const shop = await Shop.open({ engine, path });
         await create(shop, 'bob', 'o-2', { cents: 7 });
         await shop.ask('bob', { type: 'pay' }, { key: 'o-2' });
@@ -214,7 +216,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       });
     }
 
-    test('needs a free key, its schema and its rule', async () => {
+    test('is refused if the key is taken, the data fails the schema, or `allow` denies it', async () => {
       const shop = await Shop.open({ engine, path });
       expect(await create(shop, 'bob', 'o-1', { cents: 0 })).toEqual(refusal(409, 'exists'));
       expect(await create(shop, 'bob', 'o-2', {})).toMatchObject(refusal(422, 'invalid'));
@@ -230,18 +232,21 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       origin,
     });
 
-    test.each(['cross-site', 'same-site', 'none'])('is refused when it is %s', async (site) => {
-      const shop = await Shop.open({ engine, path, origins: ['https://app.test'] });
-      const response = await shop.api()(requestOf('ask', ADD, from(site, 'https://other.test')));
-      expect([response.status, await response.json()]).toEqual([
-        403,
-        { error: { reason: 'cross_origin', delivered: 'no' } },
-      ]);
-      expect(response.headers.has('access-control-allow-origin')).toBe(false);
-    });
+    test.each(['cross-site', 'same-site', 'none'])(
+      'from an unlisted origin is refused when `sec-fetch-site` is %s',
+      async (site) => {
+        const shop = await Shop.open({ engine, path, origins: ['https://app.test'] });
+        const response = await shop.api()(requestOf('ask', ADD, from(site, 'https://other.test')));
+        expect([response.status, await response.json()]).toEqual([
+          403,
+          { error: { reason: 'cross_origin', delivered: 'no' } },
+        ]);
+        expect(response.headers.has('access-control-allow-origin')).toBe(false);
+      },
+    );
 
     test.each(['text/plain', 'text/plain; application/json', 'application/json-seq', ''])(
-      'is refused with the type "%s", also from a browser that names no site',
+      'is refused with the content type "%s", even without a `sec-fetch-site` header',
       async (type) => {
         const shop = await Shop.open({ engine, path });
         const request = requestOf('ask', ADD, { user: 'ann', 'content-type': type });
@@ -261,7 +266,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       }
     });
 
-    test('gets a preflight only from a listed origin, and nothing by GET', async () => {
+    test('gets a successful preflight only from a listed origin, and GET is never allowed', async () => {
       const shop = await Shop.open({ engine, path, origins: ['https://app.test'] });
       const statusOf = async (method: string, origin: string) => {
         const headers = { origin, user: 'ann' };
@@ -285,13 +290,13 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
     test.each([
       [{ user: 'a'.repeat(257) }, 'the id of a caller must be a string of 1 to 256 bytes'],
       [{ user: 'ann', until: 'tomorrow' }, '`until` of a caller must be milliseconds since 1970'],
-    ])('that is malformed is a server error', async (headers, reason) => {
+    ])('with an invalid `id` or `until` causes a 500', async (headers, reason) => {
       const shop = await Shop.open({ engine, path });
       expect(await shop.answerTo(requestOf('ask', ADD, headers))).toMatchObject({ status: 500 });
       expect(shop.errors).toMatchObject([{ error: { reason } }]);
     });
 
-    test('gets its initial state for a server-rendered page', async () => {
+    test('gets its initial state for a server-rendered page from `api.read`', async () => {
       const shop = await Shop.open({ engine, path });
       const read = (headers: Record<string, string>) =>
         shop.settle(
@@ -365,7 +370,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
       expect(await shop.answerTo(requestOf('ask', body))).toEqual(refusal(400, 'bad_request'));
     });
 
-    test('on the rate refuses one caller immediately, and admits it again later', async () => {
+    test('on the request rate answers 429 to one caller without affecting others, and admits that caller again later', async () => {
       const shop = await Shop.open({ engine, path });
       const passing = async (user: string, count: number) => {
         const request = () => shop.api()(requestOf('watch', {}, { user }));
@@ -411,7 +416,7 @@ describe.each(SETUPS)('with %s through %s:', (engine, path) => {
   });
 
   test.each(['list', 'count'])(
-    'a browser cannot call `%s`, so no filter of it arrives',
+    'a browser gets a 404 for `%s`, so it cannot pass internal filters',
     async (call) => {
       const shop = await Shop.open({ engine, path });
       const request = requestOf(call, { kind: 'orders', internal: { countUpTo: 1 } });

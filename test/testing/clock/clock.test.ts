@@ -104,7 +104,7 @@ describe('the test clock', () => {
     expect(seen).toEqual(['read@5', 'timer@5', 'judged@5']);
   });
 
-  it('reports whether anything was left to run', () => {
+  it('returns from `runNext` whether there was anything to run', () => {
     const { clock, seen, note } = diary();
     clock.setTimeout(note('only'), 7);
     expect([clock.runNext(), clock.runNext()]).toEqual([true, false]);
@@ -121,8 +121,8 @@ describe('the test clock', () => {
   });
 });
 
-describe('the view of a node', () => {
-  it('runs nothing while frozen, then runs overdue timers before reads', () => {
+describe('the clock of one simulated node', () => {
+  it('runs nothing while frozen, and after `thaw` runs overdue timers before it delivers network data', () => {
     const { clock, seen, note } = diary();
     const node = clock.node();
     node.deliver(note('read'), 1);
@@ -172,7 +172,7 @@ describe('the view of a node', () => {
   });
 });
 
-it('lets a node read all available data before its `afterPoll` callbacks', () => {
+it('a thawed node receives all available network data before its `afterPoll` callbacks run', () => {
   const clock = new TestClock();
   const node = clock.node();
   const order: string[] = [];

@@ -30,7 +30,7 @@ describe('seeded randomness', () => {
     expect(new Set(random.bytes(10_000)).size).toBe(256);
   });
 
-  it('gives keys that agree and that are the same in the next run', () => {
+  it('generates key pairs that agree on a shared secret, and the same pairs for the same seed', () => {
     const [one, two] = [simulatedKeys(seededRandom(1)), simulatedKeys(seededRandom(2))];
     const [a, b] = [one.pair(), two.pair()];
     expect(a.agree(b.publicKey)).toEqual(b.agree(a.publicKey));

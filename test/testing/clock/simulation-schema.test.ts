@@ -32,7 +32,7 @@ const named = (...nodes: readonly object[]) => ({
   nodes: nodes.map((node, at) => ({ name: `n${at + 1}`, ...node })),
 });
 
-describe('a simulation that cannot be created', () => {
+describe('`createSimulation` throws an error that names the mistake', () => {
   it.each([
     [{ sed: 3 }, 'sed is unknown; did you mean "seed"?'],
     [{ node: 5 }, 'node is unknown; did you mean "nodes"?'],
@@ -106,20 +106,20 @@ describe('a simulation that cannot be created', () => {
       'the options must not have both onStart and onLife, which are two names for one callback',
     ],
     [{ onLife: 'later' }, 'onLife must be a function, got "later"'],
-  ])('%j', (options, message) => {
+  ])('for the options %j', (options, message) => {
     const error = thrownBy(() => create(options));
     expect(error).toBeInstanceOf(SimulationError);
     expect(error).toMatchObject({ reason: 'invalid_argument', message });
   });
 
-  it('because no node would start', () => {
+  it('for a `config` with which no node would start', () => {
     expect(() => create({ config: { hartbeatIntervalMs: 1_000 } })).toThrow(
       'unknown option "hartbeatIntervalMs"; did you mean "heartbeatIntervalMs"?',
     );
   });
 });
 
-describe('an invalid call is refused, with the seed:', () => {
+describe('a simulation refuses an invalid call:', () => {
   const running = () => {
     const sim = createSimulation({ seed: 42, nodes: 2 });
     sim.start();
@@ -162,14 +162,17 @@ describe('an invalid call is refused, with the seed:', () => {
     ],
     [...run('start', 'n2', { adress: '10.0.0.9' }), 'adress is unknown; did you mean "address"?'],
     [...run('start', 'n2', { config: { tls: true } }), 'config must not hold tls'],
-  ] as [string, (sim: Simulation) => unknown, string][])('%s', (_name, act, message) => {
-    const sim = running();
-    const error = thrownBy(() => act(sim));
-    expect(error).toBeInstanceOf(SimulationError);
-    expect(error).toMatchObject({ reason: 'invalid_argument' });
-    expect(String(error)).toContain(`SimulationError: ${message}`);
-    expect(String(error)).toContain('(at 1000 ms, seed 42); the trace ends:\n');
-  });
+  ] as [string, (sim: Simulation) => unknown, string][])(
+    '%s throws `invalid_argument`, with the time and the seed in the message',
+    (_name, act, message) => {
+      const sim = running();
+      const error = thrownBy(() => act(sim));
+      expect(error).toBeInstanceOf(SimulationError);
+      expect(error).toMatchObject({ reason: 'invalid_argument' });
+      expect(String(error)).toContain(`SimulationError: ${message}`);
+      expect(String(error)).toContain('(at 1000 ms, seed 42); the trace ends:\n');
+    },
+  );
 
   it.each([
     ['advance', Number.NaN],
@@ -182,7 +185,7 @@ describe('an invalid call is refused, with the seed:', () => {
     ['waitForConvergence', { withinMs: -1 }],
     ['waitForConvergence', { within: 10 }],
     ['waitForConvergence', { among: 5 }],
-  ])('%s %j', async (method, argument) => {
+  ])('%s with %j rejects with `invalid_argument`, and no time passes', async (method, argument) => {
     const sim = running();
     await expect(call(sim, method, argument)).rejects.toMatchObject({
       reason: 'invalid_argument',
@@ -190,7 +193,7 @@ describe('an invalid call is refused, with the seed:', () => {
     expect(sim.clock.now()).toBe(1_000);
   });
 
-  it('`until` or `settle` with an invalid timeout', async () => {
+  it('`until` and `settle` reject a `withinMs` of NaN', async () => {
     const sim = running();
     const withinMs = Number.NaN;
     const reason = 'invalid_argument';
@@ -198,7 +201,7 @@ describe('an invalid call is refused, with the seed:', () => {
     await expect(sim.settle(Promise.resolve(), { withinMs })).rejects.toMatchObject({ reason });
   });
 
-  it('a start with a configuration that the node would reject', () => {
+  it('`start` throws for an invalid configuration, and the node stays off', () => {
     const sim = createSimulation({ nodes: 1 });
     const start = () => sim.start('n1', { config: { heartbeatIntervalMs: 0 } });
     expect(start).toThrow('heartbeatIntervalMs must be an integer from 100');
@@ -206,8 +209,8 @@ describe('an invalid call is refused, with the seed:', () => {
   });
 });
 
-describe('the parts of a simulation', () => {
-  it('refuse times that would stop the clock permanently', () => {
+describe('the test clock and the memory network', () => {
+  it('refuse times such as NaN, which would stop the clock permanently', () => {
     const clock = new TestClock();
     const node = new NodeClock(clock, 0, 'n1');
     const reason = 'invalid_argument';
@@ -228,7 +231,7 @@ describe('the parts of a simulation', () => {
     expect(thrownBy(() => call(clock, 'onEvent', null))).toMatchObject({ reason });
   });
 
-  it('refuse an invalid network', () => {
+  it('refuse invalid network conditions', () => {
     const parts = { clock: new TestClock(), random: seededRandom(1) };
     const network = createMemoryNetwork(parts);
     const reason = 'invalid_argument';

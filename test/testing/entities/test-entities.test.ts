@@ -43,7 +43,7 @@ function ordersWith(options: StepOptions = { retries: 4 }) {
 const orders = ordersWith();
 const paying = { kinds: [orders], steps: { charge: () => 'paid' } };
 
-test('a call resolves once the steps that it starts have run', async () => {
+test('with `testEntities`, a call resolves only once the steps that it starts have run', async () => {
   const { of } = await started(paying);
   const order = await of(orders).create('o');
   await order.post({ type: 'pay' });
@@ -53,7 +53,7 @@ test('a call resolves once the steps that it starts have run', async () => {
   });
 });
 
-test('skip fires a delay at its time, and not before', async () => {
+test('`skip` fires a delay at its due time, and not before', async () => {
   const { of, skip } = await started(paying);
   const order = await of(orders).create('o');
   await skip(30 * DAY_MS - 1_000);
@@ -63,25 +63,29 @@ test('skip fires a delay at its time, and not before', async () => {
   expect(Math.floor(((context?.at ?? 0) - START_MS) / 1_000)).toBe(30 * 86_400);
 });
 
-test('a fake keeps the retries and the idempotency key of its step', SLOW, async () => {
-  const calls: [number, string][] = [];
-  const { of } = await started({
-    kinds: [orders],
-    steps: {
-      charge: ({ attempt, key }) => {
-        calls.push([attempt, key]);
-        throw new Error('503');
+test(
+  'the fake of a step is retried like the real step, with the same idempotency key',
+  SLOW,
+  async () => {
+    const calls: [number, string][] = [];
+    const { of } = await started({
+      kinds: [orders],
+      steps: {
+        charge: ({ attempt, key }) => {
+          calls.push([attempt, key]);
+          throw new Error('503');
+        },
       },
-    },
-  });
-  const order = await of(orders).create('o');
-  await order.ask({ type: 'pay' });
-  expect(calls).toHaveLength(1);
-  expect(await order.result()).toBe('failed');
-  expect(calls).toEqual([1, 2, 3, 4, 5].map((attempt) => [attempt, calls[0]?.[1]]));
-});
+    });
+    const order = await of(orders).create('o');
+    await order.ask({ type: 'pay' });
+    expect(calls).toHaveLength(1);
+    expect(await order.result()).toBe('failed');
+    expect(calls).toEqual([1, 2, 3, 4, 5].map((attempt) => [attempt, calls[0]?.[1]]));
+  },
+);
 
-test('result() skips to the end, but lets the calls of the test go first', async () => {
+test('`result()` skips virtual time until the entity finishes, but only after the test’s other calls have run', async () => {
   const { of } = await started(paying);
   const [left, paid] = await Promise.all([of(orders).create('a'), of(orders).create('b')]);
   const results = Promise.all([left.result(), paid.result()]);
@@ -97,7 +101,7 @@ test('result() does not skip beyond its timeout', SLOW, async () => {
   expect((await order.snapshot())?.value).toBe('open');
 });
 
-test('result() fails for an entity that waits for an event', async () => {
+test('`result()` rejects instead of hanging if the entity only waits for an event', async () => {
   const machine = createMachine({ initial: 'waiting', states: { waiting: {} } });
   const kind = defineKind({ name: 'k', machine });
   const { of } = await started({ kinds: [kind] });
@@ -124,14 +128,14 @@ test('result() names the halted child that an entity waits for', SLOW, async () 
   );
 });
 
-test('result() fails for an entity that never stops', { tags: 'full' }, async () => {
+test('`result()` rejects for an entity whose delay repeats forever', { tags: 'full' }, async () => {
   const states = { on: { after: { [DAY_MS]: { target: 'on', reenter: true } } } };
   const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'on', states }) });
   const { of } = await started({ kinds: [kind] });
   await expect((await of(kind).create('a')).result()).rejects.toThrow('the deadlines do not end');
 });
 
-test('virtual time waits for a fake that takes real time', async () => {
+test('virtual time does not advance while a fake step waits for real time, so the step does not time out', async () => {
   const kind = ordersWith({ retries: 0, timeoutMs: 1_000 });
   const { of } = await started({ kinds: [kind], steps: { charge: () => setTimeout(50, 'paid') } });
   const order = await of(kind).create('o');
@@ -139,7 +143,7 @@ test('virtual time waits for a fake that takes real time', async () => {
   expect(await order.result()).toBe('paid');
 });
 
-test('a fake that hangs gets the timeout of its step', SLOW, async () => {
+test('a fake that never settles is aborted by the `timeoutMs` of its step', SLOW, async () => {
   const kind = ordersWith({ retries: 0, timeoutMs: 30_000 });
   const reasons: unknown[] = [];
   const { of, skip } = await started({
@@ -165,14 +169,18 @@ test('steps wait for the permits of their limit', SLOW, async () => {
   expect(await of(kind).get('b').result()).toBe('paid');
 });
 
-test('result() jumps to the permits of a daily rate, in their order', SLOW, async () => {
-  const kind = ordersWith({ limit: limit('bank', { rate: { count: 1, perMs: DAY_MS } }) });
-  const { of } = await started({ kinds: [kind], steps: { charge: () => 'paid' } });
-  for (const key of 'cab') await (await of(kind).create(key)).ask({ type: 'pay' });
-  expect(await of(kind).get('b').result()).toBe('paid');
-  const days = (await of(kind).list()).map(({ context }) => (context.at - START_MS) / DAY_MS);
-  expect(days.map((day) => Math.floor(day * 10) / 10)).toEqual([1, 2, 0]);
-});
+test(
+  '`result()` skips ahead to each permit of a daily rate limit, and queued steps run in order',
+  SLOW,
+  async () => {
+    const kind = ordersWith({ limit: limit('bank', { rate: { count: 1, perMs: DAY_MS } }) });
+    const { of } = await started({ kinds: [kind], steps: { charge: () => 'paid' } });
+    for (const key of 'cab') await (await of(kind).create(key)).ask({ type: 'pay' });
+    expect(await of(kind).get('b').result()).toBe('paid');
+    const days = (await of(kind).list()).map(({ context }) => (context.at - START_MS) / DAY_MS);
+    expect(days.map((day) => Math.floor(day * 10) / 10)).toEqual([1, 2, 0]);
+  },
+);
 
 test.for([{ concurrency: 1 }, { limit: limit('bank', { concurrency: 1 }) }])(
   'result() names a fake that keeps its permit after its timeout (%#)',
@@ -188,14 +196,18 @@ test.for([{ concurrency: 1 }, { limit: limit('bank', { concurrency: 1 }) }])(
   },
 );
 
-test('such a fake does not end the wait for a daily rate', SLOW, async () => {
-  const kind = ordersWith({ limit: limit('bank', { rate: { count: 1, perMs: DAY_MS } }) });
-  const charge = ({ attempt }: { attempt: number }) =>
-    attempt === 1 ? new Promise<string>(() => {}) : 'paid';
-  const order = await (await started({ kinds: [kind], steps: { charge } })).of(kind).create('o');
-  await order.ask({ type: 'pay' });
-  expect(await order.result()).toBe('paid');
-});
+test(
+  'a fake that hangs after its timeout does not make `result()` reject while its retry waits for a daily rate limit',
+  SLOW,
+  async () => {
+    const kind = ordersWith({ limit: limit('bank', { rate: { count: 1, perMs: DAY_MS } }) });
+    const charge = ({ attempt }: { attempt: number }) =>
+      attempt === 1 ? new Promise<string>(() => {}) : 'paid';
+    const order = await (await started({ kinds: [kind], steps: { charge } })).of(kind).create('o');
+    await order.ask({ type: 'pay' });
+    expect(await order.result()).toBe('paid');
+  },
+);
 
 test('a delay fires on time while its step waits for a daily rate', SLOW, async () => {
   const daily = limit('bank', { rate: { count: 1, perMs: DAY_MS } });
@@ -223,13 +235,17 @@ const pollers = defineKind({
   }),
 });
 
-test('a poller does not end the wait for a long delay', { tags: 'full' }, async () => {
+test('`result()` reaches a delay of 30 days although another entity has a delay that repeats every 20 minutes', {
+  tags: 'full',
+}, async () => {
   const { of } = await started({ ...paying, kinds: [orders, pollers] });
   await of(pollers).create('p');
   expect(await (await of(orders).create('o')).result()).toBe('expired');
 });
 
-test('a poller ends the wait for an event', { tags: 'full' }, async () => {
+test('`result()` of an entity that waits for an event rejects, and names another entity whose delay repeats forever', {
+  tags: 'full',
+}, async () => {
   const idle = defineKind({ name: 'idle', machine: createMachine({}) });
   const { of } = await started({ kinds: [pollers, idle] });
   await of(pollers).create('p');
@@ -266,7 +282,7 @@ test('a child entity runs with its fakes, and gives its output to its parent', a
   expect(await cart.result()).toBe('paid');
 });
 
-test('a mistake in a fake fails the call', async () => {
+test('a failed assertion inside a fake rejects the call that started its step', async () => {
   const charge = () => String(expect(1).toBe(2));
   const { of } = await started({ kinds: [orders], steps: { charge } });
   const order = await of(orders).create('o');
@@ -284,14 +300,17 @@ test.each([
   [{ kinds: [orders] }, "'orders/charge' has no fake in `steps`"],
   [{ ...paying, steps: { ...paying.steps, chrage: () => '' } }, "no kind has a step 'chrage'"],
   [{ ...paying, world: () => 1 }, 'is unknown'],
-])('refuses invalid options (%#)', async (options, text) => {
-  await expect(testEntities(options)).rejects.toMatchObject({
-    reason: 'invalid_argument',
-    message: expect.stringContaining(text),
-  });
-});
+])(
+  '`testEntities` refuses a missing fake, a fake for an unknown step, or an unknown option (%#)',
+  async (options, text) => {
+    await expect(testEntities(options)).rejects.toMatchObject({
+      reason: 'invalid_argument',
+      message: expect.stringContaining(text),
+    });
+  },
+);
 
-test('`await using` ends the entities', async () => {
+test('`await using` disposes of the result of `testEntities`', async () => {
   const entities = await testEntities(paying);
   await Reflect.get(entities, Reflect.get(Symbol, 'asyncDispose'))();
   await expect(entities.skip(1)).rejects.toThrow('dispose() has ended these entities');
@@ -314,18 +333,24 @@ test('a fake gets the input of its step, and the compiler checks its types', asy
   expect(await of(orders).list()).toMatchObject([{ output: '900.00' }]);
 });
 
-test('an awaited create takes 60 ms, and concurrent ones share that time', SLOW, async () => {
-  const startsMs: number[] = [];
-  const machine = createMachine({
-    entry: assign(() => {
-      startsMs.push(now());
-      return {};
-    }),
-  });
-  const kind = defineKind({ name: 'jobs', machine });
-  const { of } = await started({ kinds: [kind] });
-  for (const key of ['a', 'b']) await of(kind).create(key);
-  await Promise.all(['c', 'd', 'e'].map((key) => of(kind).create(key)));
-  const [first = 0] = startsMs;
-  expect(startsMs.map((ms) => Math.round((ms - first) / 30) * 30)).toEqual([0, 60, 120, 120, 120]);
-});
+test(
+  'each awaited `create` advances virtual time by about 60 ms, and concurrent ones start at the same time',
+  SLOW,
+  async () => {
+    const startsMs: number[] = [];
+    const machine = createMachine({
+      entry: assign(() => {
+        startsMs.push(now());
+        return {};
+      }),
+    });
+    const kind = defineKind({ name: 'jobs', machine });
+    const { of } = await started({ kinds: [kind] });
+    for (const key of ['a', 'b']) await of(kind).create(key);
+    await Promise.all(['c', 'd', 'e'].map((key) => of(kind).create(key)));
+    const [first = 0] = startsMs;
+    expect(startsMs.map((ms) => Math.round((ms - first) / 30) * 30)).toEqual([
+      0, 60, 120, 120, 120,
+    ]);
+  },
+);

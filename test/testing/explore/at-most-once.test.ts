@@ -1,4 +1,7 @@
-/** The fakes of `testEntities` and of both engines of `explore` keep `atMostOnce`. */
+/**
+ * The fakes of `testEntities` and of both engines of `explore` honour the `atMostOnce` option of
+ * the steps that they replace.
+ */
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
@@ -37,26 +40,29 @@ function scenarioOf(posts: ReturnType<typeof postsWith>): Scenario {
   return scenario as never;
 }
 
-test.for(['quick', 'full'] as const)('the %s engine tells the steps apart', async (engine) => {
-  const verdictOf = async (posts: ReturnType<typeof postsWith>) => {
-    const { fallback, verdict } = await outcomeOn(engine, scenarioOf(posts), ['posts/p'], {});
-    expect(fallback === null).toBe(engine === 'quick');
-    return verdict;
-  };
-  const violation = { reason: 'violation', invariant: 'one post at most' };
-  expect(await verdictOf(postsWith(true, 'unconfirmed'))).toMatchObject({
-    endings: [
-      expect.stringMatching(/posts: 0.*unconfirmed/s),
-      expect.stringMatching(/posts: 1.*published/s),
-      expect.stringMatching(/posts: 1.*unconfirmed/s),
-    ],
-  });
-  expect(await verdictOf(postsWith(false, 'unconfirmed'))).toMatchObject(violation);
-  // Without `onError` the entity halts, and the retry of the search does not repeat the call.
-  expect(await verdictOf(postsWith(true))).toMatchObject({ invariant: 'no entity stays halted' });
-});
+test.for(['quick', 'full'] as const)(
+  'the %s engine of `explore` finds a duplicate call only for a step without `atMostOnce`',
+  async (engine) => {
+    const verdictOf = async (posts: ReturnType<typeof postsWith>) => {
+      const { fallback, verdict } = await outcomeOn(engine, scenarioOf(posts), ['posts/p'], {});
+      expect(fallback === null).toBe(engine === 'quick');
+      return verdict;
+    };
+    const violation = { reason: 'violation', invariant: 'one post at most' };
+    expect(await verdictOf(postsWith(true, 'unconfirmed'))).toMatchObject({
+      endings: [
+        expect.stringMatching(/posts: 0.*unconfirmed/s),
+        expect.stringMatching(/posts: 1.*published/s),
+        expect.stringMatching(/posts: 1.*unconfirmed/s),
+      ],
+    });
+    expect(await verdictOf(postsWith(false, 'unconfirmed'))).toMatchObject(violation);
+    // Without `onError` the entity halts, and the retry of the search does not repeat the call.
+    expect(await verdictOf(postsWith(true))).toMatchObject({ invariant: 'no entity stays halted' });
+  },
+);
 
-test('a fake of testEntities is not retried', async () => {
+test('in `testEntities`, the fake of an `atMostOnce` step is not retried', async () => {
   let calls = 0;
   const posts = postsWith(true, 'unconfirmed');
   const publish = () => Promise.reject(new Error(`504, call ${++calls}`));

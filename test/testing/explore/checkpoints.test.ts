@@ -1,4 +1,7 @@
-/** The fakes of `testEntities` and of both engines of `explore` count attempts by checkpoints. */
+/**
+ * In `testEntities` and in both engines of `explore`, a failed attempt that has resumed from its
+ * checkpoint (`progress`) and advanced it does not use up the default retries.
+ */
 // @module-tag slow
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
@@ -56,17 +59,20 @@ const CASES = [
   [streaming, undefined, 'failed'],
 ] as const;
 
-test.for(['quick', 'full'] as const)('the %s engine excuses only checkpoints', async (engine) => {
-  for (const [copy, retries, value] of CASES) {
-    const outcome = await outcomeOn(engine, scenarioOf(copy, retries), ['imports/i'], {
-      faults: 0,
-    });
-    expect(outcome.verdict).toMatchObject({ endings: [expect.stringContaining(value)] });
-    expect(outcome.fallback === null).toBe(engine === 'quick');
-  }
-});
+test.for(['quick', 'full'] as const)(
+  'in the %s engine, failed attempts do not use up the default retries only if they read and advance a checkpoint',
+  async (engine) => {
+    for (const [copy, retries, value] of CASES) {
+      const outcome = await outcomeOn(engine, scenarioOf(copy, retries), ['imports/i'], {
+        faults: 0,
+      });
+      expect(outcome.verdict).toMatchObject({ endings: [expect.stringContaining(value)] });
+      expect(outcome.fallback === null).toBe(engine === 'quick');
+    }
+  },
+);
 
-test('an outage outlasts the retries that checkpoints have added', async () => {
+test('a simulated outage of a step lasts through the extra retries that its checkpoints have earned', async () => {
   const attempts = new Set<string>();
   const copy = (args: StepArgs<unknown>) => {
     attempts.add(`${args.attempt} from ${args.progress}`);
@@ -78,7 +84,7 @@ test('an outage outlasts the retries that checkpoints have added', async () => {
   expect(attempts).not.toContain('12 from 2');
 });
 
-test('testEntities excuses only checkpoints', async () => {
+test('in `testEntities`, failed attempts do not use up the default retries only if they read and advance a checkpoint', async () => {
   for (const [copy, retries, value] of CASES) {
     const imports = importsWith(retries);
     const { of, skip, dispose } = await testEntities({ kinds: [imports], steps: { copy } });

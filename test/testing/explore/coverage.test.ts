@@ -83,8 +83,8 @@ function phases(first: object, actors = {}) {
 describe.each([
   { prune: true, tags: 'slow' },
   { prune: false, tags: 'full' },
-])('with prune: $prune, the search finds', ({ prune, tags }) => {
-  test('a retry that costs a few seconds', { tags }, async () => {
+])('with prune: $prune, `explore` finds a bug that is triggered by', ({ prune, tags }) => {
+  test('a retry whose backoff takes a few seconds', { tags }, async () => {
     const machine = phases(
       { invoke: { src: 'call', onDone: 'second' } },
       { call: step(real, { minDelayMs: 10_000 }) },
@@ -110,7 +110,9 @@ describe.each([
     );
   });
 
-  test('an action that differs from another only in its closure', { tags }, async () => {
+  test('a scenario action that differs from a harmless one only in a captured variable', {
+    tags,
+  }, async () => {
     const start: Parts['start'] = ({ will, maybe }, send) => {
       const type = maybe('Ann is cross') ? 'bad' : 'good';
       will('Ann', () => send(type));
@@ -141,7 +143,7 @@ describe.each([
   });
 });
 
-test('an action continues after its ask has timed out', async () => {
+test('`explore` keeps running a scenario action after its ask has timed out, and finds the bug that follows', async () => {
   const machine = createMachine({
     initial: 'idle',
     states: { idle: { meta: { defer: ['good'] }, on: { bad: 'bad' } }, bad: { on: { good: {} } } },
@@ -151,7 +153,9 @@ test('an action continues after its ask has timed out', async () => {
   await expect(search(machine, { start }, NONE)).rejects.toMatchObject(violation('10 s later'));
 });
 
-test('the operator retries each entity, however many have halted', { tags: 'slow' }, async () => {
+test('the simulated operator of `explore` retries every halted entity, however many there are', {
+  tags: 'slow',
+}, async () => {
   const machine = setup({ actors: { once } }).createMachine({ invoke: { src: 'once' } });
   const kind = defineKind({ name: 'k', machine });
   const result = explore(
@@ -176,14 +180,14 @@ test.each([
   ['a type error', () => Reflect.get(null as never, 'x'), "The fake 'call' threw"],
   ['a failed assertion', () => expect(1).toBe(2), "The fake 'call' threw"],
   ['a wait outside the simulation', () => new Promise(() => {}), "'call' has not returned"],
-])('reports %s in a fake', async (_, fake, text) => {
+])('`explore` fails with `scenario_failed` for %s in a fake', async (_, fake, text) => {
   await expect(search(tolerant(), { steps: { call: fake } }, NONE)).rejects.toMatchObject({
     reason: 'scenario_failed',
     message: expect.stringContaining(text),
   });
 });
 
-test('reports an action that never finishes', async () => {
+test('`explore` fails with `scenario_failed` for a scenario action that never finishes', async () => {
   const start: Parts['start'] = ({ will }) => will('Ann', () => new Promise(() => {}));
   await expect(search(switched, { start }, NONE)).rejects.toMatchObject({
     reason: 'scenario_failed',
@@ -191,29 +195,36 @@ test('reports an action that never finishes', async () => {
   });
 });
 
-test('reports a changing value that only the last fault of a run leads to', SLOW, async () => {
-  let count = 0;
-  const machine = tolerant(assign({ id: () => ++count }));
-  // With two runs, the search ends before any run continues the one that fails.
-  await expect(search(machine, call, { maxRuns: 2 })).rejects.toMatchObject({
-    reason: 'not_deterministic',
-  });
-});
+test(
+  '`explore` reports `not_deterministic` even if the changing value appears only after the last fault of a run',
+  SLOW,
+  async () => {
+    let count = 0;
+    const machine = tolerant(assign({ id: () => ++count }));
+    // With two runs, the search ends before any run continues the one that fails.
+    await expect(search(machine, call, { maxRuns: 2 })).rejects.toMatchObject({
+      reason: 'not_deterministic',
+    });
+  },
+);
 
 test.each([
   ['spawnChild', { entry: spawnChild(once) }],
   ['a first action', { entry: enqueueActions(({ enqueue }) => enqueue.spawnChild(once)) }],
   ['an assign', { on: { go: { actions: assign({ child: ({ spawn }) => spawn(once) }) } } }],
-])('refuses a step that %s spawns by reference', async (_, config) => {
-  const machine = createMachine(config as object, { actors: { call: once } });
-  const start: Parts['start'] = ({ will }, send) => will('Ann', () => send('go'));
-  await expect(search(machine, { ...call, start }, NONE)).rejects.toMatchObject({
-    reason: 'missing_fake',
-    message: expect.stringContaining("use spawn('name')"),
-  });
-});
+])(
+  '`explore` refuses a step that %s spawns by reference instead of by name, because it cannot be faked',
+  async (_, config) => {
+    const machine = createMachine(config as object, { actors: { call: once } });
+    const start: Parts['start'] = ({ will }, send) => will('Ann', () => send('go'));
+    await expect(search(machine, { ...call, start }, NONE)).rejects.toMatchObject({
+      reason: 'missing_fake',
+      message: expect.stringContaining("use spawn('name')"),
+    });
+  },
+);
 
-test('refuses a wrapped machine', async () => {
+test('`explore` refuses a machine whose `transition` method is overridden', async () => {
   const transition: AnyStateMachine['transition'] = (snapshot) => snapshot;
   const wrapped = Object.assign(Object.create(switched), { transition });
   await expect(search(wrapped, {})).rejects.toThrow("'k' wraps its machine");

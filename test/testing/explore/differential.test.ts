@@ -1,4 +1,7 @@
-/** Nothing confirms a pass of the quick engine, so these tests compare it with the full one. */
+/**
+ * `explore` confirms each failure that its quick engine finds in the full simulation, but not its
+ * passes. So these tests compare the results of the two engines.
+ */
 import { describe, expect, test } from 'vitest';
 import type { ExploreOptions, Scenario } from '../../../src/testing/index.ts';
 import { describeState, outcomeOn } from './engines.ts';
@@ -8,13 +11,19 @@ import { LIMITED, limited } from './limited.ts';
 /** The campaign `explore` sets this variable, and runs all seeds. */
 const isCampaign = process.env.CHARTMESH_EXPLORE === 'all';
 
-/** The full simulation needs about a second for each of these. */
+/** The seeds for which the full simulation needs only about a second. */
 const QUICK = [4, 8, 14, 30];
-/** Seed 47 needs both orders of the work that a restart resumes. */
+/**
+ * Seed 47 is included because its result depends on trying both orders of the work that resumes
+ * after a restart.
+ */
 const ONE_FAULT = isCampaign
   ? Array.from({ length: 60 }, (_, index) => index + 1)
   : [...QUICK, 3, 5, 7, 15, 16, 47];
-/** With two faults the full simulation needs minutes for some of these, so the gate has two. */
+/**
+ * With two faults, the full simulation needs minutes for some seeds, so only two run outside the
+ * campaign.
+ */
 const TWO_FAULTS = isCampaign ? [3, 5, 7, 15, 16, 22, 29, 32] : [7, 15];
 
 async function expectAgreement(seed: number, options: ExploreOptions) {
@@ -35,7 +44,7 @@ async function expectAgreement(seed: number, options: ExploreOptions) {
   });
 }
 
-describe('both engines give a generated scenario the same verdict and the same endings', () => {
+describe('the quick and the full engine of `explore` give a generated scenario the same verdict and final states', () => {
   for (const seed of ONE_FAULT) {
     const tags = QUICK.includes(seed) ? 'slow' : 'full';
     test(`seed ${seed}, with one fault`, { tags }, () => expectAgreement(seed, { faults: 1 }));
@@ -48,7 +57,7 @@ describe('both engines give a generated scenario the same verdict and the same e
   );
 });
 
-describe('both engines agree on steps that wait for', () => {
+describe('the quick and the full engine of `explore` agree on steps that wait for a permit, in the case of', () => {
   async function expectSame({ scenario, watched }: ReturnType<typeof limited>, faults: number) {
     const full = await outcomeOn('full', scenario, watched, { faults });
     const quick = await outcomeOn('quick', scenario, watched, { faults });

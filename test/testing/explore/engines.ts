@@ -40,7 +40,8 @@ export async function outcomeOn(
       Boolean(endings.add(describeState(scenario.kinds, watched, run))),
   };
   const start: Scenario['start'] = (play) => {
-    // The quick engine lacks this member, so reading it leaves the search to the full simulation.
+    // The quick engine does not support `started`, so reading it forces `explore` to use the full
+    // simulation.
     if (engine === 'full') void play.of(scenario.kinds[0] as AnyKind).started;
     return scenario.start(play);
   };

@@ -43,7 +43,7 @@ async function search(
 }
 
 test.for([true, false])(
-  'it names the invariant once, with prune: %s',
+  '`explore` warns once, naming the invariant, if it passed on an entity that `forgetAfterMs` had deleted, with prune: %s',
   { tags: 'slow' },
   async (prune) => {
     expect(await search('lose', { prune })).toEqual([
@@ -58,12 +58,14 @@ test.for([true, false])(
   },
 );
 
-test('a shorter `forMs` reveals the bug, and ends the warning', { tags: 'slow' }, async () => {
+test('with a `forMs` shorter than `forgetAfterMs`, `explore` finds the violation and does not warn of expiry', {
+  tags: 'slow',
+}, async () => {
   expect(await search('lose', { forMs: DAY_MS })).toEqual(['violation']);
   expect(await search('close', { forMs: DAY_MS })).toEqual(['passes']);
 });
 
-test('it does not warn of an entity that was forgotten or never created', {
+test('`explore` does not warn of expiry for an entity that was explicitly forgotten or never created', {
   tags: 'slow',
 }, async () => {
   expect(await search('forget', { prune: false })).toEqual(['passes']);

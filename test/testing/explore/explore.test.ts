@@ -33,7 +33,7 @@ const cart: Scenario<typeof carts> = {
 };
 const NONE = { faults: 0 };
 
-test('lists the states that no run has entered, but not those that a run has passed through', async () => {
+test('`explore` lists the states that no run has entered as `unreached`, but not transient states that a run has passed through', async () => {
   expect(await explore(cart, NONE)).toMatchObject({ runs: 1, unreached: ['carts.free'] });
   expect(machine.root.states.free?.entry).toEqual([]);
 });
@@ -54,11 +54,14 @@ test('a violation has a trace, and a token that reproduces it', { tags: 'slow' }
   await expect(order('', { replay })).resolves.toMatchObject({ runs: 1 });
 });
 
-test.each(['r-0.000000', 'r-999.000000'])('refuses the stale token %s', async (replay) => {
-  await expect(explore(cart, { replay })).rejects.toMatchObject({ reason: 'stale_replay' });
-});
+test.each(['r-0.000000', 'r-999.000000'])(
+  '`explore` refuses the `replay` token %s, which does not fit the scenario, as `stale_replay`',
+  async (replay) => {
+    await expect(explore(cart, { replay })).rejects.toMatchObject({ reason: 'stale_replay' });
+  },
+);
 
-test('a failed assertion is a violation, whose message has the data of the run', async () => {
+test('a failed assertion in an invariant is a violation, whose message shows the world and the entities', async () => {
   const search = explore(
     {
       kinds: [carts],
@@ -75,7 +78,7 @@ test('a failed assertion is a violation, whose message has the data of the run',
   expect(error.message).toContain('  world: { quotes: 1 }\n  carts/c: priced, { cents: 1 }\n');
 });
 
-test('reports its progress, and ends when its signal is aborted', async () => {
+test('`explore` calls `onProgress`, and rejects when its signal is aborted', async () => {
   const controller = new AbortController();
   const reports: unknown[] = [];
   const onProgress = (progress: unknown) => {
@@ -88,7 +91,7 @@ test('reports its progress, and ends when its signal is aborted', async () => {
   ]);
 });
 
-test('a search that reaches maxRuns fails', async () => {
+test('a search that reaches `maxRuns` fails as `incomplete`', async () => {
   await expect(explore(cart, { maxRuns: 2 })).rejects.toMatchObject({
     reason: 'incomplete',
     message:
@@ -96,7 +99,9 @@ test('a search that reaches maxRuns fails', async () => {
   });
 });
 
-test('a machine that never stops needs forMs', { tags: 'slow' }, async () => {
+test('the search of a machine whose delays never end fails as `incomplete` unless `forMs` bounds it', {
+  tags: 'slow',
+}, async () => {
   const states = { tick: { after: { 1000: 'tock' } }, tock: { after: { 1000: 'tick' } } };
   const clocks = defineKind({
     name: 'clocks',
@@ -132,15 +137,18 @@ test.each([
   ['a callback', setup({ actors: { c: fromCallback(() => {}) } }).createMachine({}), "'k/c' has"],
   ['an inline step', createMachine({ invoke: { src: quote } }), "'k' invokes inline logic"],
   ['an inline machine', createMachine({ invoke: { src: machine } }), "'k' invokes inline logic"],
-])('refuses %s without a fake', async (_, logic, text) => {
-  const kinds = [defineKind({ name: 'k', machine: logic })];
-  await expect(explore({ kinds, start: () => {} })).rejects.toMatchObject({
-    reason: 'missing_fake',
-    message: expect.stringContaining(text),
-  });
-});
+])(
+  '`explore` fails with `missing_fake` if a kind has %s without a fake',
+  async (_, logic, text) => {
+    const kinds = [defineKind({ name: 'k', machine: logic })];
+    await expect(explore({ kinds, start: () => {} })).rejects.toMatchObject({
+      reason: 'missing_fake',
+      message: expect.stringContaining(text),
+    });
+  },
+);
 
-test('a message waits for a halted entity until its retry', async () => {
+test('in `explore`, a post to a halted entity waits until the entity is retried', async () => {
   const logic = setup({ actors: { quote } }).createMachine({
     initial: 'open',
     invoke: { src: 'quote', input: { item: 'tea' } },
@@ -164,7 +172,9 @@ test('a message waits for a halted entity until its retry', async () => {
   expect(await search).toMatchObject({ runs: 1, unreached: [] });
 });
 
-test('a crash hides no concurrent write from the invariants', { tags: 'slow' }, async () => {
+test('the invariants see the writes of both entities even if a simulated crash falls between two concurrent writes', {
+  tags: 'slow',
+}, async () => {
   const states = { waiting: { after: { 600000: 'done' } }, done: {} };
   const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'waiting', states }) });
   const keys = ['a', 'b'];
@@ -176,7 +186,7 @@ test('a crash hides no concurrent write from the invariants', { tags: 'slow' }, 
   expect(await search).toMatchObject({ unreached: [] });
 });
 
-test('refuses a message to a kind that the scenario lacks', async () => {
+test('`explore` fails if a machine sends a message to a kind that is not in `kinds`', async () => {
   const logic = createMachine({ entry: sendTo(entity('shows', 's'), { type: 'hold' }) });
   const kind = defineKind({ name: 'k', machine: logic });
   await expect(explore({ kinds: [kind], start: ({ of }) => of(kind).create('k') })).rejects.toThrow(
@@ -184,7 +194,7 @@ test('refuses a message to a kind that the scenario lacks', async () => {
   );
 });
 
-test('reports a fake that keeps state outside the world', async () => {
+test('`explore` reports `not_deterministic` for a fake that keeps state outside `world`', async () => {
   let calls = 0;
   const steps = { quote: () => ++calls };
   await expect(explore({ ...cart, steps })).rejects.toMatchObject({
@@ -193,14 +203,14 @@ test('reports a fake that keeps state outside the world', async () => {
   });
 });
 
-test('reports a scenario that changes only in a later run', async () => {
+test('`explore` reports `not_deterministic` for a scenario whose `world` changes only in a later run', async () => {
   let runs = 0;
   await expect(explore({ ...cart, world: () => ++runs > 2 })).rejects.toMatchObject({
     reason: 'not_deterministic',
   });
 });
 
-test('reports an action that throws', async () => {
+test('`explore` fails with `scenario_failed` if a scenario action throws', async () => {
   const cause = new TypeError('oops');
   const start: typeof cart.start = ({ will }) => will('Ann', () => Promise.reject(cause));
   await expect(explore({ ...cart, start })).rejects.toMatchObject({
@@ -216,12 +226,15 @@ test.each([
   [{ allways: {} }, {}, 'is unknown'],
   [{}, { faults: -1 }, 'must be an integer from 0'],
   [{}, { replay: 'x' }, 'must be the token of an ExploreError'],
-])('refuses invalid arguments (%#)', async (changes, options, text) => {
-  await expect(explore({ ...cart, ...changes } as typeof cart, options)).rejects.toMatchObject({
-    reason: 'invalid_argument',
-    message: expect.stringContaining(text),
-  });
-});
+])(
+  '`explore` refuses an invalid scenario or option, and says what is wrong (%#)',
+  async (changes, options, text) => {
+    await expect(explore({ ...cart, ...changes } as typeof cart, options)).rejects.toMatchObject({
+      reason: 'invalid_argument',
+      message: expect.stringContaining(text),
+    });
+  },
+);
 
 test('fakes, states and the world are typed, and have those types in a run', async () => {
   expectTypeOf(() =>

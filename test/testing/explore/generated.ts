@@ -25,7 +25,8 @@ export function generated(seed: number): { scenario: Scenario; watched: string[]
   const chance = (share: number) => random.float() < share;
   const pick = <T>(items: readonly T[]) => items[Math.floor(random.float() * items.length)] as T;
   let world: World;
-  // No two sums of these delays are within seconds of each other, as the search requires.
+  // No two sums of these delays are within seconds of each other. Otherwise the two engines could
+  // order the resulting deadlines differently.
   const delays = [41, 97, 223, 467, 941, 1_889, 3_779, 7_561, 15_131].map((s) => s * 1_000);
   const delay = () => delays.splice(Math.floor(random.float() * delays.length), 1)[0] ?? 99e6;
 
@@ -74,7 +75,7 @@ export function generated(seed: number): { scenario: Scenario; watched: string[]
       run: runEntity('c', { cancel: pick([null, { type: 'x' }]) }),
     };
     const note = ({ self }: { self: { id: string } }) => {
-      // The order in which different entities act is no part of the verdict.
+      // Sorted, because the order in which different entities act must not affect the verdict.
       world.actions = [...world.actions, self.id].sort();
     };
     const config: object = { context: { count: 0 }, initial: 's0', states, output: name };

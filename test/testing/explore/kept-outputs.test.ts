@@ -53,21 +53,24 @@ const scenario: Scenario<typeof posts, { notices: number; id: number }> = {
   },
 };
 
-test.for([0, 1])('the engines agree, with %i faults', async (faults) => {
-  const quick = await outcomeOn('quick', scenario as never, ['posts/p'], { faults });
-  const full = await outcomeOn('full', scenario as never, ['posts/p'], { faults });
-  expect(quick).toEqual({ ...full, fallback: null });
-  expect(quick.verdict).toMatchObject({
-    halts: expect.arrayContaining(['posts/p in publishing']),
-    unreached: faults === 0 ? ['posts.unconfirmed'] : [],
-  });
-});
+test.for([0, 1])(
+  'both engines agree on an entity that halts while a parallel step succeeds, with %i faults',
+  async (faults) => {
+    const quick = await outcomeOn('quick', scenario as never, ['posts/p'], { faults });
+    const full = await outcomeOn('full', scenario as never, ['posts/p'], { faults });
+    expect(quick).toEqual({ ...full, fallback: null });
+    expect(quick.verdict).toMatchObject({
+      halts: expect.arrayContaining(['posts/p in publishing']),
+      unreached: faults === 0 ? ['posts.unconfirmed'] : [],
+    });
+  },
+);
 
 test.for([
   ['use', 'halted', 1],
   ['discard', true, 2],
 ] as const)(
-  'testEntities and explore follow `outputs: %s`',
+  '`testEntities` and `explore` both honour `retry` with `outputs: %s`',
   async ([outputs, answer, attempts]) => {
     const job = sequence()
       .step('load', () => 0)

@@ -1,4 +1,6 @@
-/** Jobs whose steps compete for permits. The world has the order of the calls. */
+/**
+ * Scenarios with jobs whose steps compete for permits. The `world` records the order of the calls.
+ */
 import { setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { limit, type StepArgs, type StepOptions, step } from '../../../src/machine.ts';

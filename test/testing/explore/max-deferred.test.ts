@@ -4,7 +4,9 @@ import { assign, createMachine } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { explore } from '../../../src/testing/index.ts';
 
-test('deferred events that wait in the store run in the search', { tags: 'slow' }, async () => {
+test('`explore` runs all deferred events even if they overflow into the inbox, by falling back to the full simulation', {
+  tags: 'slow',
+}, async () => {
   const count = assign({ count: ({ context }) => context.count + 1 });
   const machine = createMachine({
     context: { count: 0 },

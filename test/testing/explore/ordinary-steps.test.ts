@@ -57,7 +57,7 @@ describe.for(['quick', 'full'] as const)('the %s engine', (engine) => {
       { timeoutMs: 60_000 },
       false,
     ],
-  ])('%s', async ([, work, options, isTaken]) => {
+  ])('given an attempt that succeeds after its timeout, %s', async ([, work, options, isTaken]) => {
     const machine = machineWith(
       { work: step(async () => 0, { retries: 1, minDelayMs: 20_000, ...options }) },
       {
@@ -75,10 +75,13 @@ describe.for(['quick', 'full'] as const)('the %s engine', (engine) => {
     expect(fallback === null).toBe(engine === 'quick');
   });
 
-  test.for(CASES)('agrees with a node on inputs and results: %#', async ([work, value]) => {
-    const { verdict } = await outcomeOn(engine, scenarioOf(work), ['jobs/j'], { faults: 0 });
-    expect(verdict).toMatchObject({ endings: [expect.stringContaining(`value: '${value}'`)] });
-  });
+  test.for(CASES)(
+    'treats a mutated input and a class instance as result as a real node does (%#)',
+    async ([work, value]) => {
+      const { verdict } = await outcomeOn(engine, scenarioOf(work), ['jobs/j'], { faults: 0 });
+      expect(verdict).toMatchObject({ endings: [expect.stringContaining(`value: '${value}'`)] });
+    },
+  );
 });
 
 test.for([{ concurrency: 1 }, { minDelayMs: 0 }])(
@@ -101,30 +104,36 @@ describe('testEntities', () => {
     return { skip, job: await of(jobs).create('j', { items: [1, 2, 3] }) };
   }
 
-  test.for(CASES)('agrees with a node on inputs and results: %#', async ([work, value]) => {
-    const { job } = await created(work);
-    expect(await job.result()).toEqual({ outcome: 'done', value });
-  });
+  test.for(CASES)(
+    'treats a mutated input and a class instance as result as a real node does (%#)',
+    async ([work, value]) => {
+      const { job } = await created(work);
+      expect(await job.result()).toEqual({ outcome: 'done', value });
+    },
+  );
 
   test.for([
     [false, 'late'],
     [true, 'retried'],
-  ] as const)('a slow fake that reads signal: %s, is %s', async ([readsSignal, value]) => {
-    let respond = (_: string) => {};
-    const response = new Promise((resolve) => {
-      respond = resolve;
-    });
-    const work: Fake = (args) => {
-      if (readsSignal) void args.signal;
-      return args.attempt === 1 ? response : 'retried';
-    };
-    const { job, skip } = await created(work, { minDelayMs: 300_000 });
-    await skip(200_000);
-    respond('late');
-    expect(await job.result()).toEqual({ outcome: 'done', value });
-  });
+  ] as const)(
+    'uses the late result of a timed-out fake only if the fake has not read `signal` (reads it: %s, result: %s)',
+    async ([readsSignal, value]) => {
+      let respond = (_: string) => {};
+      const response = new Promise((resolve) => {
+        respond = resolve;
+      });
+      const work: Fake = (args) => {
+        if (readsSignal) void args.signal;
+        return args.attempt === 1 ? response : 'retried';
+      };
+      const { job, skip } = await created(work, { minDelayMs: 300_000 });
+      await skip(200_000);
+      respond('late');
+      expect(await job.result()).toEqual({ outcome: 'done', value });
+    },
+  );
 
-  test('result() waits for a retry that hangs after a late success', async () => {
+  test('`result()` resolves with the third attempt if the first succeeds late while the second hangs', async () => {
     const responses: (() => void)[] = [];
     const { job, skip } = await created(({ attempt }) =>
       attempt < 3 ? new Promise<void>((resolve) => responses.push(resolve)) : attempt,

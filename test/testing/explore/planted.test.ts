@@ -47,7 +47,10 @@ const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])
   ],
 ];
 
-/** Every run of the gate includes these bugs, which need different faults. */
+/**
+ * The bugs that are tested without the tag `full`. They are chosen so that each needs a different
+ * kind of fault.
+ */
 const IN_GATE = [
   'does not defer an early webhook',
   'does not undo a failed booking',
@@ -58,10 +61,10 @@ const IN_GATE = [
 /** The cancellation overtakes a late booking only if the retry goes wrong as well. */
 const faultsFor = (bug: string) => (bug.startsWith('has a hotel') ? 2 : 1);
 
-describe.each([true, false])('with prune: %s', (prune) => {
+describe.each([true, false])('`explore` with prune: %s', (prune) => {
   for (const [name, bug, invariant, line] of BUGS) {
     const tags = prune && IN_GATE.includes(bug) ? 'slow' : 'full';
-    test(`finds that the ${name} ${bug}`, { tags }, async () => {
+    test(`finds the planted bug in which the ${name} ${bug}`, { tags }, async () => {
       await expect(SCENARIOS[name](bug, { prune, faults: faultsFor(bug) })).rejects.toMatchObject({
         reason: 'violation',
         invariant,
@@ -78,12 +81,18 @@ describe.each([true, false])('with prune: %s', (prune) => {
     ['importing', []],
     ['reminder', []],
     ['shipping', []],
-  ] as const)('passes the correct %s', { tags: 'full' }, async ([name, unreached]) => {
-    expect(await SCENARIOS[name]('', { prune })).toMatchObject({ unreached });
-  });
+  ] as const)(
+    'finds no violation in the %s scenario without a planted bug',
+    { tags: 'full' },
+    async ([name, unreached]) => {
+      expect(await SCENARIOS[name]('', { prune })).toMatchObject({ unreached });
+    },
+  );
 });
 
-describe('both engines give the same verdict', { tags: 'full' }, () => {
+describe('the quick and the full engine of `explore` give the same verdict', {
+  tags: 'full',
+}, () => {
   async function expectAgreement(name: keyof typeof SCENARIOS, bug: string) {
     const outcome = (engine: Engine) => {
       const search = (scenario: Scenario, options: ExploreOptions) =>
@@ -97,7 +106,8 @@ describe('both engines give the same verdict', { tags: 'full' }, () => {
   }
 
   for (const [name, bug] of BUGS) test(`if the ${name} ${bug}`, () => expectAgreement(name, bug));
-  test.for(Object.keys(SCENARIOS) as (keyof typeof SCENARIOS)[])('for the correct %s', (name) =>
-    expectAgreement(name, ''),
+  test.for(Object.keys(SCENARIOS) as (keyof typeof SCENARIOS)[])(
+    'for the %s scenario without a planted bug',
+    (name) => expectAgreement(name, ''),
   );
 });

@@ -57,31 +57,39 @@ function scenarioOf(kinds: Scenario['kinds']): Scenario {
 describe.each([
   ['before', [parcels, orders]],
   ['after', [orders, parcels]],
-])('if the receiver is listed %s the sender', (_, kinds) => {
-  test.for(['quick', 'full'] as const)('the %s engine tries both orders', SLOW, async (engine) => {
-    const outcome = await outcomeOn(engine, scenarioOf(kinds), [], { only: [CRASH] });
-    expect(outcome).toMatchObject({
-      fallback: engine === 'quick' ? null : 'the scenario uses started()',
-      verdict: { endings: ['[ { isShipped: false }, [] ]', '[ { isShipped: true }, [] ]'] },
-    });
-  });
+])('after a crash, with the receiver’s kind listed %s the sender’s,', (_, kinds) => {
+  test.for(['quick', 'full'] as const)(
+    'the %s engine tries a message both before and after the receiver’s step resumes',
+    SLOW,
+    async (engine) => {
+      const outcome = await outcomeOn(engine, scenarioOf(kinds), [], { only: [CRASH] });
+      expect(outcome).toMatchObject({
+        fallback: engine === 'quick' ? null : 'the scenario uses started()',
+        verdict: { endings: ['[ { isShipped: false }, [] ]', '[ { isShipped: true }, [] ]'] },
+      });
+    },
+  );
 });
 
-test('a trace names the order, and its token repeats it', SLOW, async () => {
-  const scenario: Scenario = {
-    ...scenarioOf([parcels, orders]),
-    atEnd: { shipped: ({ world }) => (world as { isShipped: boolean }).isShipped },
-  };
-  const error = await explore(scenario).catch((reason) => reason);
-  expect(error.only).toEqual([CRASH]);
-  expect(error.trace.slice(-5)).toEqual([
-    `! ${CRASH}`,
-    '    parcels/p resumes after the other entities',
-    '    orders/o: sending',
-    '    orders/o sends stop to parcels/p',
-    '    parcels/p: stop -> stopped',
-  ]);
-  await expect(explore(scenario, { replay: error.replay })).rejects.toMatchObject({
-    trace: error.trace,
-  });
-});
+test(
+  'a trace says in which order the entities resumed after a crash, and its `replay` token reproduces that order',
+  SLOW,
+  async () => {
+    const scenario: Scenario = {
+      ...scenarioOf([parcels, orders]),
+      atEnd: { shipped: ({ world }) => (world as { isShipped: boolean }).isShipped },
+    };
+    const error = await explore(scenario).catch((reason) => reason);
+    expect(error.only).toEqual([CRASH]);
+    expect(error.trace.slice(-5)).toEqual([
+      `! ${CRASH}`,
+      '    parcels/p resumes after the other entities',
+      '    orders/o: sending',
+      '    orders/o sends stop to parcels/p',
+      '    parcels/p: stop -> stopped',
+    ]);
+    await expect(explore(scenario, { replay: error.replay })).rejects.toMatchObject({
+      trace: error.trace,
+    });
+  },
+);

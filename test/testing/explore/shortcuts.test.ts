@@ -49,7 +49,7 @@ const never = () => false;
 const VIOLATION = { reason: 'violation', invariant: 'good' };
 
 describe('the search finds a bug that depends on', () => {
-  test.for([now, scheduledAt])('the date', SLOW, async (read) => {
+  test.for([now, scheduledAt])('the current time, as read by a guard', SLOW, async (read) => {
     const machine = deciding(() => read() - START_MS > 100_000);
     await expect(search(machine, { steps })).rejects.toMatchObject(VIOLATION);
   });
@@ -57,7 +57,7 @@ describe('the search finds a bug that depends on', () => {
   test.for([
     ['two timestamps that differ', 0, { on: { go: 'deciding' } }],
     ['a date just after a deadline', 60_000, { after: { 60000: 'deciding' } }],
-  ] as const)('%s', SLOW, async ([, aheadMs, transitions]) => {
+  ] as const)('a comparison of times: %s', SLOW, async ([, aheadMs, transitions]) => {
     const isLater = ({ context }: { context: { at: number } }) => now() > context.at;
     const config: object = {
       initial: 'idle',
@@ -108,7 +108,7 @@ describe('the search finds a bug that depends on', () => {
     );
   });
 
-  test('the revision of a state that a run reaches twice', async () => {
+  test('`revision`, which is counted correctly even if a run reaches the same state twice', async () => {
     const states = { on: { on: { flip: 'off' } }, off: { on: { flip: 'on' } } };
     const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'on', states }) });
     const revisions: unknown[] = [];
@@ -170,7 +170,7 @@ describe('the search finds a bug that depends on', () => {
     },
   );
 
-  test('a variable that a guard reads', SLOW, async () => {
+  test('a variable outside the machine that a guard reads', SLOW, async () => {
     let world = { isLate: false };
     const parts: Parts = {
       world: () => (world = { isLate: false }),
@@ -188,13 +188,13 @@ describe('the search finds a bug that depends on', () => {
     ).rejects.toMatchObject(VIOLATION);
   });
 
-  test('a random value', async () => {
+  test('a random value, and reports it as `not_deterministic`', async () => {
     const machine = deciding(never, [assign({ id: () => Math.random() })]);
     await expect(search(machine, { steps })).rejects.toMatchObject({ reason: 'not_deterministic' });
   });
 });
 
-describe('the search says why it falls back', () => {
+describe('`explore` says why it falls back to the full simulation', () => {
   const machine = deciding(never);
   const swallowing = (act: (entities: ReturnType<Play<unknown>['of']>) => unknown): Parts => ({
     steps,
@@ -214,12 +214,12 @@ describe('the search says why it falls back', () => {
     ['the scenario uses an invalid argument', swallowing((entities) => entities.create(''))],
     ['a result of call is not plain data', { steps: { call: () => () => {} } }],
     ["the fake 'call' is actor logic", { steps: { call: fromCallback(() => {}) } }],
-  ])('%s', async ([reason, parts]) => {
+  ])('in the `fallback` of its result: %s', async ([reason, parts]) => {
     const { fallback } = await search(machine, parts, NONE);
     expect(fallback).toContain(reason);
   });
 
-  test('once, as a warning', async () => {
+  test('in a warning, unless `prune: false` has asked for it', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     await search(machine, { steps }, NONE);
@@ -237,7 +237,7 @@ describe('the search says why it falls back', () => {
     ]);
   });
 
-  test('in its progress, and if it is incomplete', async () => {
+  test('in `onProgress`, and in the error of an incomplete search', async () => {
     const reasons = new Set<unknown>();
     const onProgress = ({ fallback }: { fallback?: string }) => reasons.add(fallback);
     await expect(
@@ -247,30 +247,37 @@ describe('the search says why it falls back', () => {
   });
 });
 
-test.for(['post', 'ask'] as const)('runs that refuse a deferred %s share no id', async (how) => {
-  const deferring = { meta: { defer: ['cancel'] }, on: { end: 'over' } };
-  const machine = createMachine({
-    initial: 'first',
-    states: {
-      first: { ...deferring, on: { ...deferring.on, next: 'second' } },
-      second: deferring,
-      over: { type: 'final', on: { cancel: {} } },
-    },
-  });
-  const start: Parts['start'] = (entities, { will, maybe }) => {
-    for (const type of [...(maybe('a detour') ? ['next'] : []), 'cancel', 'end']) {
-      will(type, () => entities.get('a')[how]({ type } as never));
-    }
-  };
-  expect(await search(machine, { start }, { faults: 0, choices: 1 })).toMatchObject({
-    deadLetters: ['k/a: cancel (finished)'],
-    fallback: null,
-  });
-});
+test.for(['post', 'ask'] as const)(
+  'different runs in which a deferred %s becomes a dead letter do not interfere, so the quick engine completes the search',
+  async (how) => {
+    const deferring = { meta: { defer: ['cancel'] }, on: { end: 'over' } };
+    const machine = createMachine({
+      initial: 'first',
+      states: {
+        first: { ...deferring, on: { ...deferring.on, next: 'second' } },
+        second: deferring,
+        over: { type: 'final', on: { cancel: {} } },
+      },
+    });
+    const start: Parts['start'] = (entities, { will, maybe }) => {
+      for (const type of [...(maybe('a detour') ? ['next'] : []), 'cancel', 'end']) {
+        will(type, () => entities.get('a')[how]({ type } as never));
+      }
+    };
+    expect(await search(machine, { start }, { faults: 0, choices: 1 })).toMatchObject({
+      deadLetters: ['k/a: cancel (finished)'],
+      fallback: null,
+    });
+  },
+);
 
-test('transitions are computed far less often than runs need them', SLOW, async () => {
-  let computed = 0;
-  const machine = deciding(() => ++computed < 0, [() => {}]);
-  const { runs, fallback } = await search(machine, { steps }, { faults: 2 });
-  expect([fallback, computed < runs / 5]).toEqual([null, true]);
-});
+test(
+  'the quick engine caches transitions, so it evaluates a guard far less often than once per run',
+  SLOW,
+  async () => {
+    let computed = 0;
+    const machine = deciding(() => ++computed < 0, [() => {}]);
+    const { runs, fallback } = await search(machine, { steps }, { faults: 2 });
+    expect([fallback, computed < runs / 5]).toEqual([null, true]);
+  },
+);

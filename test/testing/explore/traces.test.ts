@@ -5,25 +5,30 @@ import { booking, order, webhook } from './scenarios.ts';
 const SLOW = { tags: 'slow' };
 const LOST = 'charge: it takes effect, but no attempt gets a response';
 
-test('a trace is also data, and a Mermaid diagram', SLOW, async () => {
-  const error = await order('cancels after any error', { only: [LOST] }).catch((reason) => reason);
-  expect(error.entries.slice(2, 4)).toEqual([
-    {
-      type: 'transition',
-      text: 'orders/o: pay -> charging',
-      cost: null,
-      from: 'orders/o',
-      to: null,
-    },
-    {
-      type: 'request',
-      text: 'charge is called with the key orders/o#1: it takes effect, but no attempt gets a response',
-      cost: 'fault',
-      from: 'orders/o',
-      to: 'charge',
-    },
-  ]);
-  expect(error.mermaid).toBe(`sequenceDiagram
+test(
+  'the error of `explore` has its trace as structured `entries` and as a Mermaid diagram',
+  SLOW,
+  async () => {
+    const error = await order('cancels after any error', { only: [LOST] }).catch(
+      (reason) => reason,
+    );
+    expect(error.entries.slice(2, 4)).toEqual([
+      {
+        type: 'transition',
+        text: 'orders/o: pay -> charging',
+        cost: null,
+        from: 'orders/o',
+        to: null,
+      },
+      {
+        type: 'request',
+        text: 'charge is called with the key orders/o#1: it takes effect, but no attempt gets a response',
+        cost: 'fault',
+        from: 'orders/o',
+        to: 'charge',
+      },
+    ]);
+    expect(error.mermaid).toBe(`sequenceDiagram
   participant p0 as outside
   participant p1 as orders/o
   participant p2 as charge
@@ -33,22 +38,23 @@ test('a trace is also data, and a Mermaid diagram', SLOW, async () => {
   p1->>p2: ! charge is called with the key orders/o#35;1: it takes effect, but no attempt gets a response
   Note over p0,p2: 1 s later
   Note over p1: orders/o: onError of charge -#62; cancelled`);
-});
+  },
+);
 
-test("a diagram shows users' text as text", () => {
+test('the Mermaid diagram of a trace escapes special characters in users’ text', () => {
   expect(mermaidOf([entryOf('action', 'wrap: <b>a;\n%%{x}%%')]).split('\n')[2]).toBe(
     '  Note over p0: wrap#58; #60;b#62;a#59;#10;#37;#37;{x}#37;#37;',
   );
 });
 
 describe('a trace names', () => {
-  test('the refused event', SLOW, async () => {
+  test('an event that an entity has refused', SLOW, async () => {
     await expect(webhook('does not defer an early webhook')).rejects.toThrow(
       '    payments/p refuses settled, which becomes a dead letter: no_transition',
     );
   });
 
-  test('each message', SLOW, async () => {
+  test('each message between entities', SLOW, async () => {
     const only = ['hold from bookings/b to shows/s is delayed'];
     await expect(booking('gives up without releasing', { only })).rejects.toMatchObject({
       trace: expect.arrayContaining([
@@ -67,21 +73,29 @@ describe('a trace names', () => {
   });
 });
 
-describe('only', () => {
-  test('is printed, finds the bug again, and passes once it is fixed', SLOW, async () => {
-    await expect(order('cancels after any error')).rejects.toThrow(
-      `Keep it as a test with { only: ['${LOST}'] }`,
-    );
-    await expect(order('cancels after any error', { only: [LOST] })).rejects.toMatchObject({
-      invariant: 'paid exactly if charged',
-    });
-    expect(await order('', { only: [LOST] })).toMatchObject({ runs: 2 });
-  });
+describe('the option `only`', () => {
+  test(
+    'is suggested in the error, reproduces the bug, and passes once the bug is fixed',
+    SLOW,
+    async () => {
+      await expect(order('cancels after any error')).rejects.toThrow(
+        `Keep it as a test with { only: ['${LOST}'] }`,
+      );
+      await expect(order('cancels after any error', { only: [LOST] })).rejects.toMatchObject({
+        invariant: 'paid exactly if charged',
+      });
+      expect(await order('', { only: [LOST] })).toMatchObject({ runs: 2 });
+    },
+  );
 
-  test('fails as stale if a fault no longer occurs', SLOW, async () => {
-    await expect(order('', { only: [LOST, 'refund: it fails'] })).rejects.toMatchObject({
-      reason: 'stale_replay',
-      message: '`only` does not fit this scenario: "refund: it fails" does not occur',
-    });
-  });
+  test(
+    'fails with `stale_replay` if it lists a fault that does not occur in the scenario',
+    SLOW,
+    async () => {
+      await expect(order('', { only: [LOST, 'refund: it fails'] })).rejects.toMatchObject({
+        reason: 'stale_replay',
+        message: '`only` does not fit this scenario: "refund: it fails" does not occur',
+      });
+    },
+  );
 });

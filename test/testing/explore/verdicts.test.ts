@@ -85,31 +85,38 @@ function order(customer: (play: Play<World>) => void, options?: ExploreOptions) 
   );
 }
 
-describe('a will that the run without faults refuses', () => {
-  test.each(['ask', 'post', 'send'] as const)('is named and tried later, with %s', async (how) => {
-    const result = await order((play) => play.will('Ann pays', pays(play, how)), NONE);
-    expect(result).toMatchObject({
-      refused: ['Ann pays'],
-      unreached: ['orders.cancelled'],
-      deadLetters: how === 'ask' ? [] : ['orders/o: pay (no_transition)'],
-    });
-  });
+describe('a `will` action whose event is refused in the run without faults', () => {
+  test.each(['ask', 'post', 'send'] as const)(
+    'is listed in `refused` and tried again later, if it uses %s',
+    async (how) => {
+      const result = await order((play) => play.will('Ann pays', pays(play, how)), NONE);
+      expect(result).toMatchObject({
+        refused: ['Ann pays'],
+        unreached: ['orders.cancelled'],
+        deadLetters: how === 'ask' ? [] : ['orders/o: pay (no_transition)'],
+      });
+    },
+  );
 
-  test('leaves the whole budget for the bug behind it', SLOW, async () => {
-    const customer = (play: Play<World>) => play.will('Ann pays', pays(play));
-    const error = await order(customer).catch((reason) => reason);
-    expect(error.only).toEqual(['charge: it takes effect, but the response is lost']);
-    expect(error.trace).toContain('  Ann pays: it is tried later');
-    const { replay, message } = error;
-    await expect(order(customer, { replay })).rejects.toMatchObject({ message });
-  });
+  test(
+    'is tried later without using up a fault, so a bug that needs one fault is still found',
+    SLOW,
+    async () => {
+      const customer = (play: Play<World>) => play.will('Ann pays', pays(play));
+      const error = await order(customer).catch((reason) => reason);
+      expect(error.only).toEqual(['charge: it takes effect, but the response is lost']);
+      expect(error.trace).toContain('  Ann pays: it is tried later');
+      const { replay, message } = error;
+      await expect(order(customer, { replay })).rejects.toMatchObject({ message });
+    },
+  );
 });
 
-describe('when', () => {
+describe('the option `when` of a scenario action', () => {
   const payingIn = (value: string) => (play: Play<World>) =>
     play.will('Ann pays', pays(play), { when: ({ state }) => state(orders, 'o')?.value === value });
 
-  test('holds an action back until its state', async () => {
+  test('delays the action until the condition is true', async () => {
     expect(await order(payingIn('open'), NONE)).toMatchObject({
       runs: 1,
       refused: [],
@@ -127,94 +134,112 @@ describe('when', () => {
   test.each([
     [{ when: async () => true }, 'The `when` of "Ann pays" returned Promise'],
     [{ wehn: () => true }, 'is unknown'],
-  ])('is validated (%#)', async (options, text) => {
+  ])('is refused if it is async or misspelt (%#)', async (options, text) => {
     const search = order((play) => play.will('Ann pays', pays(play), options as never), NONE);
     await expect(search).rejects.toThrow(text);
   });
 });
 
-describe('choices', () => {
+describe('the choices that `may` and `maybe` make', () => {
   const customer = (play: Play<World>) => play.may('Ann pays', pays(play));
 
-  test('count as faults without a budget of their own', SLOW, async () => {
+  test('count toward `faults` if the option `choices` is not set', SLOW, async () => {
     expect(await order(customer)).toMatchObject({ unreached: ['orders.cancelled'] });
   });
 
-  test('leave the faults to the bug, and are marked with "?"', SLOW, async () => {
-    await expect(order(customer, { choices: 1 })).rejects.toMatchObject({
-      trace: expect.arrayContaining(['? Ann pays']),
-      only: ['Ann pays', 'charge: it takes effect, but the response is lost'],
-    });
-  });
+  test(
+    'do not use up `faults` if `choices` is set, and are marked with "?" in the trace',
+    SLOW,
+    async () => {
+      await expect(order(customer, { choices: 1 })).rejects.toMatchObject({
+        trace: expect.arrayContaining(['? Ann pays']),
+        only: ['Ann pays', 'charge: it takes effect, but the response is lost'],
+      });
+    },
+  );
 
-  test.each([0, 1, 2])('are at most %i in a run', async (choices) => {
-    let most = 0;
-    const count = ({ maybe }: Play<World>) => {
-      most = Math.max(most, ['a', 'b', 'c'].filter((name) => maybe(name)).length);
-    };
-    await order(count, { faults: 0, choices });
-    expect(most).toBe(choices);
-  });
+  test.each([0, 1, 2])(
+    'number at most %i in a run if `choices` has that value',
+    async (choices) => {
+      let most = 0;
+      const count = ({ maybe }: Play<World>) => {
+        most = Math.max(most, ['a', 'b', 'c'].filter((name) => maybe(name)).length);
+      };
+      await order(count, { faults: 0, choices });
+      expect(most).toBe(choices);
+    },
+  );
 
-  test('are not lost when a run with more of them has reached the same state', SLOW, async () => {
-    // Without faults, only a choice leads to the error. A fault does so too, and leaves the choice.
-    const machine = setup({ actors: { call } }).createMachine({
-      initial: 'calling',
+  test(
+    'are still tried from a state that another run has already reached with its choices used up',
+    SLOW,
+    async () => {
+      // Both a choice and a fault lead to the state `failed`. Only after the fault is a choice left
+      // for the complaint.
+      const machine = setup({ actors: { call } }).createMachine({
+        initial: 'calling',
+        states: {
+          calling: { invoke: { src: 'call', onDone: 'good', onError: 'failed' } },
+          failed: { on: { complain: 'bad' } },
+          good: {},
+          bad: {},
+        },
+      });
+      const kind = defineKind({ name: 'k', machine });
+      const search = explore(
+        {
+          kinds: [kind],
+          steps: {
+            call: (_, { maybe }) => (maybe('no') ? Promise.reject(new Error()) : undefined),
+          },
+          start: async ({ of, may }) => {
+            await of(kind).create('a');
+            may('Ann complains', () => of(kind).get('a').ask({ type: 'complain' }));
+          },
+          always: { good: ({ state }) => state(kind, 'a')?.value !== 'bad' },
+        },
+        { faults: 1, choices: 1 },
+      );
+      await expect(search).rejects.toMatchObject({ only: ['call: it fails', 'Ann complains'] });
+    },
+  );
+});
+
+test(
+  'the result of `explore` lists halts, dead letters and unreached transitions',
+  SLOW,
+  async () => {
+    const shows = defineKind({ name: 'shows', machine: createMachine({ on: { noop: {} } }) });
+    const machine = setup({ actors: { call, hold: askEntity('shows', 'hold') } }).createMachine({
+      initial: 'holding',
       states: {
-        calling: { invoke: { src: 'call', onDone: 'good', onError: 'failed' } },
-        failed: { on: { complain: 'bad' } },
-        good: {},
-        bad: {},
+        holding: { invoke: { src: 'hold', input: { key: 's', payload: {} }, onError: 'calling' } },
+        calling: {
+          invoke: {
+            src: 'call',
+            onDone: 'done',
+            onError: { guard: isDefiniteFailure, target: 'done' },
+          },
+        },
+        done: { entry: sendTo(entity('shows', 's'), { type: 'sell' }), on: { undo: 'holding' } },
       },
     });
     const kind = defineKind({ name: 'k', machine });
-    const search = explore(
-      {
-        kinds: [kind],
-        steps: { call: (_, { maybe }) => (maybe('no') ? Promise.reject(new Error()) : undefined) },
-        start: async ({ of, may }) => {
-          await of(kind).create('a');
-          may('Ann complains', () => of(kind).get('a').ask({ type: 'complain' }));
-        },
-        always: { good: ({ state }) => state(kind, 'a')?.value !== 'bad' },
-      },
-      { faults: 1, choices: 1 },
-    );
-    await expect(search).rejects.toMatchObject({ only: ['call: it fails', 'Ann complains'] });
-  });
-});
-
-test('the result lists halts, dead letters and unreached transitions', SLOW, async () => {
-  const shows = defineKind({ name: 'shows', machine: createMachine({ on: { noop: {} } }) });
-  const machine = setup({ actors: { call, hold: askEntity('shows', 'hold') } }).createMachine({
-    initial: 'holding',
-    states: {
-      holding: { invoke: { src: 'hold', input: { key: 's', payload: {} }, onError: 'calling' } },
-      calling: {
-        invoke: {
-          src: 'call',
-          onDone: 'done',
-          onError: { guard: isDefiniteFailure, target: 'done' },
-        },
-      },
-      done: { entry: sendTo(entity('shows', 's'), { type: 'sell' }), on: { undo: 'holding' } },
-    },
-  });
-  const kind = defineKind({ name: 'k', machine });
-  const result = await explore({
-    kinds: [kind, shows],
-    steps: { call: () => {} },
-    start: async ({ of }) => [await of(shows).create('s'), await of(kind).create('a')],
-  });
-  expect(result).toMatchObject({
-    unreached: [],
-    unreachedTransitions: [
-      'k.calling: onError [isDefiniteFailure] -> done',
-      'k.done: undo -> holding',
-    ],
-    halts: ['k/a in calling: no response'],
-    // The refusal of `hold` is not listed, since it reaches `onError`.
-    deadLetters: ['shows/s: sell (no_transition)'],
-  });
-  expect(machine.root.states.done?.transitions.get('undo')?.[0]?.actions).toEqual([]);
-});
+    const result = await explore({
+      kinds: [kind, shows],
+      steps: { call: () => {} },
+      start: async ({ of }) => [await of(shows).create('s'), await of(kind).create('a')],
+    });
+    expect(result).toMatchObject({
+      unreached: [],
+      unreachedTransitions: [
+        'k.calling: onError [isDefiniteFailure] -> done',
+        'k.done: undo -> holding',
+      ],
+      halts: ['k/a in calling: no response'],
+      // The refusal of `hold` is not listed, since it reaches `onError`.
+      deadLetters: ['shows/s: sell (no_transition)'],
+    });
+    expect(machine.root.states.done?.transitions.get('undo')?.[0]?.actions).toEqual([]);
+  },
+);

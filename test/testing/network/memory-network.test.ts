@@ -131,7 +131,7 @@ describe('the memory network', () => {
     expect(network.linkCount(A)).toBe(0);
   });
 
-  it('cannot reach a machine that never existed', () => {
+  it('fails a dial to an address without a host as `unreachable`', () => {
     const { clock, a } = world();
     const results = dial(a, '10.9.9.9');
     clock.advance(10);
@@ -151,7 +151,7 @@ describe('the memory network', () => {
     expect([network.linkCount(A), network.linkCount(B)]).toEqual([0, 0]);
   });
 
-  it('ends one process of a machine, and leaves the others alone', () => {
+  it('resets only the links of a killed process, and not those of other processes on its host', () => {
     const { clock, network, a, b, nearSeen } = joined();
     const other = network.host(B, clock.node());
     const links: Link[] = [];
@@ -236,7 +236,7 @@ describe('the memory network', () => {
     expect(results).toMatchObject([{ ok: true, link: { remote: { host: '127.0.0.1' } } }]);
   });
 
-  it('resolves names from a record that may change', () => {
+  it('resolves host names from a table that the test may change', () => {
     const { clock, network } = world();
     const names: Record<string, string[]> = { 'db.local': ['10.0.0.1', '10.0.0.2'] };
     const resolver = network.resolver(names);

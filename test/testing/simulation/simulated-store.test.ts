@@ -69,12 +69,14 @@ describe('the store of a simulation', () => {
     expect(tookMs).toBeLessThan(100);
   });
 
-  it('may be slow from the beginning', { tags: 'slow' }, async () => {
+  it('can be given a latency in the options of `createSimulation`', { tags: 'slow' }, async () => {
     const sim = await begin({ store: { latencyMs: { min: 100, max: 100 } } });
     expect((await count(sim))[1]).toBeGreaterThan(200);
   });
 
-  it('applies a write whose reply is lost, and its event runs once', { tags: 'slow' }, async () => {
+  it('applies a write whose reply is lost, and the event still runs only once', {
+    tags: 'slow',
+  }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.loseReply();
@@ -97,7 +99,7 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[0]).toBe(3);
   });
 
-  it('may restart, and be unavailable meanwhile', { tags: 'slow' }, async () => {
+  it('can be restarted with a downtime, during which asks wait', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.restart({ downMs: 2_000 });
@@ -108,7 +110,7 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[0]).toBe(3);
   });
 
-  it('may be unreachable from all nodes, or from one, whose entities then move', {
+  it('can be cut off from all nodes, which delays asks, or from one node, whose entities then move', {
     tags: 'slow',
   }, async () => {
     const sim = await begin();
@@ -157,7 +159,7 @@ describe('the store of a simulation', () => {
   });
 });
 
-describe('skipped time', () => {
+describe('`sim.skip`', () => {
   it('fires each delay of an entity at its due time', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);

@@ -30,7 +30,7 @@ function started(options: SimulationOptions = {}) {
   return sim;
 }
 
-describe('time stops, with the seed and the trace, when user code throws:', () => {
+describe('a simulation fails with an error that names the source when user code throws', () => {
   const withLife = (onLife: (node: SimulatedNode) => void) => () => started({ onLife });
   it.each<[string, () => Simulation, string]>([
     [
@@ -74,14 +74,14 @@ describe('time stops, with the seed and the trace, when user code throws:', () =
       },
       'a watcher (onEvent) threw: Error: expected something else',
     ],
-  ])('%s', async (_name, make, message) => {
+  ])('in %s', async (_name, make, message) => {
     const error = await failureOf(make());
     expect(error).toMatchObject({ reason: 'observer_failed', cause });
     expect(String(error)).toContain(`SimulationError: ${message} (at `);
     expect(String(error)).toMatch(/ ms, seed 42\); the trace ends:\n.*n1 start/);
   });
 
-  it('a condition', async () => {
+  it('in the condition of `until`', async () => {
     await expect(started().until(fail)).rejects.toMatchObject({
       reason: 'observer_failed',
       message: expect.stringContaining('the condition (until) threw'),
@@ -89,7 +89,7 @@ describe('time stops, with the seed and the trace, when user code throws:', () =
     });
   });
 
-  it('the start callback of a process, which then ends', () => {
+  it('in `onLife`, and the node can be started again', () => {
     const sim = createSimulation({ nodes: 1, onLife: ({ lives }) => lives === 1 && fail() });
     expect(() => sim.start()).toThrow('onLife of n1 threw: Error: expected something else');
     expect(sim.node('n1').status).toBe('off');
@@ -97,13 +97,13 @@ describe('time stops, with the seed and the trace, when user code throws:', () =
     expect([sim.node('n1').status, sim.node('n1').lives]).toEqual(['starting', 2]);
   });
 
-  it('the factory of its ports', () => {
+  it('in the `ports` factory', () => {
     const sim = createSimulation({ nodes: 1, ports: fail });
     expect(() => sim.start()).toThrow('ports of n1 threw: Error: expected something else');
     expect(() => sim.start()).toThrow('ports of n1 threw: Error: expected something else');
   });
 
-  it('in a run without promises, too', () => {
+  it('in a subscriber during the synchronous `run`, and time stops there', () => {
     const sim = started({ onLife: ({ cluster }) => cluster.nodeUp$.subscribe(fail) });
     expect(() => sim.run(60_000)).toThrow('a callback of n1 (a subscriber) threw');
     expect(sim.clock.now()).toBeLessThan(1_000);

@@ -116,7 +116,7 @@ describe('a simulation', () => {
     expect(() => sim.start()).toThrow(/port/);
   });
 
-  it('waits for a condition of the test', async () => {
+  it('advances time in `until` until the condition is true, or fails after `withinMs`', async () => {
     const sim = await converged();
     sim.kill('n3', { power: false });
     const { cluster } = sim.node('n1');
@@ -129,7 +129,7 @@ describe('a simulation', () => {
     });
   });
 
-  it('also checks a condition at its deadline', async () => {
+  it('checks the condition of `until` once more exactly at `withinMs`', async () => {
     const sim = simulation();
     await sim.until(() => sim.clock.now() >= 1_000, { withinMs: 1_000 });
     expect(sim.clock.now()).toBe(1_000);
@@ -137,7 +137,7 @@ describe('a simulation', () => {
     await expect(never).rejects.toMatchObject({ reason: 'not_in_time' });
   });
 
-  it('derives its default timeout from the configurations of the latest starts', {
+  it('derives the default timeout of `until` from the configuration with which each node was last started', {
     tags: 'slow',
   }, async () => {
     const patience = async (sim: Simulation) => {
@@ -172,7 +172,7 @@ describe('a simulation', () => {
 });
 
 describe('a promise passed to `settle`', () => {
-  it('takes as much time as it needs, and its value is returned', async () => {
+  it('advances virtual time only as far as it needs, and its value is returned', async () => {
     const sim = await converged();
     const before = sim.clock.now();
     expect(await sim.settle(sim.node('n1').cluster.ping('n2@10.0.0.2:4369'))).toBe(true);
@@ -214,7 +214,7 @@ describe('a promise passed to `settle`', () => {
   });
 });
 
-describe('the same seed', () => {
+describe('a simulation with the same seed', () => {
   let expected = '';
   beforeAll(() => {
     expected = hashOf(7);
@@ -272,7 +272,7 @@ describe('the same seed', () => {
     expect(hash(100)).not.toBe(hash(200));
   });
 
-  it('gives the same trace whether or not promises settle, since nothing awaits them', {
+  it('gives the same trace with the synchronous `run` as with `advance`', {
     tags: 'slow',
   }, async () => {
     const fast = simulation({ seed: 3 });
@@ -296,7 +296,7 @@ describe('a simulated process', () => {
     expect(() => sim.start()).toThrow(`${option} of n1 threw: Error: got n1`);
   });
 
-  it('is a new one after a kill, with a cluster of its own', async () => {
+  it('is replaced by a new process with a new cluster object after a kill and a start', async () => {
     const lives: string[] = [];
     const sim = await converged({ onLife: ({ name, lives: n }) => lives.push(`${name} ${n}`) });
     const { cluster } = sim.node('n2');
@@ -336,7 +336,7 @@ describe('a simulated process', () => {
     expect(downs).toEqual([`n2@10.0.0.2:4369 ${reason}`]);
   });
 
-  it('leaves, and starts again in the same process, as soon as it has stopped', async () => {
+  it('that is started while it is stopping restarts with the same cluster object once it has stopped', async () => {
     const sim = await converged();
     const { cluster } = sim.node('n3');
     sim.stop('n3');
@@ -373,7 +373,7 @@ describe('a simulated process', () => {
     await sim.waitForConvergence();
   });
 
-  it('ends when its machine moves', async () => {
+  it('is replaced by a new process when the node is started at another address', async () => {
     const sim = await converged();
     sim.stop('n2');
     await sim.advance(3_000);
@@ -409,7 +409,7 @@ describe('a simulated process', () => {
     expect(sim.node('n1').id).toBe('n1@10.9.9.9:4369');
   });
 
-  it('gives a service its clock and its random source, which have their own types', async () => {
+  it('gives a service a simulated clock and a seeded random source, typed as `Clock` and `Random`', async () => {
     const rolls: string[] = [];
     class Dice {
       readonly #clock: Clock;
@@ -429,7 +429,7 @@ describe('a simulated process', () => {
     expect(rolls).toEqual(['1', '3', '5']);
   });
 
-  it('uses the ports that the test provides', async () => {
+  it('uses the network that the test provides through `ports`', async () => {
     const struck: string[] = [];
     const sim = simulation({
       ports: ({ name, lives }, { network }) => ({
@@ -448,7 +448,7 @@ describe('a simulated process', () => {
     expect(struck[0]).toBe('n2 1 10.0.0.1');
   });
 
-  it('shows what failed when it cannot start', async () => {
+  it('that cannot start has the cause in `startError` and in the error of `waitForConvergence`', async () => {
     const sim = simulation({ nodes: 2 });
     sim.start('n1');
     sim.start('n2', { address: '10.0.0.1' });
@@ -502,7 +502,7 @@ describe('the network of a simulation', () => {
     expect(sim.trace.filter((line) => line.includes('nodeDown'))).toEqual([]);
   });
 
-  it('may be worse in one direction', async () => {
+  it('can add latency in one direction only', async () => {
     const sim = await converged();
     sim.degrade({ latencyMs: { min: 100, max: 100 } }, 'n1', 'n2', { oneWay: true });
     const roundTripMs = await sim.settle(sim.node('n1').cluster.roundTrip(sim.node('n2').id));
@@ -527,7 +527,7 @@ describe('the network of a simulation', () => {
     await sim.waitForConvergence();
   });
 
-  it('has a slow receiver, which is dropped when it does not keep up', async () => {
+  it('can slow down a receiver so much that its peers disconnect from it, until it is fast again', async () => {
     const sim = await converged();
     sim.slowReceiver('n2', 1);
     await sim.waitForConvergence({ among: ['n1', 'n3'] });
@@ -576,7 +576,7 @@ describe('a simulation detects', () => {
     expect(sim.clock.now()).toBeLessThan(1_000);
   });
 
-  it('a node that keeps the clock from advancing, by name', () => {
+  it('a node whose zero-delay timers keep the clock from advancing, and names it', () => {
     const sim = simulation({
       maxEventsPerMoment: 1_000,
       onLife: ({ name, clock }) => {
@@ -614,7 +614,7 @@ describe('a simulation detects', () => {
     expect(() => simulation().kill('n9')).toThrow('there is no node n9, only n1, n2, n3');
   });
 
-  it('to which node each event belonged', () => {
+  it('which node each event belongs to, and passes it to `onEvent`', () => {
     const sim = simulation();
     const touched = new Set<string>();
     const end = sim.onEvent((node) => touched.add(node?.name ?? 'the network'));
@@ -627,7 +627,7 @@ describe('a simulation detects', () => {
   });
 });
 
-it('copies and JSON of a node hold only its name and number', async () => {
+it('a spread copy of a simulated node contains only its name and number', async () => {
   const sim = await converged({ nodes: 1 });
   expect(sim.nodes.map((node) => ({ ...node }))).toStrictEqual([{ name: 'n1', number: 1 }]);
 });

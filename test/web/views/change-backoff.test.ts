@@ -18,7 +18,7 @@ async function openPage() {
   return { set, letters, line };
 }
 
-test('a stream whose views change completely sends them whole, and keeps trying changes', {
+test('a stream whose views keep changing completely switches to whole views, and tries a patch again now and then', {
   tags: 'slow',
 }, async () => {
   const { set, letters } = await openPage();
@@ -26,13 +26,17 @@ test('a stream whose views change completely sends them whole, and keeps trying 
   expect(letters()).toBe('ccccssssscssssssssss');
 });
 
-test('three large changes in a row do not stop the changes', { tags: 'slow' }, async () => {
+test('a stream keeps sending patches after only three large ones in a row', {
+  tags: 'slow',
+}, async () => {
   const { set, letters } = await openPage();
   for (const round of [1, 2, 3, 3, 4, 5, 6, 6]) await set(rowsOf(round));
   expect(letters()).toBe('cccccccc');
 });
 
-test('streams and answers return to changes once those are small', { tags: 'slow' }, async () => {
+test('streams and ask responses switch back from whole views to patches once the patches are small again', {
+  tags: 'slow',
+}, async () => {
   const { set, letters, line } = await openPage();
   for (let round = 0; round < 10; round += 1) await set(rowsOf(round));
   line.received = '';

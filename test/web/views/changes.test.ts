@@ -15,11 +15,13 @@ test.each([
   ['sliding keys', named(lines), named([...lines.slice(1), 'k']), '[0,1,[],[199,0,[["k",1]],{}]]'],
   ['a growing string', lines.join(), `${lines.join()}!`, '"!"'],
   ['a patch longer than its value', [1, 2, 3], [4, 5, 6], '[[4,5,6]]'],
-])('the change for %s is short', (_, before, after, patch) => {
+])('`changeOf` produces a short patch for %s', (_, before, after, patch) => {
   expect(changeOf(treeOf({ v: before }), treeOf({ v: after }))).toBe(`{"v":${patch}}`);
 });
 
-test('a change gives the next view, whatever another viewer sees', { tags: 'slow' }, () => {
+test('applying a patch yields the next view, even if its tree shares parts with the views of other viewers', {
+  tags: 'slow',
+}, () => {
   for (let seed = 1; seed <= 100; seed += 1) {
     const random = new RandomJson(seed);
     let view = { v: random.value(2) };
@@ -39,7 +41,7 @@ test('a change gives the next view, whatever another viewer sees', { tags: 'slow
   }
 });
 
-test('a tree has what JSON makes of a view', () => {
+test('the tree of a view serializes exactly as `JSON.stringify` does', () => {
   const view = {
     lost: [undefined, () => 1, Symbol(), Number.NaN, -0, new Array(2), { gone: undefined }],
     converted: [new Date(0), Buffer.of(1), Uint8Array.of(2), { toJSON: (name: string) => name }],
@@ -50,12 +52,12 @@ test('a tree has what JSON makes of a view', () => {
   expect(changeOf(treeOf(view), treeOf(view))).toBe('');
 });
 
-test('the fields of a proxy have the order that they get in a page', () => {
+test('the integer keys of a Proxy in a view are serialized in ascending order, as a page would see them', () => {
   const v = new Proxy({ 1: 1, 2: 2 }, { ownKeys: () => ['2', '1'] });
   expect(serialized(treeOf({ v }))).toBe('{"v":{"1":1,"2":2}}');
 });
 
-test('a view that JSON cannot hold is refused', () => {
+test('`treeOf` refuses a view with a cycle, a Set or a BigInt', () => {
   const cycle: unknown[] = [];
   cycle.push(cycle, cycle);
   expect(() => treeOf({ cycle })).toThrow('circular');

@@ -16,7 +16,7 @@ const warning = (text: string) => [
 ];
 
 test.each([1, 2, 3])(
-  'a page equals its view through faults and bans: seed %i',
+  'a page that gets patches always shows exactly its own view, despite delays, lost responses and revoked access: seed %i',
   { tags: 'slow' },
   async (seed) => {
     const random = new RandomJson(seed);
@@ -56,7 +56,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test('a page gets one whole answer from each process', async () => {
+test('only the first ask response from each server process contains the whole view, and later ones contain patches', async () => {
   const { sim, settle, page } = await openBoard();
   const { actor, line } = page('ann');
   await sim.advance(500);
@@ -65,7 +65,7 @@ test('a page gets one whole answer from each process', async () => {
   expect(line.received.split(TEXT).length - 1).toBe(2);
 });
 
-test('a tag serves once, and only its caller on its handler', async () => {
+test('a view’s tag yields a patch only once, and only for the same caller on the same handler', async () => {
   const { ask, second } = await openBoard();
   const { tag } = await ask('ann', []);
   const whole = { state: { context: { text: TEXT } } };
@@ -79,7 +79,7 @@ test('a tag serves once, and only its caller on its handler', async () => {
   expect(await ask('ann', [tag])).toMatchObject(whole);
 });
 
-test('the parts that viewers share count once', async () => {
+test('parts of a view that several viewers share count only once toward `stateBytes`', async () => {
   const { ask, watch } = await openBoard({ stateBytes: 100_000 });
   const streams = [];
   for (let n = 0; n < 10; n += 1) streams.push(await watch(n ? `viewer ${n}` : 'ann'));
@@ -90,33 +90,42 @@ test('the parts that viewers share count once', async () => {
 test.each([
   ['stateBytes', ['solo 1', 'solo 2', 'solo 3', 'solo 4'], 'state'],
   ['stateBytesPerCaller', ['ann', 'ann', 'ann', 'bob'], 'change'],
-])('streams beyond half of %s get whole views, until others end', async (limit, users, last) => {
-  const { sim, ask, watch } = await openBoard({ [limit]: 100_000, streamMs: 2_000 });
-  const warnings = watchWarnings();
-  for (let round = 0; round < 2; round += 1) {
-    const streams = [];
-    for (const user of users) streams.push(await watch(user));
-    await ask('ann');
-    expect(streams.map((frames) => frames[2]?.type)).toEqual(['change', 'change', 'state', last]);
-    await sim.advance(2_000);
-  }
-  expect(warnings).toEqual([warning(`streams exceed 50% of limits.${limit} (100000)`)]);
-});
+])(
+  'streams whose remembered views would exceed half of %s get whole views instead of patches, until other streams end',
+  async (limit, users, last) => {
+    const { sim, ask, watch } = await openBoard({ [limit]: 100_000, streamMs: 2_000 });
+    const warnings = watchWarnings();
+    for (let round = 0; round < 2; round += 1) {
+      const streams = [];
+      for (const user of users) streams.push(await watch(user));
+      await ask('ann');
+      expect(streams.map((frames) => frames[2]?.type)).toEqual(['change', 'change', 'state', last]);
+      await sim.advance(2_000);
+    }
+    expect(warnings).toEqual([warning(`streams exceed 50% of limits.${limit} (100000)`)]);
+  },
+);
 
 test.each([
   ['stateBytes', 'solo'],
   ['stateBytesPerCaller', 'ann'],
-])('answers beyond a quarter of %s get no tag, until others expire', async (limit, user) => {
-  const { sim, ask } = await openBoard({ [limit]: 100_000, streamMs: 2_000 });
-  const warnings = watchWarnings();
-  expect(await ask('ann', [])).toHaveProperty('tag');
-  expect(Object.keys(await ask(user, []))).toEqual(['caller', 'state']);
-  await sim.advance(2_000);
-  expect(await ask(user, [])).toHaveProperty('tag');
-  expect(warnings).toEqual([warning(`answers exceed 25% of limits.${limit} (100000)`)]);
-});
+])(
+  'ask responses whose remembered views would exceed a quarter of %s get no tag for later patches, until others expire',
+  async (limit, user) => {
+    const { sim, ask } = await openBoard({ [limit]: 100_000, streamMs: 2_000 });
+    const warnings = watchWarnings();
+    expect(await ask('ann', [])).toHaveProperty('tag');
+    expect(Object.keys(await ask(user, []))).toEqual(['caller', 'state']);
+    await sim.advance(2_000);
+    expect(await ask(user, [])).toHaveProperty('tag');
+    expect(warnings).toEqual([warning(`answers exceed 25% of limits.${limit} (100000)`)]);
+  },
+);
 
-test('a kept answer does not delay the exit', { tags: 'slow', timeout: 60_000 }, async () => {
+test('a view that the handler remembers for later patches does not keep the process from exiting', {
+  tags: 'slow',
+  timeout: 60_000,
+}, async () => {
   const program = `
     import { Cluster } from 'chartmesh';
     import { rooms } from 'chartmesh/sharding';

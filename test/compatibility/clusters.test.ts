@@ -427,7 +427,7 @@ function testClusters(release: Release): void {
   );
 }
 
-describeRelease('1a1867f', 'what came after release', () => {
+describeRelease('1a1867f', 'features of today’s build that are newer than release', () => {
   test('a node of the release ignores address updates, and keeps the link', async () => {
     // The test's fake peer (`Insider`) does not listen, so keep the node from dialing back to it.
     const limits = { dialBackDelayMs: 60_000 };

@@ -131,7 +131,7 @@ async function rowsOfParcels(site: Site) {
 
 describePostgresSites((openSite) => {
   for (const type of ['PostgreSQL', 'SQLite']) {
-    const name = `a kind moves from ${type} through a kill at each phase, while others send to it`;
+    const name = `a kind moves from ${type} without loss, although the command is killed in each phase and others keep sending`;
     test(name, { tags: 'full', timeout: 300_000 }, async () => {
       const from = type === 'SQLite' ? sqliteSite() : await openSite();
       const to = await openSite();

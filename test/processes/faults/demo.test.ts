@@ -73,7 +73,8 @@ test('with --transitions the demo also prints each transition', async () => {
   );
 });
 
-const DURABLE = 'with %s an order outlives its service, on what `npm install` has brought';
+const DURABLE =
+  'with %s, an order completes after a kill, using only the packages of `npm install`';
 test.each(['--durable'])(DURABLE, async (option) => {
   const demo = run(['scripts/demo.mjs', option], ONLY_LIBSQL);
   expect(await demo.exit(), demo.log).toBe(0);

@@ -34,7 +34,7 @@ function waitForDowns(others: readonly ChildNode[], id: string, marks: readonly 
 
 const marksOf = (nodes: readonly ChildNode[]) => nodes.map(({ journal }) => journal.mark);
 
-describeNetworks('one of five', () => {
+describeNetworks('one of five nodes', () => {
   test(`that is killed ${KILLS} times is reported down exactly once per kill by each other node`, {
     timeout: 120_000 + KILLS * 3_000,
   }, async () => {

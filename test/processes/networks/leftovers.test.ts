@@ -7,7 +7,7 @@ import { describeNetworks } from './networks.ts';
 
 const list = () => run('ip', ['netns', 'list']);
 
-describeNetworks('namespaces', () => {
+describeNetworks('the network namespaces', () => {
   test('of crashed test runs are deleted when a new lab opens, and those of running processes are kept', async () => {
     const { pid } = spawnSync(process.execPath, ['-e', '0']);
     const [crashed, alive] = [`chartmesh-${pid}-1n1`, `chartmesh-${process.ppid}-1n1`];

@@ -50,7 +50,7 @@ const marksOf = (nodes: readonly ChildNode[]): ReadonlyMap<ChildNode, number> =>
 describeNetworks('of five processes', () => {
   // test/processes/faults/freeze.test.ts checks the same with three processes, in every run.
   fullTest(
-    'one that is stopped for T/2 takes nobody down',
+    'one that is frozen for half the heartbeat timeout causes no node to be reported down',
     {
       timeout: 90_000,
     },
@@ -68,21 +68,25 @@ describeNetworks('of five processes', () => {
     },
   );
 
-  fullTest('one that is stopped for 3 T is down once and judges nobody', {}, async () => {
-    const { nodes, others, last } = await five();
-    last.freeze();
-    await Promise.all(others.map(({ journal }) => journal.waitForDown(last.id, 3 * T)));
-    const marks = marksOf(nodes);
-    await Promise.all(others.map(({ journal }) => journal.never(isChange, 'change', 2 * T)));
-    const took = await reMeshedMs(last, others, last.thaw(), marks);
-    speedGoal('SIGSTOP of 3 T: meshed again after SIGCONT', RE_MESHED_MS, took);
-    exactly(
-      'SIGSTOP of 3 T: nodeDown beyond one at each of the others',
-      0,
-      times('', others) - others.length,
-    );
-    exactly('SIGSTOP of 3 T: nodes it took for dead', 0, times('', [last], 'heartbeat_timeout'));
-  });
+  fullTest(
+    'one that is frozen for three heartbeat timeouts is reported down once, and times out no peer',
+    {},
+    async () => {
+      const { nodes, others, last } = await five();
+      last.freeze();
+      await Promise.all(others.map(({ journal }) => journal.waitForDown(last.id, 3 * T)));
+      const marks = marksOf(nodes);
+      await Promise.all(others.map(({ journal }) => journal.never(isChange, 'change', 2 * T)));
+      const took = await reMeshedMs(last, others, last.thaw(), marks);
+      speedGoal('SIGSTOP of 3 T: meshed again after SIGCONT', RE_MESHED_MS, took);
+      exactly(
+        'SIGSTOP of 3 T: nodeDown beyond one at each of the others',
+        0,
+        times('', others) - others.length,
+      );
+      exactly('SIGSTOP of 3 T: nodes it took for dead', 0, times('', [last], 'heartbeat_timeout'));
+    },
+  );
 
   test('one whose event loop is blocked for two heartbeat timeouts is reported down once, and times out no peer', async () => {
     const { nodes, others, last } = await five();

@@ -113,7 +113,7 @@ describe('a member that does not read its answers', () => {
   });
 
   // Times of single round trips mean little while other tests run beside this one.
-  fullTest('does not make others wait', { timeout: 480_000 }, async () => {
+  fullTest('does not delay the round trips to other nodes', { timeout: 480_000 }, async () => {
     const port = await freePort();
     const proxy = await PacedProxy.open(port);
     const settings = { heartbeatIntervalMs: 1_000, heartbeatMissThreshold: 30 };

@@ -117,7 +117,7 @@ describeNats('a NATS user who may not answer', () => {
   });
 });
 
-describeNats('a NATS user who may not listen to the inbox', () => {
+describeNats('a transport whose NATS user may not subscribe to the reply inbox', () => {
   test('cannot open a transport, except with another `inboxPrefix`', async () => {
     const { open } = await startServer('_INBOX.>');
     expect(await failureOf(open('bound'))).toMatchObject({

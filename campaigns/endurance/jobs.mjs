@@ -62,7 +62,8 @@ try {
   const address = { host: '127.0.0.1', port: await freePort() };
   await Cluster.start({ ...address, store: postgresStore(pool), leaseMs: 60_000, logger: false });
   Cluster.events$.subscribe((event) => firstEvents.length < 100 && firstEvents.push(event));
-  // By default, halted jobs stay cached for a minute, which is most of the run.
+  // `idleMs` is lowered, because by default halted jobs stay in memory for a minute, which is most
+  // of the run.
   const jobs = entities(Cluster, defineKind({ name: 'jobs', machine, idleMs: 5_000 }));
   await Promise.all(Array.from({ length: CALLERS }, () => runJobs(jobs)));
 } finally {

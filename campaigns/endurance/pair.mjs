@@ -8,7 +8,8 @@ const SETTINGS = {
   clusterSecret: 'a secret that is proven again and again',
   reconnectBaseDelayMs: 5,
   reconnectMaxDelayMs: 20,
-  // Here, a hundred thousand handshakes from one address are no flood.
+  // Raised limits, so that a hundred thousand handshakes from one address are not refused as a
+  // flood.
   limits: { acceptsPerSecond: 1_000_000, acceptBurst: 1_000_000, dialBackDelayMs: 50 },
   flapDamping: false,
 };

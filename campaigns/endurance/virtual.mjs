@@ -35,7 +35,8 @@ const rests = days.flatMap(({ seed, size, rests }) =>
 const apart = rests.filter(({ disagreement }) => disagreement !== null);
 const bulky = rests.filter(({ size, timers, links, known }) => {
   const others = size - 1;
-  // One for heartbeats and deadlines, and one for the next search behind a seed.
+  // A node may have two timers: one for heartbeats and deadlines, and one for the next check
+  // whether another node is behind a seed's address.
   return timers > 2 || links !== others || known !== others;
 });
 const littered = days.filter(({ left }) => left.length > 0);

@@ -124,7 +124,10 @@ async function freeze(node) {
   node.kill('SIGCONT');
 }
 
-/** A node without shards runs no call, so its disturbance would show nothing. */
+/**
+ * Whether the shards are evenly distributed. A node without shards runs no call, so killing or
+ * pausing it would test nothing.
+ */
 async function hasEvenShards() {
   const { rows } = await pool.query(`select count(shard)::int as shards from chartmesh_life
     left join chartmesh_shard using (cluster, life)

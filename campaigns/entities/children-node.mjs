@@ -8,11 +8,15 @@ import { runCommands } from '../../harness/run-commands.mjs';
 import { startNode } from './user-node.mjs';
 
 const PACKING_MS = 100;
-/** A shipment outlives its `cancel` by this time, so that it would count a second one. */
+/**
+ * A shipment stays active for this time after its `cancel`, so that it would count a duplicate
+ * `cancel`.
+ */
 const RETURN_MS = 1_000;
 
 const shipment = setup({
-  // The label differs between attempts, so an order must have got the output that is stored.
+  // Each attempt produces a different label, so the campaign can check that an order has received
+  // the label that was stored.
   actors: { pack: step(() => setTimeout(PACKING_MS, randomUUID())) },
   delays: { transit: ({ context }) => context.transitMs },
   actions: { count: assign({ cancels: ({ context }) => context.cancels + 1 }) },

@@ -20,7 +20,9 @@ const RACE_MS = 1_000;
 const DAY_MS = 86_400_000;
 /** Dates in the store are whole milliseconds. */
 const ROUNDING_MS = 2;
-/** For a call, and for the end of all work, however busy the machine is. */
+/**
+ * The timeout for a call, and for the end of all work. It is long enough even on a busy machine.
+ */
 const PATIENCE = { timeoutMs: 180_000 };
 
 const options = readOptions({
@@ -102,7 +104,10 @@ async function run(boot) {
   });
 }
 
-/** Waits for the children of so many orders, and returns the number of running children. */
+/**
+ * Waits until the children of `orders` orders exist, and returns the number of children that are
+ * still active.
+ */
 async function untilBusy(orders) {
   await until(async () => (await countShipments()) >= 2 * orders);
   return until(() => countShipments(`status = 'active'`));
@@ -123,7 +128,10 @@ async function placeAll(orders, from, to, begun) {
   await Promise.all(Array.from({ length: CALLERS }, call));
 }
 
-/** Every second order gets `cancel`. In every fourth, only that can end the second shipment. */
+/**
+ * Places an order. Every second order gets `cancel`. In every fourth, the second shipment takes a
+ * day, so only the `cancel` can end it.
+ */
 async function place(orders, number, mayCancel) {
   const key = `o${number}`;
   const shipments = [0, 1].map((index) => ({
@@ -153,7 +161,8 @@ function judge(parents, children) {
     found.outputs += arrived.length;
     for (const child of own) {
       const isAbandoned = isCancelled && !arrived.includes(child);
-      // The `cancel` is stored with the order, and a stored message precedes a later deadline.
+      // The `cancel` is stored together with the order's state, and a stored message runs before a
+      // timer that is due later.
       const wasRunning = !(child.dueAt <= cancelledBy.get(key) + ROUNDING_MS);
       if (isAbandoned && wasRunning && child.cancels === 0) note(found.uncancelled);
       if (child.cancels > (isAbandoned ? 1 : 0)) note(found.overcancelled);
@@ -181,13 +190,19 @@ function countShipments(condition = 'true') {
   return count(`chartmesh_entity where kind = 'shipments' and ${condition}`);
 }
 
-/** One statement, because a write may move work from one table to the other. */
+/**
+ * Counts unfinished entities and inbox rows in one statement, because a write may move work from
+ * one table to the other.
+ */
 function countUnfinished() {
   return count(`(select key from chartmesh_entity where status <> 'done'
     union all select key from chartmesh_inbox) as unfinished`);
 }
 
-/** Returns the last result. It gives up silently, since the report then shows what is missing. */
+/**
+ * Polls until `isReached` is truthy, and returns its last result. It does not throw on a timeout,
+ * since the report then shows what is missing.
+ */
 async function until(isReached) {
   const deadline = timeNow() + PATIENCE.timeoutMs;
   for (; ; await pause(50)) {

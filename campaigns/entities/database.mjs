@@ -1,4 +1,4 @@
-// Three nodes serve entities while PostgreSQL has a bad day:
+// Three nodes serve entities during a PostgreSQL dump, failover, full disk or restore:
 //   node campaigns/entities/database.mjs [--fault dump|failover|full|restore] [--seconds 20]
 // With `--links auto`, five nodes share nothing but PostgreSQL. A full disk needs root.
 import { execFileSync } from 'node:child_process';
@@ -16,7 +16,7 @@ import { createOrder, LINKS, NODES, pause, recordName, withService } from './ser
 import { untilEven } from './shares.mjs';
 
 const SOCKET = '.s.PGSQL.5432';
-/** Until all keys answer after the tables have gone back in time. */
+/** The time within which all keys must answer after a backup was restored. */
 const RECOVERY_MS = 30_000;
 const BUSY_KEYS = 100;
 const LIFE = 1;
@@ -26,7 +26,7 @@ const FAULTS = { dump, failover, full, restore };
 const { fault, seconds, messages, links } = readOptions({
   fault: text('dump', `one of ${Object.keys(FAULTS)}`, (name) => Object.hasOwn(FAULTS, name)),
   seconds: whole(20, { min: 2 }),
-  // Those that have run since the dump began.
+  // The number of messages that are processed while the snapshot of the dump is open.
   messages: whole(100_000),
   links: LINKS,
   record: flag,
@@ -57,8 +57,9 @@ async function underLoad({ orders, customers }, run) {
 }
 
 /**
- * While a snapshot is open, as that of a dump, no message that has run leaves the indexes. Two
- * further kinds pass messages by turns, of which one has such a past.
+ * While a snapshot is open, as during a dump, PostgreSQL cannot remove processed messages from its
+ * indexes. To measure the effect, two extra kinds pass messages alternately, and only one of them
+ * has many such dead rows.
  */
 async function dump(service) {
   const { server } = service;
@@ -122,7 +123,10 @@ function passMessages(session, kind) {
   return Promise.all(Array.from({ length: BUSY_KEYS }, pass).map((it) => it.catch(unlessTimeout)));
 }
 
-/** A statement that runs out of time counts with that time, since times are only figures. */
+/**
+ * Ignores a statement timeout, whose duration is then simply measured, because the times have no
+ * goal.
+ */
 function unlessTimeout(error) {
   if (error.reason !== 'timeout') throw error;
 }
@@ -146,7 +150,7 @@ async function failover(service) {
     const outcome = await underLoad(service, async () => {
       const state = await sql(server, 'select sync_state from pg_stat_replication');
       await server.crash();
-      // The address leads to the standby before that is promoted.
+      // The socket path is pointed at the standby before the standby is promoted.
       rmSync(`${server.options.host}/${SOCKET}`, { force: true });
       symlinkSync(`${standby.options.host}/${SOCKET}`, `${server.options.host}/${SOCKET}`);
       await pause(2_000);
@@ -202,7 +206,7 @@ async function restore({ server, orders, nodes, start }) {
   await Promise.all(keys.map((key) => createOrder(orders, key)));
   await askAll(1);
   await server.tool('pg_dump', ['--format=custom', '--file=backup']);
-  // The backup then has owners and epochs that the nodes have left behind.
+  // Restarting a node makes the shard owners and epochs in the backup outdated.
   await nodes[NODES[0]].leave();
   await start(NODES[0]);
   await pause(2_000);

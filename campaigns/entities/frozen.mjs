@@ -6,7 +6,10 @@ import { report } from '../../harness/report.mjs';
 import { createOrder, NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 30_000 };
-/** After the process goes on, it might still run what another one has run. */
+/**
+ * How long to watch the resumed process, which might wrongly run effects that another node has
+ * already run.
+ */
 const LATE_MS = 2_000;
 
 readOptions({ record: flag });

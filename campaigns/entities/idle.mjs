@@ -9,15 +9,19 @@ import { createOrder, NODES, pause, withService } from './service.mjs';
 const PATIENCE = { timeoutMs: 30_000 };
 const TOGETHER = 100;
 const MONTH_MS = 30 * 86_400_000;
-/** Until all entities sleep, and the server has counted their last writes. */
+/**
+ * Long enough for all entities to sleep, and for the server's statistics to include their last
+ * writes.
+ */
 const SLEEP_MS = 15_000;
 /** Each second a node renews its address and reads the others. The asking node does only that. */
 const DISCOVERY_PER_SECOND = 2;
 
 const { sleepers, seconds } = readOptions({
   sleepers: whole(1_000, { max: 1_000_000 }),
-  // The count can be off by a tick of each timer, 11 transactions in all, and PostgreSQL updates it
-  // late. The limit leaves only 3 a minute for that, so a short run may fail by chance.
+  // The count can be off by one firing of each timer, 11 transactions in all, and PostgreSQL
+  // updates it late. The limit allows only 3 extra transactions a minute, so a short run may fail
+  // by chance.
   seconds: whole(600, { min: 10, max: 3_600 }),
   record: flag,
 });
@@ -58,7 +62,8 @@ await withService({}, async ({ server, orders }) => {
     seeds: null,
     rows: [
       exactly('sleeping entities with a delay', sleepers, planned),
-      // Discovery, a renewal of the lease each second, and a few looks at what is due each minute.
+      // The limit covers discovery, one lease renewal each second, and a few polls for due entities
+      // each minute.
       atMost('transactions of a node per second', DISCOVERY_PER_SECOND + 1.2, perSecond),
     ],
   });

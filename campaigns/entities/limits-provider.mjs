@@ -4,7 +4,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { timeNow } from '../../harness/fleet.mjs';
 
-/** `{ path, at, open }` for each call, where `open` counts the calls that then ran. */
+/**
+ * `{ path, at, open }` for each call, where `open` is the number of calls that were running when it
+ * arrived.
+ */
 const calls = [];
 let open = 0;
 let answerMs = 0;

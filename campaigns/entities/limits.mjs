@@ -27,7 +27,10 @@ const RATE = 50;
 const GRACE_MS = 6_000;
 /** The share of the calls of each tenant. The small ones come last, behind the backlog. */
 const TENANTS = { large: 0.8, medium: 0.15, small: 0.05 };
-/** The share of the calls whose rate is measured, after the creations and before the first kill. */
+/**
+ * The fraction of the calls that is used to measure the rate. These calls come after the creations
+ * and before the first kill.
+ */
 const CALM_SHARE = 0.2;
 /** The number of jobs of each priority that wait under the pause. */
 const PAUSED_JOBS = 100;
@@ -193,7 +196,10 @@ async function permitsLeft() {
   return members.flatMap(({ held }) => held).reduce((sum, [, count]) => sum + count, 0);
 }
 
-/** Gives up silently when the count stops growing, since the report then shows what is missing. */
+/**
+ * Polls until `count` reaches `goal`. It returns without an error if the count stops growing, since
+ * the report then shows what is missing.
+ */
 async function until(count, goal) {
   for (let last = -1, grewAt = timeNow(); timeNow() - grewAt < PATIENCE_MS; await pause(250)) {
     const now = await count();

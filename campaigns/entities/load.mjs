@@ -5,10 +5,12 @@ import { CUSTOMERS, logOf } from './machines.mjs';
 import { createOrder, pause } from './service.mjs';
 
 const ORDERS = 24;
-/** So many of them also take rounds with a promise, a delay, a child and a message. */
+/**
+ * The number of orders that also run rounds, each with a promise, a delay, a child and a message.
+ */
 const ROUNDERS = 12;
 const TICK_MS = 2;
-/** Between two new orders, so that faults also meet creations. */
+/** The interval at which new orders are created, so that faults also hit creations. */
 const CREATE_GAP_MS = 100;
 /** Events that must fail alone among good ones, and the reasons of their errors. */
 const BAD_EVENTS = { bad: 'threw', unstorable: 'not_storable', unknown: 'no_transition' };
@@ -32,8 +34,9 @@ export class Load {
   #work;
 
   /**
-   * Creates the orders, and starts their callers. `perSecond`: the rate of all events; null: each
-   * order waits for its answers. `badShare`: of the groups of events, those with a bad one.
+   * Creates the orders, and starts their callers. `perSecond` is the total rate of events; with
+   * null, each caller waits for its answers. `badShare` is the fraction of the groups of events
+   * that contain an event which must fail.
    */
   static async start(orders, customers, { count = ORDERS, ...options } = {}) {
     const keys = Array.from({ length: count }, (_, index) => `o${index}`);
@@ -55,8 +58,8 @@ export class Load {
   }
 
   /**
-   * So long took the slowest of this share of all answers at most. `isMeant`: called with the times
-   * of an ask and its answer.
+   * Returns the latency percentile `share` (0 to 1) of the asks. `isMeant` selects asks, and is
+   * called with the times of an ask and of its answer.
    */
   waitOf(share, isMeant = () => true) {
     const meant = this.#waits.filter(({ at, ms }) => isMeant(at - ms, at));
@@ -64,7 +67,9 @@ export class Load {
     return waits[Math.ceil(waits.length * share) - 1] ?? 0;
   }
 
-  /** Of the asks that were answered after this time, or still wait. */
+  /**
+   * The longest latency among the asks that were answered after `from`, or that are still waiting.
+   */
   longestWait(from) {
     const waits = this.#waits.filter(({ at }) => at > from).map(({ ms }) => ms);
     const open = [...this.#open].map((askedAt) => timeNow() - askedAt);
@@ -97,10 +102,13 @@ export class Load {
         exactly('asks that failed', 0, this.#failed.length),
         exactly('events lost, doubled or out of order', 0, this.#problems.length),
       ],
-      /** Bad events among good ones that failed alone, each for its own reason. */
+      /**
+       * The number of bad events that failed with the expected reason, without affecting the good
+       * events of their group.
+       */
       badEvents: this.#badEvents,
       notes: [...this.#problems.slice(0, 10), ...this.#failed.slice(0, 5)],
-      /** Of the events of each order. */
+      /** The number of events sent to each order. */
       counts: this.#sent,
     };
   }
@@ -136,7 +144,10 @@ export class Load {
     ];
   }
 
-  /** A late answer delays no other event, and each wait counts from the time of its event. */
+  /**
+   * Sends events at a fixed rate. A late answer delays no other event, and each latency counts from
+   * the planned time of its event.
+   */
   async #addSteadily(keys, perSecond) {
     const startedAt = timeNow();
     const answers = [];
@@ -199,7 +210,10 @@ export class Load {
     }
   }
 
-  /** Their messages may still be on the way. */
+  /**
+   * Checks that the customers have received every message of the orders. It retries, because
+   * messages may still be in transit.
+   */
   async #checkCustomers(bought) {
     const wanted = [...bought.values()].reduce((sum, rounds) => sum + rounds, 0);
     for (let attempt = 0; ; attempt += 1) {

@@ -9,7 +9,10 @@ import { createOrder, NODES, pause, withService } from './service.mjs';
 const PATIENCE = { timeoutMs: 40_000 };
 const LOCKED_MS = 6_000;
 const KEYS = Array.from({ length: 60 }, (_, index) => `o${index}`);
-/** As in docs/production/databases.md: the lease, the polls, the list of nodes, and three for entities. */
+/**
+ * The most connections of a node, as in docs/production/databases.md: one each for the lease, the
+ * polls and the list of nodes, and three for entities.
+ */
 const PER_NODE = 6;
 /** The node that only asks renews its address in the store. */
 const OF_ASKER = 1;

@@ -29,15 +29,15 @@ const moveLog =
     ...{ value, context: { ...rest, [LOGS[to]]: log } },
   });
 export const WAY_UP = { 1: moveLog(1, 2) };
-/** For a release that follows a newer one. */
+/** The downgrade migration, for version 1 when it is deployed after version 2. */
 export const WAY_DOWN = { 2: moveLog(2, 1) };
 
 export const logOf = (context) => context[LOGS[1]] ?? context[LOGS[2]];
 
 /**
- * An order counts events, and takes rounds: a promise, a delay, a child with a delay of its own,
- * and a message to a customer, which is an entity, too. It can also plan reminders of certain
- * moments. `ledger`: the file that each effect is noted in.
+ * An order counts events, and runs rounds. Each round has a promise, a delay, a child with a delay
+ * of its own, and a message to a customer, which is also an entity. An order can also schedule
+ * reminders for given times. Each effect is logged to the file `ledger`.
  */
 export function orderMachine(ledger, version) {
   const logName = LOGS[version];
@@ -67,7 +67,8 @@ export function orderMachine(ledger, version) {
       waited: ({ context, key }) =>
         note({ what: 'wait', key, order: context.key, lateMs: Date.now() - context.due }),
       plan: enqueueActions(({ event, enqueue }) => {
-        // A plan that arrives late keeps its gaps: overdue delays would all end now, in any order.
+        // If the event arrives late, shift all reminders and keep their gaps. Otherwise the overdue
+        // ones would all fire now, in any order.
         const from = Math.min(Date.now(), ...event.moments);
         for (const at of event.moments) {
           enqueue.raise({ type: 'remind', at }, { delay: at - from });

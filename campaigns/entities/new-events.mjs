@@ -54,7 +54,10 @@ await withService({ release: 1 }, async ({ cluster, nodes, start }) => {
     return failed;
   };
 
-  /** Waits until each event is applied or reported, and counts the parcels with another log. */
+  /**
+   * Waits until each event is applied or reported as failed, and counts the parcels whose log
+   * differs from the expected one.
+   */
   const outcomeAfter = async (failed) => {
     for (let waitedMs = 0; ; waitedMs += 1_000) {
       const letters = await parcels.deadLetters({ limit: 1_000 });

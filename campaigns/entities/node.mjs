@@ -55,8 +55,8 @@ const commands = {
   },
   stop: () => cluster.stop(),
   /**
-   * Until SIGCONT. A command runs between the transactions: within one, the process would keep the
-   * lock of a SQLite file.
+   * Suspends the process until SIGCONT. This is a command so that it runs between transactions.
+   * Suspended within one, the process would keep a SQLite file locked.
    */
   freeze() {
     process.kill(process.pid, 'SIGSTOP');
@@ -71,7 +71,7 @@ const commands = {
   },
 };
 
-/** The network, which notes each link in `links`. */
+/** Wraps a network, so that each link is recorded in `links`. */
 function noting(network) {
   return {
     dial: (to, done) =>
@@ -99,7 +99,7 @@ process.on('message', async ({ number, command, args }) => {
   }
 });
 process.on('disconnect', () => process.exit(cluster.getStatus() === 'stopped' ? 0 : 1));
-// As a service does it. The process then ends by itself.
+// Stops on SIGTERM as a real service does. The process then exits by itself.
 process.once('SIGTERM', async () => {
   await cluster.stop();
   process.removeAllListeners('disconnect').disconnect();

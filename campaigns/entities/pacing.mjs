@@ -6,10 +6,13 @@ import { pause } from './service.mjs';
 const JOBS_PER_SECOND = 125;
 /** However few jobs a phase has, their creation takes this long. */
 const MIN_PHASE_MS = 1_500;
-/** For a creation, and for the end of all jobs, however busy the machine is. */
+/**
+ * The timeout for a creation, and for the end of all jobs. It is long enough even on a busy
+ * machine.
+ */
 export const PATIENCE_MS = 40_000;
 
-/** A slow creation delays no other. */
+/** Creates jobs at a steady rate, without waiting for each, so a slow creation delays no other. */
 export async function createSteadily(create, from, to) {
   const gapMs = Math.max(1_000 / JOBS_PER_SECOND, MIN_PHASE_MS / (to - from));
   const creations = [];
@@ -20,7 +23,10 @@ export async function createSteadily(create, from, to) {
   await Promise.all(creations);
 }
 
-/** Gives up silently, since the report then shows what is missing. */
+/**
+ * Polls until the condition holds. It does not throw on a timeout, since the report then shows what
+ * is missing.
+ */
 export async function until(isReached, everyMs = 10) {
   const deadline = timeNow() + PATIENCE_MS;
   while (!(await isReached()) && timeNow() < deadline) await pause(everyMs);

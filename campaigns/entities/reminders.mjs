@@ -1,16 +1,19 @@
-// Delays of orders that nobody asks, and that sleep until then. Each delay must come once, in
-// order, and at its time.
+// Tests the delays of orders that get no other events, and so sleep until the delays are due. Each
+// delay must fire once, in order, and on time.
 import { exactly } from '../../harness/goals.mjs';
 import { createOrder, pause } from './service.mjs';
 
 const KEYS = Array.from({ length: 120 }, (_, index) => `r${index}`);
 /**
- * The delays of an order end close together, so that a fault makes several overdue. The last one
- * begins first, and ends so late that no pause of a busy process changes the order.
+ * The delays of an order are due close together, so that a fault makes several overdue. The last
+ * one is started first, and is due so late that no pause of a busy process changes the order.
  */
 const GAPS_MS = [0, 100, 200, 2_000];
 const FIRST_MS = 1_000;
-/** However busy the machine is. A node that has forgotten a delay finds it after a minute. */
+/**
+ * How late a delay may fire, even on a busy machine. A node that has missed a delay would find it
+ * only after a minute.
+ */
 export const LATEST_MS = 30_000;
 
 export class Reminders {
@@ -37,7 +40,10 @@ export class Reminders {
     );
   }
 
-  /** Waits for all delays, and wakes no order before. `effects`: reads what has been noted. */
+  /**
+   * Waits for all delays, without waking any order before that. `effects` returns the effects that
+   * have been logged.
+   */
   async finish(effects) {
     const moments = this.#planned.flatMap((each) => each.moments);
     const until = Math.max(...moments) + LATEST_MS;
@@ -63,7 +69,10 @@ export class Reminders {
   }
 }
 
-/** Of each delay once: after a crash its effect may run again. */
+/**
+ * The lateness of each delay. Only its first log entry counts, because its effect may run again
+ * after a crash.
+ */
 function latenessIn(effects, wanted) {
   const found = effects.filter(({ what }) => what === wanted).toReversed();
   return [...new Map(found.map(({ key, lateMs }) => [key, lateMs])).values()];

@@ -14,17 +14,24 @@ import { LINKS, pause, recordName, FIVE_NODES as SERVING, withService } from './
 import { untilEven } from './shares.mjs';
 
 const ORDERS = 250;
-/** Between the start of a process and the end of the next one, as a deploy waits for readiness. */
+/**
+ * The pause between the start of one process and the stop of the next, as a deploy waits for
+ * readiness.
+ */
 const READY_MS = 1_000;
 const KINDS = 2;
 const SHARDS = 256;
-/** A node gives its share away, and its next process gets as much. */
+/**
+ * The most shard moves in one restart: a node gives away its share, and its next process gets as
+ * many shards back.
+ */
 const MOVES = KINDS * 2 * Math.ceil(SHARDS / SERVING.length);
 
 const { rounds, links, rate } = readOptions({
   rounds: whole(2, { max: 1_000 }),
   links: LINKS,
-  // Asks a second. They do not wait for answers, so a slow machine needs a lower rate.
+  // Asks per second. They are sent without waiting for answers, so a slow machine needs a lower
+  // rate.
   rate: whole(100),
   record: flag,
 });

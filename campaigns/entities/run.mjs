@@ -12,9 +12,12 @@ import { LINKS, pause, recordName, withService } from './service.mjs';
 /** Longer than a silent node stays the owner of its entities. */
 const FREEZE_MS = 7_000;
 const LOSS_RATE = 0.02;
-/** Some of them meet links that have just begun. */
+/**
+ * How often the fault `cut` resets the links. Some of the resets hit links that have only just been
+ * opened.
+ */
 const CUTS = 5;
-/** Until another node serves the entities. After other faults there is no promise. */
+/** The time within which another node must serve the entities. Other faults have no such limit. */
 const TAKE_OVER_MS = { kill: 500, freeze: 6_000 };
 const SLOWEST_TAKE_OVER_MS = 6_000;
 
@@ -63,7 +66,10 @@ const values = readOptions({
 });
 const kinds = values.faults.split(',');
 const isPostgres = values.store === 'postgres';
-/** Each effect is done before the hand-over. Crashes and bad events can repeat effects. */
+/**
+ * Whether all faults are graceful stops. Then no effect may repeat, because each finishes before
+ * the hand-over. Crashes and bad events can repeat effects.
+ */
 const isPlanned = kinds.every((kind) => kind === 'leave');
 
 const lossRate = kinds.includes('loss') ? LOSS_RATE : 0;
@@ -127,7 +133,10 @@ function waitRow(what, kind, ms) {
   return isJudged ? atMost(what, limitMs, ms, 'ms') : unjudged(what, ms, 'ms');
 }
 
-/** Each fault alone has a record of its own. */
+/**
+ * The name under which the results are recorded. A run with a single kind of fault has its own
+ * name.
+ */
 function nameOf([kind, ...others]) {
   if (!isPostgres) return 'entities-sqlite';
   return others.length === 0 ? `entities-${kind}` : 'entities';

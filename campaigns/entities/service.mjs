@@ -16,9 +16,9 @@ export const NODES = ['n0', 'n1', 'n2'];
 export const FIVE_NODES = [...NODES, 'n3', 'n4'];
 /** The option `--links`. With `auto` or `store`, five nodes share nothing but PostgreSQL. */
 export const LINKS = text('tcp', 'tcp, auto or store', (name) => /^(tcp|auto|store)$/.test(name));
-/** A run with links through the store has a record of its own. */
+/** The results of a run with links through the store are recorded under their own name. */
 export const recordName = (name, links) => (links === 'tcp' ? name : `${name}-links`);
-/** The server of PostgreSQL is away for so long, and then has to start. */
+/** How long the PostgreSQL server is down before it is restarted. */
 const CRASH_MS = 1_000;
 /** Longer than a silent node stays the owner of its entities. */
 const LOCKED_MS = 4_500;
@@ -36,8 +36,9 @@ export const createOrder = (orders, key, options = { timeoutMs: 30_000 }) =>
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /**
- * Runs `work` with the service, and ends all of it afterwards. `lossRate`: of the replies of the
- * store. With `release`, the nodes also serve that release of parcels.mjs.
+ * Runs `work` with the service, and stops all its processes afterwards. `lossRate` is the fraction
+ * of the store's replies that are lost. With `release`, the nodes also serve that release of
+ * parcels.mjs.
  */
 export async function withService(setup, work) {
   const { store = 'postgres', lossRate = 0, links = 'tcp', release } = setup;
@@ -83,7 +84,8 @@ export async function withService(setup, work) {
       });
     });
   } catch (error) {
-    // The stop fails the load's open calls, and one of those errors would end the process first.
+    // Print the error now. Stopping fails the open calls of the load, and one of those errors would
+    // end the process before this one is shown.
     console.error(error);
     throw error;
   } finally {
@@ -99,7 +101,7 @@ async function crash(server) {
   await server.restart();
 }
 
-/** As another program that writes for too long. */
+/** Locks the SQLite file, like another program with a long write transaction. */
 async function lockFile(file) {
   const database = await openDatabase(file);
   database.exec('pragma busy_timeout = 5000; begin immediate');

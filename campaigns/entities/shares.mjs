@@ -3,7 +3,7 @@
 import { timeNow } from '../../harness/fleet.mjs';
 import { pause } from './service.mjs';
 
-/** Until the last node has its share. */
+/** The longest wait until the last node has its share of the shards. */
 const LIMIT_MS = 10_000;
 
 /**

@@ -16,12 +16,14 @@ import { pause } from './service.mjs';
 
 const PROGRAM = new URL('steps-node.mjs', import.meta.url);
 const LOCK_SECONDS = 2;
-/** From the first running call of a phase to its disturbance. */
+/**
+ * The time from the first running call of a phase to the lock, scale-up or deploy of that phase.
+ */
 const LEAD_MS = 300;
 
 const options = readOptions({
   steps: whole(5_000, { min: 100, max: 1_000_000 }),
-  // Before the scale-up, which adds one.
+  // The number of nodes before the scale-up, which adds one.
   nodes: whole(2, { max: 10 }),
   record: flag,
 });

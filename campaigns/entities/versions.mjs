@@ -1,4 +1,4 @@
-// A deploy raises the version of a machine, and is taken back. Nodes are killed in the middle:
+// A deploy raises the version of a machine, and is rolled back. Nodes are killed in the middle:
 //   node campaigns/entities/versions.mjs
 import { exactly, unjudged } from '../../harness/goals.mjs';
 import { flag, readOptions } from '../../harness/options.mjs';
@@ -7,7 +7,7 @@ import { Load } from './load.mjs';
 import { NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 30_000 };
-/** So long each release of a node runs under load before the next step. */
+/** How long each replaced node runs under load before the next step. */
 const STEP_MS = 1_000;
 const REPORTS_MS = 10_000;
 const NEW = { version: 2 };
@@ -49,11 +49,11 @@ await withService({}, async ({ nodes, start, orders, customers }) => {
     );
   const keys = [...counts.keys()];
 
-  // The last nodes of the new release die, and the old release does not know its records.
+  // The last nodes of the new release die, and the old release cannot read their records.
   await replace(third, OLD);
   await Promise.all([nodes[first].end(), nodes[second].end()]);
   const refused = await askAll(keys);
-  // An answer can overtake the reports, which take another way.
+  // The answers can arrive before the `entity.halted` events, which come over another channel.
   const reported = new Set();
   const isLast = ({ event }) =>
     event?.type === 'entity.halted' && reported.add(event.entity).size === keys.length;

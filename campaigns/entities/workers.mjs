@@ -23,7 +23,10 @@ const NODE = new URL('workers-node.mjs', import.meta.url);
 const TODAY = fileURLToPath(new URL('../..', import.meta.url));
 const RELEASE = RELEASES.at(-1);
 const KINDS = ['pages', 'sheets', 'payouts'];
-/** Longer than the default lease. A block prolongs the calls beside it, so `graceMs` exceeds it. */
+/**
+ * How long a step blocks the event loop, which is longer than the default lease. The block also
+ * prolongs the other calls of that process, so `graceMs` must exceed it.
+ */
 const BLOCK_MS = 7_000;
 const LIMITS = { browsers: { perNode: 2 }, bank: { perNode: 2, concurrency: 4, graceMs: 12_000 } };
 const CALL_MS = 500;
@@ -185,7 +188,10 @@ function mostAtOnce(name) {
   return most;
 }
 
-/** Gives up silently, since the report then shows what is missing. */
+/**
+ * Polls until the condition holds. It does not throw on a timeout, since the report then shows what
+ * is missing.
+ */
 async function until(condition) {
   const deadline = timeNow() + PATIENCE.timeoutMs;
   while (timeNow() < deadline && !(await condition())) await pause(250);

@@ -90,7 +90,8 @@ async function attacked(mesh) {
   await mesh.stopRequests();
   const lost = await mesh.losses();
   const failures = [...base.failures, ...during.failures];
-  // In the short form, one moment of another busy process decides the 99th percentile.
+  // The short form uses the typical 99th percentile of short intervals, because one burst of
+  // another process would determine the overall percentile.
   const name = chosen.isShort ? 'typicalP99Ms' : 'p99Ms';
   const allowedMs = Math.max(2 * base[name], chosen.isShort ? 25 : 0);
   const ratio = during[name] / base[name];
@@ -146,9 +147,7 @@ function series(spans) {
   return spans.map(({ p99Ms }) => p99Ms.toFixed(2)).join(', ');
 }
 
-/**
- * Joins several measurements: the quantiles of the middle measurement, and the longest time of all.
- */
+/** Combines several measurements: the median of each quantile, and the longest time of all. */
 function together(spans) {
   const middle = (name) => {
     const values = spans.map((span) => span[name]).sort((a, b) => a - b);

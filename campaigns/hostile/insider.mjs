@@ -14,7 +14,10 @@ const chosen = options({
   short: { bodies: 420 },
 });
 const MAX_STALL_MS = 150;
-/** A message that ends its session requires a new handshake. */
+/**
+ * Raised limits on accepted connections, because each message that ends its session requires a new
+ * handshake.
+ */
 const OPEN_DOORS = { acceptsPerSecond: 100_000, acceptBurst: 100_000 };
 
 const random = seededRandom(chosen.seed);

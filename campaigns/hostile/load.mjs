@@ -12,7 +12,7 @@ import { loopback } from './support/stranger.mjs';
 
 const chosen = options({
   full: { slow: 500, connections: 1_000, seconds: 60, joins: 10 },
-  // Long enough that the first burst does not decide the share of a core.
+  // Long enough that the initial burst of connections does not dominate the measured CPU usage.
   short: { slow: 128, connections: 500, seconds: 30, joins: 1 },
 });
 const HEARTBEAT_MS = 1_000;

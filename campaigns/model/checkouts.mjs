@@ -1,6 +1,6 @@
-// Checkouts with parallel steps, and with transitions that throw until a fix. A halt finds the
-// other steps running. Operators retry before and after the fix. rules/checkouts.mjs judges the
-// outputs.
+// Checkouts with parallel steps, and with transitions that throw until their bug is fixed. When an
+// entity halts, its other steps are still running. Operators retry before and after the fix.
+// rules/checkouts.mjs judges the outputs.
 import { providerOf } from './provider.mjs';
 
 const CHECKOUTS = 10;

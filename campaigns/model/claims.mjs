@@ -1,6 +1,7 @@
 // Claims that finish as `declined` a few times before they are paid. Two operators work on the same
-// tickets, and reopen them at the same time, again later, and after long looks at the plan.
-// rules/claims.mjs judges the history and the provider's calls.
+// tickets. They reopen a claim at the same time, again later, and sometimes long after they have
+// previewed the plan of the reopening. rules/claims.mjs judges the history and the provider's
+// calls.
 import { allPages } from './kinds.mjs';
 import { providerOf } from './provider.mjs';
 

@@ -1,5 +1,6 @@
-// What composed workflows add to a run: a last act with child entities, resolutions and
-// replacements. Each part has its kinds, plans its calls, reads its entities, and has its rules.
+// Adds a final phase (act) to a run of the model campaign, which tests composed workflows: child
+// entities, `resolve`, replacements and more. Each part defines its kinds, plans its calls, reads
+// its entities, and has its rules.
 import { checkouts } from './checkouts.mjs';
 import { claims } from './claims.mjs';
 import { families } from './families.mjs';
@@ -42,11 +43,14 @@ const BUSY_MS = 14_000;
 const OF_PROCESS = ['kill', 'kill', 'power', 'deploy', 'freeze'];
 const OF_LINKS = ['cut', 'reset'];
 const OF_STORE = ['lostReply', 'lostReply', 'outage', 'storeCut', 'badStore'];
-/** A call takes a few milliseconds, so a fault meets only the calls that begin just before it. */
+/**
+ * Calls are planned up to this long before a fault. A call takes a few milliseconds, so a fault
+ * hits only the calls that begin just before it.
+ */
 const LEAD_MS = 20;
 const MUTE_MS = 50;
 
-/** Appends the act. It has its own `random`, so the earlier acts stay the same. */
+/** Appends this phase to the plan. It has its own `random`, so the earlier phases stay the same. */
 export function withComposition(plan, random, parts) {
   const from = plan.endsAt;
   // A part may need time before the faults, and more time after them.
@@ -61,7 +65,8 @@ export function withComposition(plan, random, parts) {
     const [isOneWay, forMs] = [pick([true, false]), pick([50, 1_500, 7_000])];
     return { type: pick(types), node, others, isOneWay, at: anyTime() + MUTE_MS, forMs };
   });
-  // A node whose replies are lost just before it fails makes its callers retry at the next owner.
+  // The node's replies are dropped just before it fails, so that its callers retry at the next
+  // owner.
   const [ofProcess] = faults;
   const mute = {
     ...ofProcess,
@@ -106,7 +111,10 @@ export function serveComposition(chartmesh, { name, cluster, clock }, diary, { p
   return Object.fromEntries(kinds.map((kind) => [kind.name, chartmesh.entities(cluster, kind)]));
 }
 
-/** Notes whether the call has taken effect, as far as its caller knows: yes, no or maybe. */
+/**
+ * Makes a planned call, and records whether it has taken effect as far as its caller knows: yes, no
+ * or maybe.
+ */
 export async function callComposition(served, clock, diary, planned) {
   const call = { ...planned, at: diary.now(), effect: 'maybe' };
   diary.composed.calls.push(call);

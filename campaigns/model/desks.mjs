@@ -1,8 +1,8 @@
-// What deferred events add to a run: a last act, in which desks open and shut while notes arrive.
-//
-// A desk takes notes only while it is open, and defers them otherwise. It takes bids in any state,
-// and has one deadline. Its context logs what has run, and rules/desks.mjs judges that log.
-// One desk gets a burst of notes, of which some wait in the store (`maxDeferred`).
+// Adds a phase (act) that tests deferred events, with entities called desks that open and shut
+// while `note` events arrive. A desk accepts notes only while it is open, and defers them
+// otherwise. It accepts `bid` events in any state, and has one deadline. Its context logs what has
+// run, and rules/desks.mjs judges that log. One desk gets a burst of notes, of which some wait in
+// the store (`maxDeferred`).
 
 const ACT_MS = 65_000;
 const DEADLINE_MS = 9_000;
@@ -14,7 +14,7 @@ const RETRIED = { retries: Number.POSITIVE_INFINITY };
 const OF_PROCESS = ['kill', 'deploy', 'freeze'];
 const OTHERS = ['cut', 'cut', 'lostReply', 'outage', 'badStore'];
 
-/** Appends the act. It has its own `random`, so the earlier acts stay the same. */
+/** Appends this phase to the plan. It has its own `random`, so the earlier phases stay the same. */
 export function withDesks(plan, random) {
   const pick = (list) => list[Math.floor(random.float() * list.length)];
   const from = plan.endsAt;
@@ -124,7 +124,10 @@ export async function callDesk(desks, diary, planned) {
   }
 }
 
-/** Opens each desk, so that no note has a reason to wait, and reads what has become of all. */
+/**
+ * Opens each desk, so that no note remains deferred, and then reads the final state and the dead
+ * letters of each.
+ */
 export async function readDesks(sim, desks, diary, keys) {
   await sim.settle(Promise.all(keys.map((key) => desks.get(key).post({ type: 'open' }))));
   await sim.advance(20_000);

@@ -1,6 +1,9 @@
 // All that a user of the cluster could observe during one run. Times are virtual milliseconds.
 
-/** An event is computed again after each failed write, and after each neighbour that throws. */
+/**
+ * How often one event may be computed before that counts as an endless loop. An event is computed
+ * again after each failed write, and after another event of its batch throws.
+ */
 const MAX_TRIES = 200;
 
 /** The observations of the act in composition.mjs. */
@@ -22,7 +25,8 @@ class Composed {
   /** `{ subject, key, at, wallAt }` for each call that has had an effect at provider.mjs. */
   provided = [];
   /**
-   * What an operator has seen of a payout's step: `{ idempotencyKey, round }`, by the look's id.
+   * What an operator has seen of a payout's step: `{ idempotencyKey, round }`, by the id of that
+   * observation.
    */
   sights = new Map();
   /** `{ key, snapshot, notes }` for each payout at the end. */
@@ -39,7 +43,10 @@ class Composed {
   slowCalls = [];
   /** The creation of each job of workers.mjs, with its `state` at the end. */
   workerJobs = [];
-  /** `{ key, node, at, endedAt }` for their calls. `running` counts the steps of the process. */
+  /**
+   * `{ key, node, at, endedAt }` for each call of those jobs. `running` counts the running steps of
+   * the process.
+   */
   workerCalls = [];
   /** The jobs and calls of shares.mjs, in the same form. */
   shareJobs = [];
@@ -49,7 +56,8 @@ class Composed {
    */
   requests = [];
   /**
-   * `{ key, receipt, node, at }`: a checkout has thrown on that output, or with null in a delay.
+   * `{ key, receipt, node, at }` for each time a checkout has thrown on a step's output. `receipt`
+   * is null if it threw in a delay.
    */
   throws = [];
   /** The context of each checkout at the end. */
@@ -67,9 +75,15 @@ class Composed {
 }
 
 export class Diary {
-  /** Each step that a machine has computed, stored or not. Its number is its index. */
+  /**
+   * Each transition (here called a step) that a machine has computed, stored or not. Its number is
+   * its index.
+   */
   steps = [];
-  /** `{ step, at }`: something that names the step has left the entity. */
+  /**
+   * `{ step, at }` for each reply, message or effect that carries the number of a step, and so
+   * proves that the step was stored.
+   */
   sightings = [];
   /** The calls that were made, with `process`, `endedAt`, and `value` or `error`. */
   calls = [];
@@ -85,13 +99,13 @@ export class Diary {
   letters = [];
   /** `{ entity, at }`: a delayed event has thrown. */
   fuses = [];
-  /** `{ entity, error, at }`: a node has told of a halt. */
+  /** `{ entity, error, at }` for each halt that a node has reported. */
   halts = [];
   /** `{ type, node, process, kind, from, to }` for each fault. */
   faults = [];
   /** `{ process, at, isKilled }` for each process that has ended. */
   exits = [];
-  /** The last call of `snapshot()` for each entity, after all has come to rest. */
+  /** The final call of `snapshot()` for each entity, after all work has ended. */
   last = new Map();
   /** `{ feed, entity, seq, step, stored, at }` for each step that a feed has committed. */
   fed = [];

@@ -4,11 +4,14 @@
 const PARENTS = 10;
 const CHILDREN = ['invoked', 'spawned'];
 /**
- * With null, only a `cancel` ends the child. With `atBirth` or `afterStep`, it ends in no state that
- * takes a `cancel`.
+ * How long a child works. With null, only a `cancel` ends it. With `atBirth` or `afterStep`, it
+ * ends without reaching a state that accepts a `cancel`.
  */
 const WORK_MS = ['atBirth', 'afterStep', 0, 2_000, 6_000, null, null, null, null];
-/** A child outlives its `cancel` by this time, so that it would count a second one. */
+/**
+ * A child stays active for this time after its `cancel`, so that it would count a duplicate
+ * `cancel`.
+ */
 const UNDO_MS = 15_000;
 const CALLS = ['leave', 'stop', 'finish', 'forward', 'forward', 'forget', 'resolve', 'forgetChild'];
 const CANCEL = { type: 'cancel' };
@@ -77,7 +80,8 @@ function childMachine({ xstate: { setup, assign }, step }, clock, diary) {
     delays: { work: ({ context }) => context.workMs ?? 86_400_000 },
     actions: { count: assign({ cancels: ({ context }) => context.cancels + 1 }) },
   }).createMachine({
-    // The output differs between two computations, so a parent must have got the stored one.
+    // Each computation produces a different output, so the rules can check that a parent has
+    // received the output that was stored.
     context: ({ input }) => ({ ...input, cancels: 0, output: diary.composed.nextNumber() }),
     initial: 'beginning',
     states: {

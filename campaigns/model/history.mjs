@@ -1,14 +1,16 @@
-// Finds the steps of each entity that were stored, and replays them on the reference model.
-//
-// A step was stored if something that names it, or names a later step, has left the entity. The
-// stored steps of an entity must form one line for each life, which the model could have taken.
+// Finds the steps (transitions) of each entity that were stored, and replays them on the reference
+// model. A step was stored if a reply, message or effect carries its number, or that of a later
+// step. In each life (generation) of an entity, the stored steps must form one sequence that the
+// model allows.
 import { isDeepStrictEqual } from 'node:util';
 import { DONE, FIRST, Life, lengthOf, refusal, targetOf } from './model.mjs';
 
 /** Dates in records are whole milliseconds. */
 const ROUNDING_MS = 2;
 
-/** `find(kind, rule, entity, detail)` takes each fault. Returns the histories by entity. */
+/**
+ * Returns the histories by entity. Each violation is passed to `find(kind, rule, entity, detail)`.
+ */
 export function historiesOf(plan, diary, weather, find) {
   const events = new Map();
   const learn = ({ event }) => {
@@ -39,7 +41,8 @@ export function historiesOf(plan, diary, weather, find) {
 /** When each stored step was first known to be stored. */
 function firstSightings({ steps, sightings, calls }) {
   const byId = groupBy(steps, ({ id }) => id);
-  // The answer `undefined` names no step, but an event that was computed once leaves no choice.
+  // The answer `undefined` carries no step number. But if its event was computed only once, that
+  // computation must be the stored one.
   const answered = calls
     .filter((call) => call.how === 'ask' && 'value' in call && call.value === undefined)
     .filter(({ event }) => byId.get(event.id)?.length === 1)
@@ -66,9 +69,12 @@ class History {
   byNumber = new Map();
   /** `{ index, model, first, last, hasEnded }`. */
   lives = [];
-  /** Steps that nobody has seen, and that may have been stored just before a `forget`. */
+  /** Steps that were never observed, but may have been stored just before a `forget`. */
   unsure = [];
-  /** The steps fit no model, so that further findings would only be consequences. */
+  /**
+   * Whether the steps contradict the model. Further findings for this entity would then only be
+   * consequences.
+   */
   isBroken = false;
   #claimed = new Set();
   #weather;
@@ -102,7 +108,7 @@ class History {
     this.byNumber.set(step.number, step);
   }
 
-  /** Returns the kind of the fault and the rule, or null if the model takes the step. */
+  /** Returns the kind of the violation and the rule, or null if the model allows the step. */
   #replay(step, event) {
     const { model, last } = step.life;
     if (step.parent !== last.number) return ['loss', 'a stored step was undone'];
@@ -146,8 +152,9 @@ class History {
   }
 
   /**
-   * The states in which the entity may have been between two times, and from the place of one
-   * stored step to before that of another. An entity that does not exist is in its first state.
+   * The states in which the entity may have been between two times, considering the stored steps
+   * from index `firstPlace` to before `endPlace`. An entity that does not exist counts as being in
+   * its initial state.
    */
   statesBetween(from, to, firstPlace = 0, endPlace = this.steps.length) {
     const states = new Set();
@@ -170,8 +177,9 @@ class History {
   }
 
   /**
-   * Whether a life began between the two times that no other event has claimed to have begun. The
-   * earliest goes first, since a later one may be the only one that fits a later event.
+   * Whether the entity was created between the two times, by a creation not yet attributed to
+   * another event. It attributes the earliest such creation, since a later one may be the only one
+   * that fits a later event.
    */
   claimBirth(from, to) {
     const births = [...this.lives.map(({ first }) => first), ...this.unsure];
@@ -203,7 +211,10 @@ function stateOf({ state, total, ballast }) {
   return { state, total, ballast: lengthOf(ballast) };
 }
 
-/** The last time at which a call may take effect. One in doubt may do so at any later time. */
+/**
+ * The last time at which a call may take effect. A call with an unknown outcome may do so at any
+ * later time.
+ */
 export function latestEffect({ endedAt = Number.POSITIVE_INFINITY, error }) {
   if (error === undefined) return endedAt;
   return error.delivered === 'no' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;

@@ -1,10 +1,10 @@
-// Judges a diary by the promises of docs/start/concepts.md. Each finding has one of these kinds:
-//
-//   order     events, messages, delays or a `forget` ran in another order than promised
+// Checks the observations of a run (its diary) against the guarantees of docs/start/concepts.md.
+// Each finding has one of these kinds:
+//   order     events, messages, delays or a `forget` ran in another order than guaranteed
 //   doubling  something ran twice, or ran although it had been refused
 //   overflow  a burst or a size within the limits failed a call or halted an entity
-//   stalling  a call, a message or own work was late or never ended, without a fault to blame
-//   loss      something stored or sent is gone, and nobody was told
+//   stalling  a call, message, delay or invocation was late or never ended, without a fault
+//   loss      something stored or sent is gone, and the loss was not reported
 //   wrong     any other difference from the model
 import { judgeCreations } from './creations.mjs';
 import { groupBy, historiesOf } from './history.mjs';
@@ -37,7 +37,8 @@ export function judge(plan, diary) {
     const { isStuck, text } = diary.breakdown;
     find(isStuck ? 'stalling' : 'wrong', 'the run broke off', 'the cluster', text);
   }
-  // A run that broke off only while its nodes stopped has a whole diary.
+  // Without `endedAt` the diary is incomplete, and cannot be judged. A run that aborted only while
+  // its nodes stopped still has a complete diary.
   if (diary.endedAt === undefined) return { findings, counts: { calls: 0, messages: 0, steps: 0 } };
   const histories = historiesOf(plan, diary, weather, find);
   for (const entity of halted) histories.get(entity).isBroken = true;
@@ -71,7 +72,8 @@ export function judge(plan, diary) {
   judgeLists(facts);
   ofAttempts.limited = judgeLimit(facts);
   judgeCreations(facts);
-  // A passed question is judged with the places that `judgeOrder` has found at other entities.
+  // This needs a second pass, because judging a forwarded ask uses the positions that `judgeOrder`
+  // has found at other entities.
   for (const history of sound) {
     const own = factsOf(history);
     for (const offer of offersTo.get(history) ?? []) judgeFate(own, offer);

@@ -5,8 +5,8 @@
 /** Every program has the first feed. Only some have the second one, as during a long deploy. */
 export const [STEADY, LATE] = ['steady', 'late'];
 /**
- * The index has the low bits of the number of the last step. So two computations of one event
- * nearly always differ in a value, also where they lead to the same state.
+ * The index fields are the low bits of the number of the last step. So two computations of one
+ * event nearly always differ in a field, even if they lead to the same state.
  */
 export const INDEX = Object.fromEntries(
   [0, 1, 2, 3, 4, 5, 6, 7].map((bit) => [`bit${bit}`, ({ context }) => (context.step >> bit) % 2]),
@@ -28,7 +28,7 @@ export function hasSorts({ defineKind, xstate }) {
   }
 }
 
-/** No page may be the last one for ever. */
+/** Bounds the paging, in case a bug never returns a last page. */
 const MAX_PAGES = 1_000;
 
 /**
@@ -67,7 +67,10 @@ function feedsOn(node, lateOn) {
   return lateOn.includes(node) ? [STEADY, LATE] : [STEADY];
 }
 
-/** Some steps are slow, so that the nodes get in each other's way, and some throw at first. */
+/**
+ * Starts the consumers of the feeds. Handling some entries is slow, so that the nodes compete for
+ * them, and some throw in their first attempt.
+ */
 export function consume(served, { name, lateOn }, node, clock) {
   for (const feed of feedsOn(node, lateOn)) {
     const failed = new Set();

@@ -1,12 +1,12 @@
-// Baskets that each start one parcel: in the transition that also stops it, or with a creation that
-// is refused until its cause is fixed. At the end an operator follows the runbook, and resends all
-// dead letters. rules/launches.mjs judges what was booked.
+// Baskets that each start one child entity, a parcel. Some start it in the transition that also
+// stops it, and for others the creation is refused until its cause is fixed. At the end an operator
+// follows the runbook, and resends all dead letters. rules/launches.mjs judges what was booked.
 import { providerOf } from './provider.mjs';
 
 const BASKETS = 12;
-/** In these ways, a parcel with `cancel: null` has to exist in the end. */
+/** The ways of starting after which a parcel with `cancel: null` must exist in the end. */
 export const DETACHED = ['final', 'always', 'stopped', 'hasty', 'halting'];
-/** In these ways, the work never begins, and the node has to say so. */
+/** The ways of starting in which the work never begins, which the node must report. */
 export const DROPPED = ['attached', 'step'];
 export const AWAITED = ['halting', 'handling'];
 const WAYS = [...DETACHED, ...DROPPED, 'halting', 'handling', 'handling'];
@@ -100,8 +100,8 @@ function kinds(chartmesh, clock, diary) {
 }
 
 /**
- * Removes the bug, and forgets a stranger's parcel that has the basket's key. That parcel stays if
- * the basket does not await its own, because `forget` would delete the dead letter too.
+ * Removes the bug, and forgets an unrelated parcel that occupies the basket's key. That parcel
+ * stays if the basket does not await its own, because `forget` would delete the dead letter too.
  */
 async function fix({ baskets, parcels }, key, { fixed }) {
   fixed.add(key);

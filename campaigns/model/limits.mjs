@@ -1,5 +1,5 @@
-// What `limit()` adds to a run: kinds whose steps share one limit, and the rules for that limit.
-// A leaked permit shows in other rules, as own work that never ends.
+// Adds `limit()` to a run: kinds whose steps share one limit, and the rules for that limit. A
+// leaked permit is found by other rules, as an invocation that never ends.
 
 const CONCURRENCY = 6;
 const RATES = [

@@ -45,12 +45,12 @@ export function lengthOf({ bytes = 0, values = 0 } = {}) {
   return bytes + values;
 }
 
-/** One life of an entity, from its first event to its removal. A step is `{ number, at }`. */
+/** One generation of an entity, from its first event to its removal. A step is `{ number, at }`. */
 export class Life {
   state = FIRST;
   total = 0;
   ballast = {};
-  /** The events that the entity owes itself, by id. */
+  /** The events that the entity's own delays and invocations must still produce, by id. */
   owed = new Map();
   /** The answers by the id of the question. The answer to any other question is `undefined`. */
   answers = new Map();
@@ -66,7 +66,7 @@ export class Life {
     this.#enter(FIRST, step);
   }
 
-  /** Takes an event from outside that `refusal` lets pass, or an event of `owed`. */
+  /** Processes an external event for which `refusal` returns null, or an event of `owed`. */
   take(event, step) {
     const { id, type, ms } = event;
     const { number } = step;

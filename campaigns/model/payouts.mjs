@@ -28,7 +28,7 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
       const how = pick(['retry', 'reset', 'output', 'output', 'error']);
       if (how === 'retry' || how === 'reset') return { key, at, how };
       const resolution = { key, how, payee: pick(PAYEES), look: `${key} ${look}` };
-      // A second operator may decide on the same sight, when the first has already acted.
+      // A second operator may act on the same observation, after the first has already acted.
       const times = pick([[at], [at, at + pick([5, 700, 3_000])]]);
       const looking = { ...resolution, how: 'look', at: at - 100 };
       return [looking, ...times.map((time) => ({ ...resolution, at: time }))];

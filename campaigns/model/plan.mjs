@@ -1,20 +1,26 @@
 // Draws the plan of one seed: nodes, designs of machines, calls and faults. A plan is plain data.
-//
-// A plan has a few acts. An act has a few scenes within some seconds, and most acts have faults,
-// which strike within milliseconds of a call. The rest of an act is quiet.
+// It has a few phases, called acts. An act begins with a few scenes (groups of related calls)
+// within some seconds, and most acts have faults, which strike within milliseconds of a call. The
+// rest of an act is quiet.
 import { DONE } from './model.mjs';
 
 const FIRST_ACT_MS = 5_000;
 const ACT_MS = 65_000;
-/** No entity waits longer by itself, so after such a silence nothing more may happen. */
+/** The longest delay of any entity. After this much inactivity, nothing more may happen. */
 export const LONGEST_DELAY_MS = 45_000;
-/** An entity that meets about six deaths in a row is halted as poison, which no plan provokes. */
+/**
+ * The most node deaths in a plan. An entity whose node dies about six times in a row is halted as
+ * the suspected cause, which no plan should provoke.
+ */
 const MAX_DEATHS = 5;
 
 /** The types of events, each as often as its share in ordinary calls. See model.mjs. */
 const COMMON = 'add add add get get get tell tell keep pass remind work child boom'.split(' ');
 const TYPES = [...new Set(COMMON), 'trip', 'overfill'];
-/** The faults of one process, of which a node has one at a time. The first four look like deaths. */
+/**
+ * The faults of one process, of which a node has one at a time. To other nodes, these first four
+ * look like its death.
+ */
 const DEATHS = ['kill', 'power', 'freeze', 'storeCut'];
 const OF_PROCESS = [...DEATHS, 'deploy', 'handOver'];
 const OTHERS = ['reset', 'cut', 'slow', 'outage', 'lostReply', 'lostReply', 'badStore'];
@@ -39,7 +45,7 @@ function designOf(draw, index, nodes) {
       mails: draw.chance(0.2),
     });
     const rules = TYPES.filter(() => draw.chance(0.93)).map((type) => [type, rule()]);
-    // Delays and promises lead to later states only, so that every entity comes to rest.
+    // Delays and promises lead to later states only, so that every entity eventually becomes idle.
     const later = names.slice(at + 1);
     const own = (spans) =>
       later.length > 0 && draw.chance(0.4)

@@ -26,14 +26,19 @@ import { StoreTap, withSteps } from './steps.mjs';
 const START_MS = 5_000;
 /** Longer than the hand-over of entities and the leaving of a node together. */
 const STOP_MS = 12_000;
-/** Chains of messages and delays end long before so many silences have been awaited. */
+/**
+ * How often `rest` waits for inactivity at most. Chains of messages and delays end long before
+ * that.
+ */
 const MAX_WAITS = 20;
-/** A run that takes more events of the clock than this repeats something without a pause. */
+/** The most clock events of a run. A run that needs more is repeating something in a busy loop. */
 const BUDGET = { forAll: 150_000, perEvent: 30 };
-/** A kind adds this much: its consumers look for steps on each node, and take each of them. */
+/**
+ * The extra budget for each kind, whose feed consumers poll on every node and handle every entry.
+ */
 const KIND_BUDGET = { forAll: 60_000, perEvent: 30 };
 const STUCK = ['clock_stuck', 'not_in_time'];
-/** The last reads go in groups, so that they are no burst of their own. */
+/** The final reads are made in groups of this size, so that they do not overload the nodes. */
 const READS_AT_ONCE = 500;
 
 /** Each function starts a fault, and returns the function that ends it. */
@@ -82,7 +87,8 @@ const FAULTS = {
   },
   lostReply({ sim }, { node }) {
     sim.store.loseReply(node);
-    // The node may have written nothing meanwhile, and a later write must not meet the fault.
+    // Undoes the fault, because the node may not have written meanwhile, and a later write must not
+    // hit it.
     return () => sim.store.restore();
   },
   badStore({ sim }) {
@@ -92,7 +98,7 @@ const FAULTS = {
   },
 };
 
-/** The plan of the seed, with each part for which that chartmesh has the features. */
+/** The plan of the seed. It includes each part whose features the given build of chartmesh has. */
 export function planFor(chartmesh, seed) {
   const { seededRandom, defineKind, limit, withDeferred, runEntity, hasNoAttempt } = chartmesh;
   const plan = planOf(seededRandom(seed).fork('plan'));
@@ -132,7 +138,7 @@ export function latePlanFor(chartmesh, seed) {
   return singleActFor(chartmesh, seed, 'late', LATE_PARTS, 2);
 }
 
-/** A plan for a fourth cluster of the seed, whose jobs move to nodes with room. */
+/** A plan for a fourth cluster of the seed, whose jobs move to nodes with free capacity. */
 export function workersPlanFor({ seededRandom }, seed) {
   const nodes = ['n1', 'n2', 'n3'].slice(0, 2 + (seed % 2));
   const empty = { nodes, designs: [], calls: [], faults: [], endsAt: START_MS };
@@ -247,7 +253,9 @@ function cuesOfComposition(stage, { from, calls }) {
   ];
 }
 
-/** Lets halted entities go on, waits without a call until all are at rest, and reads them. */
+/**
+ * Retries halted entities, waits without making calls until all entities are idle, and reads them.
+ */
 async function close(stage, plan) {
   const { sim, diary } = stage;
   const callEach = async (entities, how, more = () => ({})) => {
@@ -262,7 +270,7 @@ async function close(stage, plan) {
   const entitiesOf = (list) => list.map(({ entity }) => entity);
   await callEach(entitiesOf(diary.fuses), 'retry');
   await rest(stage);
-  // A state has to fit into a message to be read.
+  // Empties large contexts first, because a state can be read only if it fits into a message.
   const large = eventsOf(plan).filter(
     ({ event }) => event.type === 'fill' && exceedsMessage(event.size),
   );
@@ -336,7 +344,7 @@ class Stage {
   processes = new Map();
   sim;
   diary;
-  /** Only a plan with steps has one. */
+  /** The `StoreTap`, which exists only if the plan has steps. */
   tap;
   /** The methods of `Process` that serve the kinds of the acts that have begun. */
   #acts = [];

@@ -64,7 +64,10 @@ function call({ payments }, { key, id, how }) {
   return payments.resolve(key, 'charge', { [how]: id }, { by: id });
 }
 
-/** Ends the last halt of each payment, so that no post has a reason to wait. */
+/**
+ * Resumes each halted payment for the last time, so that no post is left waiting, and reads its
+ * history.
+ */
 async function read(sim, { payments }, diary, keys) {
   const close = (key) => payments.retry(key, { event: { type: 'close' }, by: 'close' });
   await sim.settle(Promise.all(keys.map(close)));

@@ -44,7 +44,8 @@ const chartmesh = await loadPackage(
 );
 const planners = [];
 if (!options['recovery-only']) planners.push(options['provider-only'] ? providerPlanFor : planFor);
-// Kept outputs have no export of their own. They came in the same release as `reopen`.
+// No export shows whether a build keeps the outputs of steps across a halt, but that came in the
+// same release as `reopen`.
 if (chartmesh.ReopenError) planners.push(recoveryPlanFor);
 if (options['late-only']) planners.splice(0, planners.length, latePlanFor);
 else if (options['shares-only']) planners.splice(0, planners.length, sharesPlanFor);

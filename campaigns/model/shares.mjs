@@ -1,9 +1,13 @@
-// Backlogs under a limit whose shares the nodes keep, and under one that holds a tenant back.
-// rules/shares.mjs judges their calls. They cannot share a run with workers.mjs, whose chosen limit
-// with groups forbids turns under `concurrency`.
+// Backlogs of jobs under two limits: one whose permits the nodes keep between jobs, and one that
+// caps each tenant. rules/shares.mjs judges their calls. They cannot share a run with workers.mjs,
+// which chooses its limit by a function and has groups. That prevents shards from taking turns
+// under `concurrency`.
 
 export const CONCURRENCY = 6;
-/** With equal numbers of grants, the slow node would hold most of the permits. */
+/**
+ * The duration of a job on each node. If each node got equally many grants, the slow one would hold
+ * most of the permits.
+ */
 export const SYNC_MS = { n1: 1_000, n2: 400, n3: 400 };
 /** Longer than all faults together, so that only a dead node loses its permits. */
 const GRACE_MS = 25_000;
@@ -18,7 +22,8 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
   const at = createdAt + UNREST_MS;
   return [
     ...jobs('disturbed', 48, () => ({ kind: 'syncs', at: pick(atFaults()) - 1_000 })),
-    // A dead node's grace passes only while another node writes the ledger.
+    // This long job keeps a node writing the limit's row, because a dead node's grace period passes
+    // only while another node does that.
     {
       role: 'disturbed',
       kind: 'syncs',

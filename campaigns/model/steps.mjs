@@ -6,7 +6,10 @@ const ACT_MS = 65_000;
 const WORK_MS = 25_000;
 const JOBS = 80;
 const KEYS = 30;
-/** Some end within the allowance of a stop, and some outlast it. None reaches `timeoutMs`. */
+/**
+ * The durations of jobs. Some end within the time that a stopping node waits for them, and some
+ * outlast it. None reaches `timeoutMs`.
+ */
 const JOB_MS = [60, 400, 2_000, 2_000, 4_000, 8_000];
 const OF_PROCESS = ['deploy', 'handOver'];
 const OF_STORE = ['lock', 'lock', 'lock', 'lostReply', 'outage', 'badStore'];
@@ -45,7 +48,7 @@ export function withSteps(plan, random) {
   };
 }
 
-/** Stands between the nodes and the simulated store. */
+/** Wraps the simulated store, to log the leases of the nodes and to simulate a table lock. */
 export class StoreTap {
   #lockedUntil = 0;
   #diary;

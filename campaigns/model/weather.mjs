@@ -1,11 +1,15 @@
-// Says when the cluster had an excuse. Faults excuse waiting, failed calls and repeated effects.
-// They never excuse a wrong order, a doubled event or a lost one.
+// Decides when an injected fault explains what was observed. Faults can explain delays, failed
+// calls and repeated effects. They never explain a wrong order, or an event that ran twice or was
+// lost.
 
 /** After a fault, nodes need this long to find each other, and to take over entities. */
 const RECOVERY_MS = 20_000;
-/** In so much fair time without a break, a message has to arrive, and own work has to end. */
+/**
+ * Within this much continuous time without a fault or a halt, a message must arrive, and a due
+ * delay or invocation must end.
+ */
 const PATIENCE_MS = 15_000;
-/** The way of a call and of its answer through a healthy cluster takes far less. */
+/** A generous bound on the round trip of a call in a healthy cluster. */
 export const WAY_MS = 1_000;
 /** The default time limit of a call. */
 export const TIMEOUT_MS = 10_000;
@@ -13,7 +17,10 @@ export const TIMEOUT_MS = 10_000;
 export class Weather {
   #diary;
   #faults;
-  /** By entity: from a delayed event that threw to the end of the next `retry` or `forget`. */
+  /**
+   * By entity: the periods in which it may be halted, each from a delayed event that threw to the
+   * end of the next `retry` or `forget`.
+   */
   #halts = new Map();
 
   constructor(diary) {
@@ -46,7 +53,10 @@ export class Weather {
     return !this.hasFault(from, to) && !this.mayBeHalted(entity, from, to);
   }
 
-  /** When own work is due. Under a limit, that counts from the start of its last attempt. */
+  /**
+   * When a delay or invocation of the entity is due to end. Under a limit, that counts from the
+   * start of its last attempt.
+   */
   afterQueue({ id, due }) {
     const attempt = this.#diary.attempts.findLast((each) => each.hasLimit && each.id === id);
     return attempt ? Math.max(due, attempt.at + attempt.ms) : due;

@@ -89,7 +89,7 @@ export async function compare(subjects: readonly Subject[]) {
     await sim.advance(500);
   }
 
-  /** Calls each room and entity. One leaves the comparison at its first difference. */
+  /** Calls each room and entity. Each is removed from the comparison at its first difference. */
   function each(round: number, call: (handle: Rooms, run: Run) => unknown) {
     const calls = [...runs].map(async (run) => {
       try {

@@ -1,6 +1,7 @@
 /**
  * Generates machines with each form of `spawn`, `spawnChild` and `invoke`, with delayed sends, and
- * with history in a parallel state. `context.trace` counts what the machine has heard.
+ * with history in a parallel state. `context.trace` counts the events that the machine has
+ * received.
  */
 import { NEVER, of } from 'rxjs';
 import {
@@ -138,7 +139,7 @@ export function generatedFamily(
   const ping = (options?: { delay: number }) =>
     enqueueActions(({ self, enqueue }) => {
       for (const child of Object.values(self.getSnapshot().children)) {
-        // Plain XState loses sight of the unnamed children of `spawnChild`.
+        // Skips the unnamed children of `spawnChild`, because plain XState loses track of them.
         if (child && !/^(x:|actor-)/.test(child.id))
           enqueue.sendTo(child, { type: 'ping' }, options);
       }

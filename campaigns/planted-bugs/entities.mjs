@@ -315,7 +315,8 @@ const WRITES = [
   },
   {
     name: 'writes: a write with an unknown outcome is not fenced and may commit late',
-    // The callers of the simulation are patient, so the retry of their event fences the write, too.
+    // This bug needs a test. Callers in the simulation wait long enough for their event to be
+    // retried, and that retry also fences the late write.
     test: {
       file: 'test/durable/entities/slow-writes.test.ts',
       title: 'a write that reaches the store after the node has timed it out changes nothing',

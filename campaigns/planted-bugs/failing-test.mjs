@@ -31,7 +31,8 @@ export async function failureOf({ file, title }, edits) {
   const { exitCode } = process;
   const vitest = await createVitest('test', options, { plugins: [planting(edits)] });
   const { testModules } = await vitest.start().finally(() => vitest.close());
-  // Vitest takes the failure of the test for a failure of this process.
+  // Restores the exit code, because Vitest sets it when the test fails, which is the expected
+  // result here.
   process.exitCode = exitCode;
   const results = testModules
     .flatMap(({ children }) => [...children.allTests()])

@@ -1,5 +1,5 @@
-// Planted bugs in the rules for slow crashes and blocking steps. The model campaign has neither a
-// job that kills its process nor busy time, so each bug names a test.
+// Planted bugs in the rules for slow crashes and blocking steps. The model campaign has no job that
+// kills its process or blocks its event loop, so each bug names a test that must find it.
 import { edit } from '../../harness/bundle.mjs';
 
 const ISOLATION = 'src/durable/entity/host/crash-isolation.ts';

@@ -1,4 +1,5 @@
-// Planted bugs in `perNode`, in kept shares and in the moves to nodes with room, one for each rule.
+// Planted bugs in `perNode`, in the shares of permits that nodes keep, and in the moves of shards
+// to nodes with free slots. There is one for each rule.
 import { edit } from '../../harness/bundle.mjs';
 
 const PERMITS = 'src/durable/permits/shared-permits.ts';

@@ -45,7 +45,7 @@ export class Racer {
       nodeName: this.#name,
       host: '127.0.0.1',
       port: 0,
-      // Real nodes never reconnect so often.
+      // Flap damping is off, because it would delay the events of nodes that reconnect this often.
       flapDamping: false,
     });
   }

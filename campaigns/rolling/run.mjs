@@ -8,8 +8,8 @@ import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 
 /**
- * The seeds of a node, and the way of its end. After leaving, a node without seeds is not dialled
- * again.
+ * Each plan says which seeds a node has, and whether it leaves or is killed. No plan combines
+ * leaving with no seeds, because a node that has left is not dialled again.
  */
 const PLANS = {
   'all-leave': { seeds: (ids) => ids, end: (node) => node.leave() },
@@ -117,7 +117,7 @@ async function roll(boot, plan, { seeds, end }) {
   await aim(nodes);
   const call = (node) => node.ask('startCalls', CALLS_PER_SECOND);
   await Promise.all(nodes.map(call));
-  /** The times without each node. */
+  /** The periods in which each node was down. */
   const absences = [];
 
   for (let step = 0; step < NODES * values.rounds; step += 1) {

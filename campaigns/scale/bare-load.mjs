@@ -9,7 +9,10 @@ import { serve, withBare } from './bare.mjs';
 /** The size of a signed heartbeat, with header and tag. */
 const BEAT = Buffer.alloc(150, 1);
 
-/** The share of all cores in percent for so many processes with only heartbeats. */
+/**
+ * Returns the CPU usage, in percent of all cores, of `size` processes that only exchange
+ * heartbeats.
+ */
 export function bareLoad(size, intervalMs, idleMs) {
   return withBare(import.meta.url, size, async (askAll) => {
     const ports = await askAll(() => ({ type: 'listen' }));

@@ -1,6 +1,6 @@
-// Measures the machine's own cost of such a start. Loads the same code and stretches the same
-// secret. Then plain sockets agree on a key and prove their knowledge of the secret. Without charts
-// and members.
+// A baseline for the cold start of a cluster. It loads the same code and stretches the same secret.
+// Then plain sockets agree on a key and prove their knowledge of the secret, without state machines
+// or membership.
 //   node bare-service.mjs <own number> <port of each>
 import { createHmac } from 'node:crypto';
 import { writeSync } from 'node:fs';

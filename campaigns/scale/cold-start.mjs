@@ -1,5 +1,5 @@
-// Measures processes with a common start until all are connected. The processes receive no
-// commands, because the counters and the channel of other campaigns would take part of the time.
+// Starts processes together, and measures the time until all are connected. The processes receive
+// no commands, because the counters and the IPC channel of other campaigns would add to the time.
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';

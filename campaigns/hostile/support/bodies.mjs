@@ -5,7 +5,10 @@ import { collidingNumbers } from './colliding.mjs';
 const HIGHEST = Number.MAX_SAFE_INTEGER;
 const EXT_CODES = [0x01, 0x42, 0x62, 0x65, 0x69, 0x70, 0x72, 0x73, 0x74, 0x78, 0x7f, 0x80, 0xfe];
 const ODD_IDS = ['', '@', 'no-at', 'a@b', 'a@b:0', 'a@b:99999', 'A b@c:1', '__proto__', '@:1'];
-/** More names would only measure the time to dial them all. */
+/**
+ * The number of invented node names. With more, the campaign would only measure the time to dial
+ * them all.
+ */
 const NAMES = 60;
 
 // Values of several types, invalid in every field.

@@ -9,7 +9,7 @@ export const goal = (what, wanted, measured, ok) => ({
   ok,
 });
 
-/** A row with forbidden events. */
+/** A report row whose goal is that `lost`, a list of forbidden events, is empty. */
 export function losses(what, lost) {
   const shown = lost.slice(0, 5).join('; ');
   const measured = lost.length === 0 ? '0' : `${lost.length}: ${shown}`;

@@ -24,7 +24,7 @@ function anotherName(name) {
 }
 
 export class Insider {
-  /** The node's life, from its challenge. */
+  /** The identity of the attacked node's current run, from its challenge. */
   peer;
   closed;
   isClosed = false;
@@ -45,7 +45,8 @@ export class Insider {
     const refused = insider.closed.then(() => insider.status);
     const status = await inTime(Promise.race([insider.#greeted, refused]), name, STEP_MS);
     if (status === STATUS.ok) return insider;
-    // An earlier life with the highest number has blocked this name for all later lives.
+    // An earlier session has claimed the highest possible incarnation, so the node refuses this
+    // name from now on.
     if (status === STATUS.stale) return Insider.join(port, anotherName(name), psk, from);
     throw new Error(`${name} was refused: ${status}`);
   }

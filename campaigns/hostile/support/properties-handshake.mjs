@@ -171,7 +171,7 @@ function goodHello(pair, model) {
   return opened(model.dialer.hello());
 }
 
-/** Before the challenge, any bytes will do. */
+/** Returns the dialer's proof, or arbitrary bytes if the dialer has not received a challenge. */
 function proofOf({ state, dialer }) {
   return state === 'hello' || state === 'prove for another' || dialer === null
     ? frame(FRAME.prove, new Uint8Array(32))

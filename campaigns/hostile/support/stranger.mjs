@@ -4,7 +4,10 @@ import { connect } from 'node:net';
 import { DialerHandshake, FRAME, FrameReader, frame, systemKeys } from '../../../dist/parts.js';
 
 const PRE_AUTH_BYTES = 1_024;
-/** Creating keys would slow down the attackers. */
+/**
+ * Key pairs that the attackers reuse, because creating one for each connection would slow them
+ * down.
+ */
 const KEYS = Array.from({ length: 16 }, () => systemKeys.pair());
 
 /** A socket without error events. `closed` resolves to the time of its end. */

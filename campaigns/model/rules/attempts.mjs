@@ -53,7 +53,7 @@ function isExempt({ diary, weather, history }, attempt, storedBy) {
   );
 }
 
-/** By when the node has had a fair chance to store the result. */
+/** The time by which the node has had enough fault-free time to store the result of an attempt. */
 function storableBy({ faults }, { node, at, ms }) {
   const isInTheWay = (fault) =>
     OF_ALL_NODES.includes(fault.type) || (OF_ONE_NODE.includes(fault.type) && fault.node === node);
@@ -65,7 +65,10 @@ function storableBy({ faults }, { node, at, ms }) {
   return freeFrom + STORING_MS;
 }
 
-/** Only a stop has a deadline. Rebalancing has to wait for the attempt. */
+/**
+ * Whether the attempt or its write outlasts the hand-over of a stop. Only a stop has a deadline,
+ * whereas rebalancing has to wait for the attempt.
+ */
 function missesHandOver({ faults }, kind, attempt, storedBy) {
   const isStop = (fault) =>
     fault.process === attempt.process &&
@@ -79,8 +82,8 @@ function missesHandOver({ faults }, kind, attempt, storedBy) {
 }
 
 /**
- * Whether each renewal was confirmed before the trust in the former one ended. A node that gives
- * its lease up while it still holds it gets no excuse from that.
+ * Whether each renewal of the lease was confirmed while the node could still trust the previous
+ * one. A node that releases a lease which it still holds may not repeat an attempt for that reason.
  */
 function holdsLease({ renewals, releases }, { process, at }, storedBy) {
   const life = renewals.findLast((each) => each.process === process && each.at <= at)?.life;

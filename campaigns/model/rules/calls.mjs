@@ -1,4 +1,5 @@
-// Each call ends in time, with what the model gives, or with a failure that has a cause.
+// Each call ends in time, with the result that the model predicts, or with a failure that has a
+// known cause.
 import { isDeepStrictEqual } from 'node:util';
 import { latestEffect } from '../history.mjs';
 import { DONE, exceedsMessage } from '../model.mjs';
@@ -42,7 +43,7 @@ function isTooLarge({ steps }, { endedAt, error }) {
 function judgeAsk(facts, call) {
   const { offers, find } = facts;
   const { error, once } = call;
-  // The way of the question: each entity but the last has passed it on.
+  // The path of the ask: each entity but the last has forwarded it.
   const way = [offers.get(call.event.id)];
   while (way.at(-1)?.event.type === 'pass' && way.at(-1).steps.length > 0) {
     way.push(offers.get(way.at(-1).event.messages[0].event.id));
@@ -70,14 +71,17 @@ function judgeAsk(facts, call) {
   }
 }
 
-/** After a removal the id of `once` is still known, but its answer is not. */
+/**
+ * Whether the event with this `once` key belongs to a deleted entity. The key is then still known,
+ * but its answer is not.
+ */
 function isErased({ calls, steps, unsure }, once) {
   const ids = calls.filter((call) => call.once === once).map(({ event }) => event.id);
   const erased = [...steps.filter(({ life }) => life.hasEnded), ...unsure];
   return erased.some(({ id }) => ids.includes(id));
 }
 
-/** The outputs of the entities that a question meets if each of them passes it on. */
+/** The outputs of the entities that an ask reaches if each of them forwards it. */
 function outputsBeyond(histories, event, time) {
   if (event.type !== 'pass') return [];
   const [next] = event.messages;
@@ -91,7 +95,8 @@ function isRightAnswer({ histories }, way, { value, once, endedAt }) {
   if (value === undefined && once !== undefined && isErased(way[0].history, once)) return true;
   const answer = step?.life.model.answers.get(event.id);
   if (value?.type === 'output') {
-    // An output names no step of the entity that passed the question on just before a `forget`.
+    // An entity may have forwarded the ask just before a `forget`. The output carries no step
+    // number of that entity, so check the entities after it.
     const beyond = unsure.length > 0 ? outputsBeyond(histories, event, endedAt) : [];
     if (beyond.some((output) => isDeepStrictEqual(output, value))) return true;
     // An entity that finishes answers its open questions with its output.
@@ -114,14 +119,15 @@ function isRightFailure({ weather }, way, call) {
   const last = way.at(-1);
   const [step] = last.steps;
   if (way.some(({ history }) => isExcused(weather, history, call))) return true;
-  // Nothing is known of the further way of a question that was passed on just before a `forget`.
+  // If an ask may have been forwarded just before a `forget`, its further path is unknown.
   if (last.event.type === 'pass' && last.unsure.length > 0) return true;
   if (step && exceedsMessage(last.event.size) && last.event.type === 'get') {
     if (!error.retryable && error.delivered !== 'no') return true;
   }
   switch (error.reason) {
     case 'timeout': {
-      // A kept question is answered too late, and a passed one waits for a halted entity.
+      // A timeout is right if a `keep` ask is answered too late, or if a forwarded ask waits for a
+      // halted entity.
       const isKeptLong =
         last.event.type === 'keep' &&
         (step ?? last.unsure[0])?.at + last.event.ms > endedAt - WAY_MS;
@@ -142,7 +148,7 @@ function isRightFailure({ weather }, way, call) {
   }
 }
 
-/** Whether the entity may have been removed between the offer and that time. */
+/** Whether the entity may have been removed between the sending of the event and the time `by`. */
 function mayBeRemoved({ history, at, steps: [step] }, by) {
   const isForget = (call) => call.how === 'forget' && call.at <= by && latestEffect(call) >= at;
   const last = step?.life.last;
@@ -166,7 +172,10 @@ function judgeRead({ history, find }, call) {
   }
 }
 
-/** A watcher never goes backwards, gets the last state, and completes with the life it watches. */
+/**
+ * A subscriber never sees an older state after a newer one, gets the last state, and completes when
+ * the watched generation of the entity ends.
+ */
 function judgeWatcher({ diary, weather, history, find }, call) {
   const { states, endedAt, error, process } = call;
   const steps = states.map(({ step }) => history.byNumber.get(step));

@@ -1,5 +1,6 @@
-// The output of a successful call reaches its machine, across any halt. Only two things may drop
-// it: a fault before it is stored, and a retry in which a repeatable step's machine throws on it.
+// The output of a successful call reaches its machine, even if the entity halts meanwhile. It may
+// be dropped in only two cases: a fault happens before it is stored, or the step is repeatable and
+// its machine throws on the output again during a retry.
 import { ROUNDS, SERVICES } from '../checkouts.mjs';
 
 /** Without a fault, an output is stored within this time. */

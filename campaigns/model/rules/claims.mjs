@@ -1,5 +1,6 @@
-// A ticket reopens a claim once, from the ending and with the plan that its operator has accepted.
-// Each caller learns truly whether it was the one.
+// Each ticket (a `once` key) reopens a claim only once, from the final state and with the plan that
+// its operator has accepted. Each caller is told correctly whether its own call has reopened the
+// claim.
 
 /** Returns counts for the report. */
 export function judgeClaim({ key, history }, calls, provided, find) {

@@ -1,4 +1,5 @@
-// A deferred event runs once and in its turn, or is a dead letter. A bid in time beats the deadline.
+// A deferred event runs once and in order, or becomes a dead letter. A `bid` event that is stored
+// before the deadline runs before the deadline fires.
 import { groupBy } from '../history.mjs';
 
 /** Dates in the store are whole milliseconds. */
@@ -40,7 +41,7 @@ function judgeNote({ log, letters, state }, note, events, find) {
   if (calls.some(({ how, value }) => how === 'ask' && value !== undefined && value !== place + 1)) {
     find('wrong', 'a deferred ask got another answer than its event gave', id);
   }
-  // A post keeps its order only among posts, since an ask takes another way.
+  // The order is guaranteed only among posts, since an ask travels by another path.
   const isPosted = ({ calls: own }) => own.every(({ how }) => how === 'post');
   const overtaker = events.find(
     (other) =>

@@ -1,4 +1,4 @@
-// Each event and each message runs once and in its turn, or is refused where the model refuses it.
+// Each event and each message runs once and in order, or is refused where the model refuses it.
 import { groupBy } from '../history.mjs';
 import { FIRST, refusal } from '../model.mjs';
 import { TIMEOUT_MS, WAY_MS } from '../weather.mjs';
@@ -47,7 +47,10 @@ export function offersOf({ diary, histories }) {
   return offers;
 }
 
-/** Also notes on each offer between which stored steps its turn was. */
+/**
+ * Checks the order of the events of each sender. It also records on each offer between which stored
+ * steps it must have been processed.
+ */
 export function judgeOrder({ history, find }, offers) {
   for (const lane of groupBy(offers, (offer) => offer.lane).values()) {
     let previous;
@@ -80,7 +83,7 @@ export function refusalsOf({ history, event, at, firstPlace, endPlace, triedIn }
   return states.flatMap((state) => refusal(history.design, state, event) ?? []);
 }
 
-/** An event runs once, or somebody is told that it did not. */
+/** An event runs once, or its failure is reported. */
 export function judgeFate({ weather, history, offers, find }, offer) {
   const { event, at, cause, calls, steps, letters } = offer;
   const { entity } = history;
@@ -94,7 +97,8 @@ export function judgeFate({ weather, history, offers, find }, offer) {
     const isDenied = ({ error }) => error?.delivered === 'no';
     const isFinal = ({ error }) =>
       !['maybe', 'yes'].includes(error.delivered) || error.reason === 'threw';
-    // A repetition with `once` may meet a later life than the call that was a dead letter.
+    // A repeated call with `once` may reach a later generation of the entity than the call that
+    // became a dead letter.
     const isRefused = calls.length <= 1 && letters.some(isFinal);
     if (isRefused || (calls.length > 0 && calls.every(isDenied))) {
       find('doubling', `${noun} ran although it was refused`, what);
@@ -122,9 +126,10 @@ export function judgeFate({ weather, history, offers, find }, offer) {
   // A post that has resolved outlives its process.
   if (post ? !('value' in post) : !cause && weather.hasKill(at, deadline, calls[0].process)) return;
   if (refusalsOf(offer, deadline).length > 0) {
-    // The refusal of a passed question goes to its asker.
+    // If a forwarded ask is refused, the original caller gets the error.
     if (weather.hasKill(at, deadline) || isAsked(offer, offers)) return;
-    // The first event creates an entity even without a transition, and is no dead letter then.
+    // The first event creates an entity even without a transition, and then does not become a dead
+    // letter.
     const isDropped = refusal(history.design, FIRST, event) === 'no_transition';
     if (isDropped && history.claimBirth(at, deadline)) return;
     return find('loss', `${noun} was refused in silence`, what);

@@ -1,4 +1,4 @@
-// Names the kind of fault behind an error that has no cause in the model, and describes its call.
+// Classifies an error that the model cannot explain as a kind of finding, and describes its call.
 
 /** The reasons of calls that no entity has answered. */
 export const SILENCES = ['timeout', 'not_served', 'stopped', 'store'];

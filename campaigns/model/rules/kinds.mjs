@@ -12,7 +12,8 @@ export function judgeHistory({ diary, history, offers, find }) {
     .filter(({ life }) => !life.hasEnded)
     .map((step, place) => ({
       seq: place + 1,
-      // Any of the first events may have begun the entity.
+      // Any of the first events may have created the entity, so any sender is accepted for the
+      // first entry.
       by: step.parent === null ? read.value[0]?.by : senderOf(step, diary, offers),
       from: step.before?.state ?? null,
       to: step.after.state,
@@ -31,8 +32,9 @@ function senderOf({ id, cause }, diary, offers) {
 }
 
 /**
- * `fed`: what the handlers have committed for the entity. An entry without a step ends a life. The
- * late feed may begin anywhere in a life, and has all of it from there on.
+ * `fed` is what the feed handlers have committed for the entity. An entry without a step marks the
+ * end of a generation. The feed `LATE` may begin anywhere in a generation, and must be complete
+ * from there on.
  */
 export function judgeFeeds({ diary, history, find }, fed) {
   const byFeed = groupBy(fed, ({ feed }) => feed);
@@ -75,7 +77,10 @@ function missingIn({ steps, lives }, feed, entries) {
   return untold ? ['loss', 'a feed missed a removal', untold.last.number] : null;
 }
 
-/** At rest, a list has exactly the entities whose last reads fit its filter, in order. */
+/**
+ * Once all entities are idle, a list contains exactly those whose final snapshots match its filter,
+ * in order.
+ */
 export function judgeLists({ diary, find }) {
   for (const { kind, filter, value, error } of diary.lists) {
     const reads = [...diary.last.values()].filter(({ entity }) => entity.startsWith(`${kind}/`));

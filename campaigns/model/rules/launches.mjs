@@ -1,4 +1,5 @@
-// Each child that a transition starts is created once, or its parent or the log is told.
+// Each child that a transition starts is created once, or the failure is reported to its parent or
+// in the log.
 import { AWAITED, DETACHED, DROPPED } from '../launches.mjs';
 
 export function judgeBasket({ key, basket, parcel, hadLetter }, { provided, troubles }, findAt) {

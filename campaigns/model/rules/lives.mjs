@@ -1,12 +1,13 @@
-// The rules for whole lives of an entity: how they end, their effects, and what is left at the end.
+// The rules for whole generations (lives) of an entity: how they end, their effects, and what is
+// left at the end.
 import { groupBy, latestEffect } from '../history.mjs';
 import { DONE } from '../model.mjs';
 import { WAY_MS } from '../weather.mjs';
 import { describe } from './failures.mjs';
 
 /**
- * Each `forget` runs once, in its turn, and no life ends without a cause. Gap 0 is the time before
- * the first life, gap 1 the time after it, and so on.
+ * Each `forget` runs once and in order, and no generation (life) ends without a cause. Gap 0 is the
+ * time before the first generation, gap 1 the time after it, and so on.
  */
 export function judgeRemovals({ history, find }, offers) {
   const { lives, steps, design } = history;

@@ -9,7 +9,7 @@ export function judgePayment({ key, history }, calls, charges, find) {
     if (times > 0 && effect === 'no') find('doubling', `${what} applied, but was refused`, detail);
     if (times === 0 && effect === 'yes') find('loss', `${what} was lost`, detail);
   }
-  // Only the calls of the operator have an author, and each of them begins a round.
+  // Only the operator's calls have a `by`, and each of them makes the payment start a new charge.
   let round = 0;
   for (const { seq, by, event, notes = [] } of history) {
     const detail = `${event.type} at entry ${seq}`;

@@ -1,12 +1,16 @@
-// Busy nodes hold equal shares and exceed no limit, and a tenant at its cap delays no other.
+// Busy nodes hold equal shares of the permits and exceed no limit, and a tenant that has reached
+// its own limit delays no other tenant.
 import { CONCURRENCY, SYNC_MS } from '../shares.mjs';
 
 /** The first node may take all permits, and returns its surplus within this time. */
 const SETTLING_MS = 5_000;
-/** A permit is idle during a read and the write of a start. */
+/**
+ * The least fraction of the time for which permits must be in use. A permit is idle while the next
+ * job is read and its start is written.
+ */
 const MIN_USE = 0.8;
 const TAKE_OVER_MS = 2_500;
-/** So many jobs may wait for a running job in their shard. */
+/** The number of jobs that may be late because they wait for a running job in their shard. */
 const MAX_STRANDED = 2;
 
 export function judgeShares({ shareJobs, shareCalls }, findAt) {

@@ -1,9 +1,13 @@
-// No process exceeds its `perNode`, a move loses and repeats nothing, and free slots find work.
+// No process exceeds its `perNode`, moving a shard loses and repeats no job, and a node with a free
+// slot takes over waiting jobs.
 import { SLOTS } from '../workers.mjs';
 
-/** Within this time, a node with room has heard of a backlog, and has started one of its jobs. */
+/**
+ * Within this time, a node with a free slot has learned of a backlog, and has started one of its
+ * jobs.
+ */
 const TAKE_OVER_MS = 2_000;
-/** So many jobs may wait for a running job in their shard. */
+/** The number of jobs that may be late because they wait for a running job in their shard. */
 const MAX_STRANDED = 3;
 
 export function judgeWorkers({ workerJobs, workerCalls }, findAt) {

@@ -33,7 +33,7 @@ export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
    * change nodes between two steps or attempts. A shard does not move while one of its entities
    * runs a step, a promise, a callback or an observable. The parallel steps of an entity therefore
    * run on one node. A step that `perGroup` or `groupRate` holds back causes no move, and does not
-   * count toward `perNode`.
+   * reduce the spare capacity of its node.
    *
    * While all nodes are at this limit, priorities and groups order only the queue of each node.
    */

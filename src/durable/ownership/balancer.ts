@@ -23,8 +23,8 @@ export interface BalancerNeeds {
   readonly host: ShardHost;
   readonly handOver: HandOver;
   /**
-   * Whether nodes with spare capacity have recently been taking over shards of the kind from
-   * overloaded nodes (see `work-stealing.ts`).
+   * Whether another node has recently announced that steps of the kind wait for its `perNode`
+   * bound. Nodes with spare capacity may then be taking over its shards (see `work-stealing.ts`).
    */
   readonly isStolenFrom: (kind: string) => boolean;
   /**

@@ -152,7 +152,8 @@ export class LeaseTable {
   /**
    * The time after which this node treats the lease as expired. If any node has requested a longer
    * lease, that applies even if the holder has not stored it. The holder's event loop may already
-   * be blocked by a step, so that it cannot update its row.
+   * be blocked by a step, so that it cannot update its row. The request does not apply to a holder
+   * whose lease duration is fixed, as by an explicit `leaseMs`.
    */
   #durationOf(row: LeaseRow): number {
     const adapts = row.serves[0]?.neededLeaseMs !== undefined;

@@ -42,7 +42,8 @@ export function hasOnlyPerNode(limit: AnyLimit): boolean {
 
 /**
  * Whether the step forbids turns, because it has a rule that the ledger must apply to each start on
- * any node: a rate, `pauseOnRetryAfter`, a group or a priority.
+ * any node: a rate, `pauseOnRetryAfter`, a group or a priority. A group or a priority does not
+ * forbid them if the step has a fixed limit whose only restriction is `perNode`.
  */
 export function forbidsTurns({ limit, group, priority = 0 }: StepRules): boolean {
   if (group !== undefined || priority !== 0)
@@ -121,8 +122,8 @@ function yieldsShare(own: Report, members: readonly Member[], isDraining: boolea
 }
 
 /**
- * The most permits that all members may hold together. `perGroup` bounds that too: turns are
- * allowed only for steps without the option `group`, so all attempts are in the same group.
+ * The most permits that all members may hold together. `perGroup` bounds that too: a limit with
+ * that option allows turns only for steps without a `group`, so all attempts are in the same group.
  */
 function capacityOf(members: readonly Member[]): number {
   const rules = members.flatMap((member) => member.rules);

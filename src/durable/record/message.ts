@@ -46,11 +46,21 @@ export interface EventMessage {
   readonly refusal?: readonly [reason: string, error: string];
 }
 
-/** Marks the reply to a refused creation for which no dead letter is stored. */
+/**
+ * An extra part of the reply that tells a parent entity that the creation of its child was refused.
+ *
+ * A refused message normally becomes a dead letter, which an operator can resend. This creation has
+ * not become one, because the parent may handle the error and try again, and a resend would then
+ * create a second child. See `entity/batch/refused-creations.ts`.
+ */
 export interface RefusedCreation {
   /**
-   * The creation message, which the parent sends back if it no longer waits for the child. Null if
-   * the refusal is only logged.
+   * The message that requested the child. If the parent has stopped waiting for the child, it sends
+   * this message back, which then becomes a dead letter after all. The parent does not do that if
+   * an operator has ended its wait.
+   *
+   * It is null if the child is one that gets cancelled when its parent stops waiting. There is then
+   * no reason to resend the creation, so a parent that has stopped waiting only logs the refusal.
    */
   readonly body: Uint8Array | null;
 }

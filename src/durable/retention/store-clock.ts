@@ -3,8 +3,8 @@ import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock } from '../../ports.ts';
 
 /**
- * This node's clock counts as ahead of the store's only by more than this. A smaller difference
- * cannot be distinguished from the latency of the query.
+ * This node's clock counts as being ahead of the store's only if the difference exceeds this value.
+ * A smaller difference cannot be distinguished from the latency of the query.
  */
 const TOLERATED_LEAD_MS = 1_000;
 /**

@@ -167,8 +167,8 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /**
-   * Announces which kinds this node serves. `withoutTurns` names the limits whose permits no node
-   * may reuse for another step (see `permits/turns.ts`).
+   * Announces which kinds this node serves. `withoutTurns` names the limits whose released permits
+   * no node may pass on to another step without a write to the store (see `permits/turns.ts`).
    */
   announce(served: StoreIds, withoutTurns: readonly string[]): void {
     const notice = {

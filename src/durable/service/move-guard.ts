@@ -36,8 +36,9 @@ export class MoveGuard {
   }
 
   /**
-   * Throws if the kind is marked by a move, according to the marks that were read last. @throws
-   * StoreSetupError
+   * Throws if the kind is marked by a move, according to the marks that were read last.
+   *
+   * @throws StoreSetupError
    */
   check(kind: string): void {
     const mark = this.#marks.get(kind);

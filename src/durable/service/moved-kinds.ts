@@ -88,8 +88,9 @@ export class MovedKinds {
 
   /**
    * Call it before the node serves a kind from a store other than the cluster's. It rejects if the
-   * kind was moved to a third store, and otherwise forwards the kind's waiting posts. @throws
-   * StoreSetupError, StoreError
+   * kind was moved to a third store, and otherwise forwards the kind's waiting posts.
+   *
+   * @throws StoreSetupError, StoreError
    */
   async admit(kind: string, store: EntityStore, session: StoreSession): Promise<void> {
     if (store === this.#host.clusterStore() || !this.#isApart(session)) return;

@@ -14,7 +14,7 @@ const timeNow = () => Number(process.hrtime.bigint()) / 1e6;
 export class Caller {
   asked = 0;
   answered = 0;
-  /** Repeated asks, by the node without an answer. */
+  /** The asks that were repeated, each with the node that did not answer. */
   retried = [];
   lost = [];
   #cluster;
@@ -81,7 +81,7 @@ export class Caller {
     }
   }
 
-  /** One actor for each life of each node. */
+  /** Returns the actor on that node. One is spawned for each run of each node. */
   #refOn(nodeId) {
     if (nodeId === undefined) throw new OverloadedError('nobody');
     const known = this.#refs.get(nodeId);

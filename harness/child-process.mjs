@@ -52,15 +52,16 @@ function asList(stdio) {
  */
 function guarded(stdio, command) {
   const pipe = stdio.length;
-  // An output kept open by the waiting part would look like output still to come.
+  // The waiting shell closes its stdio, because otherwise the parent would keep waiting for more
+  // output.
   const closed = stdio.map((_, fd) => `${fd}>&-`).join(' ');
   const wait = `trap "" HUP INT TERM; read -r _ <&${pipe} || kill -KILL $$`;
   return ['/bin/sh', '-c', `{ ${wait}; } ${closed} & exec "$@" ${pipe}<&-`, 'sh', ...command];
 }
 
 /**
- * A line through the pipe ends the wait without a kill, because another process may soon have the
- * same id.
+ * When the child exits, a line is written to the pipe, so that the waiting shell ends without
+ * killing. Another process may soon have the same id.
  */
 function holding(child) {
   const pipe = child.stdio?.at(-1);

@@ -1,5 +1,5 @@
-// A network with a count of accepted connections during their handshake, as seen from outside of
-// the node.
+// Wraps a network, to count from outside the node how many accepted connections are in their
+// handshake at the same time.
 
 export function counting(network) {
   const pending = new Set();
@@ -24,7 +24,7 @@ export function counting(network) {
     const address = `${link.remote.host}:${link.remote.port}`;
     pending.add(address);
     const { open, destroy } = link;
-    // A node never opens a connection refused at once.
+    // A connection that the node refuses immediately is destroyed without being opened.
     link.destroy = () => {
       pending.delete(address);
       destroy.call(link);

@@ -5,7 +5,7 @@ import { fork } from './child-process.mjs';
 
 const PROGRAM = new URL('node-process.mjs', import.meta.url);
 const DEADLINE_MS = 120_000;
-/** Time limit for an idle process. */
+/** The time within which a process that is not blocked answers a command. */
 const ANSWER_MS = 10_000;
 
 /** The monotonic clock, shared by all processes of a machine. */
@@ -138,7 +138,9 @@ export class NodeProcess {
   }
 }
 
-/** Runs `work` with an empty list for processes, and ends all processes of the list afterwards. */
+/**
+ * Runs `work` with a function that starts node processes, and ends all these processes afterwards.
+ */
 export async function withProcesses(work) {
   const processes = [];
   try {
@@ -155,7 +157,10 @@ export async function withProcesses(work) {
   }
 }
 
-/** Describes processes without an answer: busy, or waiting, and the reason of the wait. */
+/**
+ * Describes each process that does not answer a command: whether it is busy or waiting, and where
+ * it waits.
+ */
 async function silentOnes(processes) {
   const told = await Promise.all(
     processes

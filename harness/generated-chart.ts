@@ -18,7 +18,10 @@ export const EVENT_TYPES = ['go', 'back', 'skip', 'note.added', 'note.removed'] 
 /** Without `*`, which would also take the events of finished states, in an endless loop. */
 const DESCRIPTORS = [...EVENT_TYPES, 'note.*'];
 const MAX_DEPTH = 3;
-/** The raised events and guarded `always` that may follow one event. It rules out endless loops. */
+/**
+ * The most raised events and guarded `always` transitions that may follow one event. This rules out
+ * endless loops.
+ */
 const FUEL = 4;
 
 interface Context {

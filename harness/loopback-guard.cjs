@@ -16,7 +16,10 @@ const ADVICE =
 
 let file = process.env.CHARTMESH_REFUSALS;
 
-/** From now on, this process answers for its own refusals and for those of its new children. */
+/**
+ * From now on, this process fails if the guard refuses anything to it or to a child that it starts
+ * later.
+ */
 function collectRefusals() {
   const own = join(os.tmpdir(), `chartmesh-refusals-${process.pid}-${performance.timeOrigin}`);
   if (file === own) return;

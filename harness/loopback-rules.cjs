@@ -16,7 +16,7 @@ const STARTERS = ['spawn', 'spawnSync', 'exec', 'execSync', 'execFile', 'execFil
 // Taken at the start, so that the fake timers of a test do not hold a refusal back.
 const nextTick = process.nextTick.bind(process);
 
-/** Node.js takes a missing host for localhost. */
+/** Node.js treats a missing host as localhost. */
 function isLoopback(host) {
   if (!host || host === 'localhost') return true;
   const family = isIP(host);
@@ -24,8 +24,8 @@ function isLoopback(host) {
 }
 
 /**
- * Each refused call fails as on a machine without a network, and `tell` hears of it first, because
- * the caller may swallow the error.
+ * Each refused call fails as on a machine without a network. It is first reported to `tell`,
+ * because the caller may swallow the error.
  */
 function keepToLoopback({ net, dns, dgram, os }, tell) {
   const refuse = (what, code) => {
@@ -86,7 +86,7 @@ function guardLookups(dns, refuse) {
           ? ask(...args)
           : fail(refuse(`a lookup of ${args[0]}`, 'ENOTFOUND'), args),
       );
-    // `lookup` answers an address with itself, and asks nobody.
+    // `lookup` of an IP address returns that address, and queries no server.
     guard(api, 'lookup', (host) => isLoopback(host) || isIP(host) !== 0);
     guard(api, 'lookupService', (address) => address === '127.0.0.1');
     for (const name of Object.keys(api).filter((each) => QUERY.test(each))) {
@@ -99,8 +99,8 @@ function guardLookups(dns, refuse) {
 }
 
 /**
- * `getServers` shows a port only if it is not 53. A server on port 53 of loopback belongs to the
- * machine, and passes questions on.
+ * Whether a name server belongs to a test. `getServers` shows a port only if it is not 53. A server
+ * on port 53 of loopback belongs to the machine, and forwards queries.
  */
 function isOwnServer(server) {
   return /^(?:127\.[\d.]+|\[::1\]):\d+$/.test(server);

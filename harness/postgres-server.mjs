@@ -99,7 +99,7 @@ export class PostgresServer {
     return this.#run(`${this.#programs}/${name}`, args, variables);
   }
 
-  /** The same for commands of a shell, which end at the first failure. */
+  /** Like `tool`, but runs a shell script, which ends at its first failing command. */
   shell(script, variables) {
     return this.#run('/bin/sh', ['-ec', script], variables);
   }
@@ -127,7 +127,7 @@ export class PostgresServer {
     await this.tool('psql', ['-c', 'select pg_promote()']);
   }
 
-  /** On the same socket, with the same data. */
+  /** Restarts the server on the same socket, with the same data. */
   async restart() {
     await this.crash();
     const settings = [...SETTINGS, ...this.#settings].flatMap((setting) => ['-c', setting]);
@@ -176,12 +176,15 @@ export class PostgresServer {
     return options;
   }
 
-  /** From the next start on a replica of a server that is away: it only reads. */
+  /** From its next start, the server is a read-only standby whose primary is unavailable. */
   makeReplica() {
     writeFileSync(`${this.#folder}/data/standby.signal`, '');
   }
 
-  /** At once, as when its machine fails, but for a server that can start again on the same data. */
+  /**
+   * Stops the server immediately, as when its machine fails. It can be started again on the same
+   * data.
+   */
   async crash() {
     const child = this.#child;
     this.#child = null;
@@ -204,7 +207,9 @@ export class PostgresServer {
   }
 }
 
-/** Resolves once the program has written such a line as an error; rejects when it ends before. */
+/**
+ * Resolves once the program has written a matching line to stderr. Rejects if it exits before that.
+ */
 async function printed(child, line) {
   let log = '';
   await new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-// Measures how long single turns block the event loop of the present process.
+// Measures the longest time for which the event loop of this process is blocked.
 
 const TICK_MS = 5;
 

@@ -1,6 +1,6 @@
 // Builds dist/ for a git dependency, whose clone has no dist/. Package managers also run this after
-// an install in a checkout. There this script builds only a missing dist/, as each command with a
-// need for a fresh build makes its own.
+// an install in a checkout. There it builds only if dist/ is missing, because each command that
+// needs a fresh build runs the build itself.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 

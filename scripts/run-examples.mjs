@@ -9,7 +9,7 @@ import { run } from '../harness/child-process.mjs';
 const LIMIT_MS = 60_000;
 const PARTS = ['cluster', 'actors', 'keyed-requests', 'entities'];
 
-/** Examples with a need for a user, each with the reason. */
+/** The examples that are skipped because they need a user, each with the reason. */
 const LEFT_OUT = new Map([]);
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));

@@ -1,7 +1,7 @@
 // Backlogs of jobs under two limits: one whose permits the nodes keep between jobs, and one that
 // caps each tenant. rules/shares.mjs judges their calls. They cannot share a run with workers.mjs,
-// which chooses its limit by a function and has groups. That prevents shards from taking turns
-// under `concurrency`.
+// which chooses its limit by a function and has groups. In such a run, nodes do not keep their
+// permits under `concurrency` (see src/durable/permits/turns.ts).
 
 export const CONCURRENCY = 6;
 /**

@@ -95,7 +95,7 @@ function search({ name, entities, gathering }, file, from, to) {
   });
 }
 
-/** By the name of the mistake. */
+/** The seed that found each planted bug in the recorded run, by the name of the bug. */
 function recordedSeeds() {
   const { rows } = JSON.parse(readFileSync(RECORD, 'utf8'));
   const seedOf = ({ measured }) => Number(/seed (\d+)/.exec(measured)?.[1]);

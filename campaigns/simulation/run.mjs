@@ -6,7 +6,7 @@
 //   npm run sim -- --nodes 20        clusters of that size
 //   npm run sim -- --entities        only the seeds whose nodes serve entities
 //   npm run sim -- --gathering       only the scenarios for `waitForNodes`, for every seed
-//   npm run sim -- --mistake 'no backoff'   with a planted bug, see sim/mutants.mjs
+//   npm run sim -- --mistake 'no backoff'   with a planted bug, see ../planted-bugs/cluster.mjs
 //   npm run sim -- --record          writes docs/figures
 //
 // A failed seed names the rule that the cluster broke:
@@ -107,7 +107,9 @@ await bundle(FILE, mistake?.edits);
 if (options.seed === undefined) await campaign(...(options.seeds ?? [1, options.count]));
 else await replay(options.seed);
 
-/** Undefined for no match, and for several matches. */
+/**
+ * Finds the planted bug whose name contains `part`. Returns undefined unless exactly one matches.
+ */
 function mistakeOf(part) {
   const [found, other] = MUTANTS.filter(({ name }) => part !== undefined && name.includes(part));
   return other === undefined ? found : undefined;

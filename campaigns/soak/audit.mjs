@@ -73,9 +73,9 @@ export function remainderRows(before, after) {
   const deaf = after.nodes.filter(({ announcements }) => announcements !== after.jobs);
   return [
     exactly('nodes with a lost or repeated message of the topic', 0, deaf.length),
-    // The connection pool has grown.
+    // Some added handles are allowed, because the connection pool has grown.
     atMost('added handles of a process', 15, Math.max(...handles)),
-    // The schedule keeps running.
+    // A few rows may remain, because the scheduled job keeps running.
     atMost('remaining inbox rows', 1, after.rows.inbox),
     atMost('added history rows', 20, after.rows.history - before.rows.history),
     atMost('remaining index rows', 20, after.rows.fields),

@@ -36,7 +36,8 @@ export function runNode(serve, commands = {}) {
       globalThis.gc();
       const { heapUsed, external } = process.memoryUsage();
       const code = getHeapCodeStatistics();
-      // At this low rate, V8 still compiles functions after an hour.
+      // Compiled code is subtracted, because at this low rate V8 still compiles functions after an
+      // hour.
       const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
       const handles = process.getActiveResourcesInfo().length;
       return { bytes: heapUsed + external - codeBytes, handles, announcements };

@@ -97,7 +97,7 @@ async function run(boot) {
   });
 }
 
-/** A slow turn delays no other, so the load is constant. */
+/** Calls `act` at a fixed interval without waiting for earlier calls, so the load is constant. */
 async function repeat(everyMs, act, forMs = loadMs) {
   const start = timeNow();
   const turns = [];

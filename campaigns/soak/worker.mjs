@@ -24,7 +24,7 @@ const table = createMachine({
 
 async function noteEndings(entries, transaction) {
   for (const { key, to, event, context } of entries) {
-    // Children have generated keys.
+    // Only the jobs that the soak creates have numeric keys. Their children have generated keys.
     const isEnding = /^\d+$/.test(key) && context.end && event.type !== 'chartmesh.forget';
     if (isEnding) await transaction.query(NOTE, ['ending', key, to]);
   }

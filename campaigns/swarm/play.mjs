@@ -138,7 +138,10 @@ async function poll(world) {
   return lists.flat();
 }
 
-/** Resolves to the halted jobs and their parents once no others are left, or to null if stuck. */
+/**
+ * Waits until only halted jobs and their waiting parents are unfinished, and resolves to these.
+ * Resolves to null if another job is stuck.
+ */
 async function drain(world) {
   const { calls } = world.diary;
   let last = { state: null };

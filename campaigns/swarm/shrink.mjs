@@ -1,7 +1,7 @@
 // Makes a failing plan smaller, for as long as it still fails.
 import { kindOf } from './plan/jobs.mjs';
 
-/** Kinds come twice, because a kind can go only after the parts that start it. */
+/** `kinds` is listed twice, because a kind can be removed only after the parts that start it. */
 const COLLECTIONS = [
   'operations',
   'faults',

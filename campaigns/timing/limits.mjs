@@ -1,4 +1,4 @@
-// The highest value of each measurement that a test reports with `measure`, on an idle machine.
+// The upper limit, on an idle machine, of each measurement that a test reports with `measure`.
 
 /** @type {Record<string, readonly [limit: number, unit: string]>} */
 export const LIMITS = {
@@ -35,7 +35,8 @@ export const LIMITS = {
   'slow strangers: cut after the timeout of their greeting': [700, 'ms'],
   'NATS outage: requests fail': [1_000, 'ms'],
   'NATS: a request to a dead node fails': [1_000, 'ms'],
-  // An array that moves all waiting messages after each one takes many seconds.
+  // This catches a mailbox that shifts all waiting messages after each one, which would take many
+  // seconds.
   'server actor: handles a full mailbox': [5_000, 'ms'],
   'payload: refusing millions of values, against 130,000': [3, 'times'],
   'presence: other pages notice a closed tab': [10_000, 'ms'],

@@ -30,7 +30,7 @@ report({
   judgesSpeed: !busy,
   rows: [
     ...limits,
-    // Tests of real networks and short campaigns bring finished rows.
+    // Tests of real networks and short campaigns report complete rows, with their own goals.
     ...lines.filter(({ goal }) => goal !== undefined),
     exactly('measurements without a limit', 0, unknown.length),
     exactly('limits without a measurement', 0, unmeasured.length),

@@ -28,7 +28,10 @@ export class Observer {
   readonly cluster: LocalCluster;
   run: Run = { met: new Set() };
   available: readonly NodeInfo[] = [];
-  /** The messages without a delivery or a later gap, each with this node's run at that time. */
+  /**
+   * The published messages for which this node has received neither the message nor a later gap,
+   * each with this node's run at that time.
+   */
   readonly owed = new Map<number, Run>();
   /** The nodes that were lost without a goodbye, and for which no gap has followed. */
   readonly unreported = new Set<NodeId>();

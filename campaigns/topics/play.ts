@@ -8,7 +8,10 @@ import { playScript, SCRIPT, SEED } from './script.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const EPISODES = 6;
-/** From the same tick, through a handshake and a suspicion, to beyond the heartbeat timeout. */
+/**
+ * The pauses between actions. They range from none, through the durations of a handshake and of
+ * suspecting a peer, to more than the heartbeat timeout.
+ */
 const PAUSES_MS = [0, 0, 1, 4, 30, 700, 9_000, 20_000];
 /** Small, so that a burst fills an outbox. */
 const LIMITS = { maxDataQueueBytes: 400_000, maxMessageBytes: 100_000 };

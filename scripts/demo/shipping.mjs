@@ -7,7 +7,9 @@ import { reply } from '../../dist/index.js';
 export const PACKING_MS = 3_000;
 const MAX_ORDERS = 500;
 
-/** `moved` hears each move of an order that runs on this node, after the store has it. */
+/**
+ * `moved` is called for each transition of an order on this node, after the transition is stored.
+ */
 export function serveOrders(cluster, node, moved) {
   const tell =
     (from, to) =>

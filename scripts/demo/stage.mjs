@@ -46,7 +46,9 @@ export class Stage {
       child,
       startedAtMs: clockMs(),
       id: null,
-      /** Connected peers by name, with the time of the connection and the peer's life. */
+      /**
+       * The connected peers by name, each with the time of the connection and the uid of its run.
+       */
       peers: new Map(),
       downs: [],
       failure: null,
@@ -93,7 +95,7 @@ export class Stage {
     });
   }
 
-  /** Stops all nodes, and kills each node without a timely end. */
+  /** Stops all nodes, and kills those that do not exit in time. */
   async end() {
     const living = [...this.#players.values()].filter(({ exitCode }) => exitCode === undefined);
     for (const { child } of living) {

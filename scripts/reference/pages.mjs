@@ -6,7 +6,10 @@ import { metricTables } from './tables.mjs';
 const NOTICE =
   '<!-- Written by `npm run docs:reference`, from src/ and scripts/reference/rules/. -->';
 
-/** The signature above says as much, unless a comment adds to it. */
+/**
+ * The headings of sections that only repeat the signature. Such a section is dropped unless a
+ * comment adds to it.
+ */
 const REPEATS =
   /^#+ (?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of|Extended by)\n/;
 

@@ -5,7 +5,10 @@ import { posix } from 'node:path';
 export const HOME = 'docs/home.md';
 export const MAP = 'docs/README.md';
 
-/** The site opens with the product, and the map of the manual makes room for that. */
+/**
+ * The home page becomes the site's index, so docs/README.md, the table of contents, gets another
+ * name.
+ */
 const MOVED = { [HOME]: 'index.md', [MAP]: 'manual.md' };
 const HOME_SETTINGS = '---\nlayout: home\npageClass: home-page\nsearch: false\n---\n\n';
 
@@ -20,7 +23,7 @@ const LANGUAGES = {
   '.yaml': 'yaml',
 };
 
-/** The page of a folder with more files only names them. */
+/** If a folder has more files than this, its page lists their names without their contents. */
 const MAX_SHOWN_FILES = 12;
 
 export const manualPages = () =>

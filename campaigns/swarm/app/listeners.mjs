@@ -1,4 +1,4 @@
-// Records what a process hears from its cluster.
+// Records the events, topic messages and gaps that a process receives from its cluster.
 
 export function listen(world, node) {
   const { cluster } = node;
@@ -15,7 +15,7 @@ export function listen(world, node) {
   });
 }
 
-/** Keeps no error, whose stack would retain its entity. */
+/** Records an event without its error object, whose stack would keep its entity in memory. */
 export function recordEvent(world, nodeName, event) {
   const { type, code = '', entity = '', step, key, retryAt } = event;
   const isRoutine = /^(session|peer|node|health)\./.test(type) || code === 'CHARTMESH_NO_SECRET';

@@ -44,7 +44,10 @@ export async function callProvider({ world, node, kind }, part, args) {
   return { attempt, triggersBug: fate === 'bug' };
 }
 
-/** A fate does not depend on other calls, so it stays the same while a plan shrinks. */
+/**
+ * Draws the outcome and the duration of a call. They do not depend on other calls, so they stay the
+ * same while a plan shrinks.
+ */
 function drawFate({ chartmesh, plan }, { id, part, item, attempt, node }) {
   const random = chartmesh.seededRandom(plan.seed).fork(`${id} ${part.name} ${item} ${attempt}`);
   const pick = (values) => values[Math.floor(random.float() * values.length)];

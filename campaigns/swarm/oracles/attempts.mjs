@@ -50,7 +50,10 @@ function mustBeDropped(world, { id, at, endedAt, isAcknowledged }) {
   );
 }
 
-/** A halt keeps no errors of parallel steps, and aborts those that have checkpoints. */
+/**
+ * Whether a parallel step may have halted the entity. A halt discards the errors of the other
+ * steps, and aborts those that have checkpoints.
+ */
 function mayHaltBeside(world, { id, kind, part }) {
   return kind.options.chart && part.options.width && mayFail(world, id);
 }

@@ -1,4 +1,5 @@
-// A subscriber gets each message in order or a gap, and each node knows the available others.
+// A subscriber receives each message of a topic in order, or is told of a gap. Each node knows
+// which other nodes are available.
 import { groupBy } from '../lists.mjs';
 import { isAlive, isHarsh } from './excuses.mjs';
 import { timeOf } from './names.mjs';

@@ -1,4 +1,5 @@
-// The circumstances in which the manual promises less: faults, and what users have done to a job.
+// The circumstances in which the manual guarantees less: injected faults, and operations of users
+// on a job.
 import { HARSH } from '../plan/features.mjs';
 import { partsOf, rootOf } from '../plan/jobs.mjs';
 
@@ -44,7 +45,10 @@ export function isDisturbed(world, from, to) {
   return isHarsh(world, from, to) || lacksWorker(world, from, to);
 }
 
-/** docs/cluster/rooms.md, "What is lost". */
+/**
+ * Whether a fault in this period may have lost the state of rooms. See docs/cluster/rooms.md, "What
+ * is lost".
+ */
 export function mayLoseRooms(world, from, to) {
   const isFatal = ({ type }) => ['crash', 'power', 'freeze', 'cut'].includes(type);
   return faultsIn(world, from, to).some(isFatal) || lacksWorker(world, from, to);

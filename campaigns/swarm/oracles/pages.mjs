@@ -28,7 +28,7 @@ export function judgeVisits(world) {
   }
 }
 
-/** These rules hold in any fault. */
+/** Checks the views that a page has shown. These rules hold under any fault. */
 function judgeViews({ largeView }, { user, views }, find) {
   for (const [index, view] of views.entries()) {
     const { ids } = view;

@@ -4,7 +4,10 @@ import { COMMANDS, endOf, isDisturbed, isTouched, mayBeMoving } from './excuses.
 import { timeOf } from './names.mjs';
 
 const PATIENCE_MS = 19_000;
-/** So many jobs may wait for a running job in their shard (docs/entities/limits.md). */
+/**
+ * The number of jobs that may wait beside an idle worker, because another job of their shard is
+ * running (docs/entities/limits.md).
+ */
 const MAX_STRANDED = 2;
 
 const stateOf = ({ key, attempt, status }) => `${key} ${attempt} ${status}`;
@@ -57,7 +60,7 @@ function currentPartOf({ kind, value }) {
   return kind.parts.find(({ name }) => state.startsWith(name));
 }
 
-/** The workers on which the job's limit has had room for it ever since `from`. */
+/** The workers on which the job's limit has had a free permit for it ever since `from`. */
 function freeWorkers(world, job, recent, from) {
   const { plan, diary, workers } = world;
   const limit = limitOf(plan, currentPartOf(job));
@@ -86,7 +89,10 @@ function freeWorkers(world, job, recent, from) {
   );
 }
 
-/** A permit takes a moment to pass from one call to the next. */
+/**
+ * Whether `bound` permits were ever held at the same time. A call counts for 500 ms beyond its end,
+ * because a permit takes a moment to pass to the next call.
+ */
 function reaches(calls, bound) {
   const heldAt = ({ at }) => calls.filter((call) => call.at <= at && at <= endOf(call) + 500);
   return bound !== undefined && calls.some((call) => heldAt(call).length >= bound);

@@ -1,4 +1,5 @@
-// An idle cluster holds nothing, and does no more than before its first job.
+// After all jobs have ended, the cluster holds no permits, inbox rows or jobs in memory, and does
+// no more work than before its first job.
 import { groupBy } from '../lists.mjs';
 import { consoleProblems, kindsWithInboxRows, measureLoad } from '../probes.mjs';
 import { isAlive, isHarsh } from './excuses.mjs';
@@ -6,7 +7,10 @@ import { nameOf } from './names.mjs';
 
 /** The problems that the application itself leaves behind. */
 const PLANNED_PROBLEMS = /dead|failing|failed|paused|note/;
-/** A node keeps so many events for `doctor`, and the stack of an error retains its entity. */
+/**
+ * The number of recent events that a node keeps for `doctor`. The stack of an error in such an
+ * event keeps its entity in memory.
+ */
 const KEPT_EVENTS = 24;
 /** The last runs of a step may stay reachable. A leak retains more. */
 const MAX_RETAINED = 2;

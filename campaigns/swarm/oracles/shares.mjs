@@ -71,7 +71,10 @@ function judgeBacklog(world, limit, calls, from, to) {
     );
 }
 
-/** A step added to a busy node suspends shares (`limit` in docs/reference/limits.md). */
+/**
+ * The time of the last creation or retry up to `before`. A step that is added to a busy node
+ * suspends the shares (`limit` in docs/reference/limits.md).
+ */
 function lastArrival({ diary, epoch }, before) {
   const creations = diary.requests.filter(({ type }) => type === 'create').map(({ at }) => at);
   const retries = diary.events.flatMap(({ retryAt }) => (retryAt ? retryAt - epoch : []));

@@ -57,7 +57,7 @@ export const SINCE_0_7 = [
   'setMetadata',
 ];
 
-/** The faults of normal operation, which excuse almost nothing. */
+/** The faults of normal operation, under which almost all guarantees must still hold. */
 export const GENTLE = ['join', 'stop', 'stopAll', 'deploy'];
 export const HARSH = [
   'crash',

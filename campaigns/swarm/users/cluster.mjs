@@ -20,7 +20,7 @@ export async function pause(world, { limit, forMs, options: { isTimed } }) {
   paused.resumedAt = world.now();
 }
 
-/** A message is its index in the diary. */
+/** Publishes messages to a topic. The value of each is its index in `diary.published`. */
 export function publish(world, operation) {
   return repeat(world, operation, (node) => {
     const number = world.diary.published.push({ node, at: world.now() }) - 1;

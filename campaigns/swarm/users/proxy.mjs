@@ -3,7 +3,10 @@
 const LOST_SHARE = 0.3;
 const decoder = new TextDecoder();
 
-/** A `fetch` that picks any ready worker. With `losesAnswers`, some clicks run unanswered. */
+/**
+ * A `fetch` that picks any ready worker. With `losesAnswers`, some clicks are processed, but their
+ * responses are lost.
+ */
 export function proxyFetch(world, random, losesAnswers) {
   let hasLostLast = false;
   return async (url, init) => {

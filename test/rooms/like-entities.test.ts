@@ -189,7 +189,7 @@ describe.each([
     ]);
   });
 
-  test('emit on `snapshots$` from their creation, across a deploy, until they finish or are forgotten, even to earlier subscribers', async () => {
+  test('emit on `snapshots$` from their creation, across a deploy, until they finish or are forgotten, also to subscribers from before the creation', async () => {
     const { sim, lots, create, ask, deploy, outcome } = await serve({ machine: counter() });
     const [vase, bowl] = [follow(lots.get('vase')), follow(lots.get('bowl'))];
     const steps = [

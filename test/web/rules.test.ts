@@ -379,15 +379,12 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test.each([
     ['the stream tells', {}],
     ['changes nothing for its caller', { view: () => ({}) }],
-  ])(
-    'the client opens no new stream after an ask in the case of an event that %s',
-    async (_, rules) => {
-      const { sim, watched, settle, requests } = await open(rules);
-      await settle((await watched('ann')).ask({ type: 'toggle' }));
-      await sim.advance(10_000);
-      expect(requests).toEqual(['watch', 'ask']);
-    },
-  );
+  ])('the client opens no new stream after an ask (case: an event that %s)', async (_, rules) => {
+    const { sim, watched, settle, requests } = await open(rules);
+    await settle((await watched('ann')).ask({ type: 'toggle' }));
+    await sim.advance(10_000);
+    expect(requests).toEqual(['watch', 'ask']);
+  });
 
   test('a late response for the previous login does not disturb the state of the next login', async () => {
     const { sim, entityOf, settle, hold } = await open();

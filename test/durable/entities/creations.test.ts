@@ -115,7 +115,7 @@ function testRealStore(open: () => Promise<Database>): void {
   });
 }
 
-describeSqlite('in SQLite', () =>
+describeSqlite('creations in a SQLite store', () =>
   testRealStore(async () => {
     const file = newFile();
     const tx = await openDatabase(file);
@@ -124,7 +124,7 @@ describeSqlite('in SQLite', () =>
   }),
 );
 
-describePostgres('in PostgreSQL', () => {
+describePostgres('creations in a PostgreSQL store', () => {
   const lab = usePostgres();
   testRealStore(async () => {
     const database = await lab.database();

@@ -115,20 +115,24 @@ test.each([
 test.each([
   ['none', {}],
   ['a longer one', { forgetAfterMs: DAY_MS }],
-])("no entity expires while another node's `forgetAfterMs` is %s", slow, async (_, other) => {
-  const short = { forgetAfterMs: 20_000 };
-  const { sim, ask, deploy, stored, counts } = await start(short, ['n1', 'n2']);
-  await ask('close', ...keysUpTo(20));
-  await deploy(other, 'n2');
-  await sim.advance(30_000);
-  counts.write = 0;
-  await sim.advance(30_000);
-  expect(await stored()).toHaveLength(20);
-  expect(counts.write).toBe(0);
-  await deploy(short, 'n2');
-  await sim.advance(75_000);
-  expect(await stored()).toEqual([]);
-});
+])(
+  "no entity expires, whatever its stored expiry time, while another node's `forgetAfterMs` is %s",
+  slow,
+  async (_, other) => {
+    const short = { forgetAfterMs: 20_000 };
+    const { sim, ask, deploy, stored, counts } = await start(short, ['n1', 'n2']);
+    await ask('close', ...keysUpTo(20));
+    await deploy(other, 'n2');
+    await sim.advance(30_000);
+    counts.write = 0;
+    await sim.advance(30_000);
+    expect(await stored()).toHaveLength(20);
+    expect(counts.write).toBe(0);
+    await deploy(short, 'n2');
+    await sim.advance(75_000);
+    expect(await stored()).toEqual([]);
+  },
+);
 
 test(
   'a node without `forgetAfterMs` no longer prevents expiry once it has stopped serving the kind',

@@ -87,7 +87,7 @@ test.for(['open', 'sent'])(
   },
 );
 
-test('children with a cancel event that a final state spawns are created and then cancelled, unless XState itself stops them', async () => {
+test('if a final state spawns children that have a cancel event, they are created and then cancelled, unless XState itself stops them', async () => {
   const site = await finishing('tied', 'open');
   expect(await site.run(site.of(hooks).list())).toMatchObject([
     { value: 'lost' },

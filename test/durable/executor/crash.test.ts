@@ -256,7 +256,7 @@ const restartable = Object.entries(machines).filter(
 );
 
 test.each(restartable)(
-  'a machine has the same effects and final state whichever write or effect a crash strikes: %s',
+  'a machine loses no effect and reaches the same final state, whichever write or effect a crash strikes: %s',
   { tags: 'slow' },
   async (name, entry) => {
     for (let seed = 1; seed <= SCRIPTS; seed += 1) {

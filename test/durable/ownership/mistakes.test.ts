@@ -68,7 +68,7 @@ describe('the lease of a live node is not ended, and a planted bug that would en
 /** The rarest bug appears in about one of twenty seeds. */
 const SEEDS = 100;
 
-describe('the random fault campaign detects a planted bug:', () => {
+describe('the random fault campaign', () => {
   const mistakes: readonly [string, string, () => WorldOptions][] = [
     ['writes that are stored whatever the tag', 'lacks', ignoreTags],
     ['a store that does not look at the owner', 'in turn', ignoreOwners],
@@ -80,7 +80,7 @@ describe('the random fault campaign detects a planted bug:', () => {
     ],
   ];
   it.each(inGate(mistakes, mistakes.slice(0, 1)))(
-    '%s',
+    'detects this planted bug: %s',
     { tags: 'slow' },
     async (_, sign, plant) => {
       const options = plant();

@@ -29,7 +29,7 @@ const EFFECTS: Record<string, readonly string[]> = {
 };
 
 it.each(moves)(
-  'the state machine of a shard, in the state $from, responds to $event by going to $to',
+  'the state machine of a shard, in the state $from, responds to $event by going to $to (null means that it stays)',
   ({ from, event, to }) => {
     const expected = { state: to ?? from, effects: EFFECTS[`${from} ${to}`] ?? [] };
     expect(moveShard(from as ShardState, event as ShardEvent)).toEqual(expected);

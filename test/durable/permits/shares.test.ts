@@ -1,6 +1,6 @@
 /**
  * A node reuses its share of a limit's permits for further attempts. It renews that share by
- * reading the ledger, without writing it.
+ * reading the ledger (the limit's shared row in the store), without writing it.
  */
 import { describe, expect, test } from 'vitest';
 import { Ticket } from '../../../src/durable/machine/permits.ts';

@@ -1,6 +1,6 @@
 /**
- * A permit passes from one attempt to the next without a write of the ledger, where that breaks no
- * rule of the limit. The code calls this taking turns.
+ * A permit passes from one attempt to the next without a write of the ledger (the limit's shared
+ * row in the store), where that breaks no rule of the limit. The code calls this taking turns.
  */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { setup } from 'xstate';

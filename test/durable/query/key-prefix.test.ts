@@ -86,7 +86,7 @@ test.each([[17], [null], ['a\0'], ['\ud83d']])('the prefix %j is refused', async
   });
 });
 
-describeSqlite('a prefix in SQLite', () => {
+describeSqlite('a `keyPrefix` filter in SQLite', () => {
   test('selects the same keys as in the memory store', { tags: 'slow' }, () =>
     expectPrefixes(sqliteStore(newFile())),
   );
@@ -116,7 +116,7 @@ describeSqlite('a prefix in SQLite', () => {
   });
 });
 
-describePostgres('a prefix in a PostgreSQL database with an English collation', () => {
+describePostgres('a `keyPrefix` filter in a PostgreSQL database with an English collation', () => {
   test('selects the same keys as in the memory store, and reads only their rows', {
     tags: 'slow',
   }, async () => {

@@ -111,7 +111,7 @@ async function expectCheck(store: EntityStore): Promise<void> {
   expect(report).toMatchObject({ ok: true, total: 2, outdated: 2 });
 }
 
-describePostgres('beside 40,000 finished orders', () => {
+describePostgres('with 40,000 finished orders in PostgreSQL', () => {
   const lab = usePostgres();
 
   test('overviews, lists and checks read only a small part of the finished rows', {
@@ -159,7 +159,7 @@ describePostgres('beside 40,000 finished orders', () => {
   });
 });
 
-describeSqlite('beside 40,000 finished orders', () => {
+describeSqlite('with 40,000 finished orders in SQLite', () => {
   test('overviews cap the count of finished entities, while lists, counts and checks are exact', {
     tags: 'slow',
   }, async () => {

@@ -131,11 +131,11 @@ const NAME = 'each status agrees with the stored steps and delays, and creations
 
 test(NAME, { tags: 'slow' }, () => expectStatuses(memoryStore()));
 
-describeSqlite('SQLite', () => {
+describeSqlite('with SQLite', () => {
   test(NAME, { tags: 'slow' }, () => expectStatuses(sqliteStore(newFile())));
 });
 
-describePostgres('PostgreSQL', () => {
+describePostgres('with PostgreSQL', () => {
   test(NAME, { tags: 'slow' }, async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());

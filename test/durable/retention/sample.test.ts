@@ -22,7 +22,7 @@ const orders = {
 const serves = [{ kind: 'orders', version: 1, forgetAfterMs: FORMER_MS }];
 const leases = [{ life: 4_503_599_627_370_497, beat: 12, serves, hasEnded: true }];
 
-describeSqlite('the sample of a remembered retention', () => {
+describeSqlite('the stored sample of a shortened retention', () => {
   test('is left unchanged until its grace period ends, and then the shorter retention applies', async () => {
     const file = newFile();
     const store = await sqliteStore(file).open('default', systemClock);

@@ -229,33 +229,30 @@ describe('a batch queue', () => {
   test.each([
     ['the store refuses', new StoreError('test', 'refused', 'undone')],
     ['cannot be encoded', new RangeError('out of range')],
-  ])(
-    'bisects a failed batch to find the bad item, and stores the others (the item: %s)',
-    async (_, error) => {
-      const clock = new TestClock();
-      const sent: string[] = [];
-      const queue = new BatchQueue<string, string>({
-        store: 'test',
-        clock,
-        concurrency: 1,
-        maxBatch: 500,
-        bytesOf: () => 0,
-        run: (items) => {
-          sent.push(items.join(''));
-          if (items.includes('X')) throw error;
-          return Promise.resolve(items);
-        },
-      });
-      const answers = Promise.allSettled([...'abcdXfgh'].map((item) => queue.add(item)));
-      clock.settle();
-      const stored = (value: string) => ({ status: 'fulfilled', value });
-      const expected = [...'abcdXfgh'].map((item) =>
-        item === 'X' ? outcome('refused') : stored(item),
-      );
-      expect(await answers).toEqual(expected);
-      expect(sent).toEqual(['abcdXfgh', 'abcd', 'Xfgh', 'Xf', 'X', 'f', 'gh']);
-    },
-  );
+  ])('bisects a failed batch to find the item that %s, and stores the others', async (_, error) => {
+    const clock = new TestClock();
+    const sent: string[] = [];
+    const queue = new BatchQueue<string, string>({
+      store: 'test',
+      clock,
+      concurrency: 1,
+      maxBatch: 500,
+      bytesOf: () => 0,
+      run: (items) => {
+        sent.push(items.join(''));
+        if (items.includes('X')) throw error;
+        return Promise.resolve(items);
+      },
+    });
+    const answers = Promise.allSettled([...'abcdXfgh'].map((item) => queue.add(item)));
+    clock.settle();
+    const stored = (value: string) => ({ status: 'fulfilled', value });
+    const expected = [...'abcdXfgh'].map((item) =>
+      item === 'X' ? outcome('refused') : stored(item),
+    );
+    expect(await answers).toEqual(expected);
+    expect(sent).toEqual(['abcdXfgh', 'abcd', 'Xfgh', 'Xf', 'X', 'f', 'gh']);
+  });
 
   test('does not retry or bisect a batch that has timed out', async () => {
     const { clock, batches, queue } = newQueue();

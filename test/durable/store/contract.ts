@@ -1257,7 +1257,7 @@ export function storeContract(
       expect(await on.clean(5_002)).toBe(1);
     });
 
-    test("has a `readRetention` that returns the store's time and the leases, including an ended one that still owns a shard", async () => {
+    test("has its retention read by `readRetention`, which also returns the store's time and the leases, including an ended one that still owns a shard", async () => {
       const on = await session();
       const [owner, idle, next] = [newId(), newId(), newId()];
       const serves = [{ kind: KIND, version: 1, forgetAfterMs: null }];

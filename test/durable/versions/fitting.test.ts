@@ -210,7 +210,7 @@ test('a downgrade reports which completed work it drops', { tags: 'slow' }, asyn
   expect(told.join()).toContain('so a later start would repeat it');
 });
 
-describe('`check` reports an active entity whose state a deploy makes final, only if that would complete its parent, for a final state', () => {
+describe('`check` of an active entity whose state is final in the new machine', () => {
   const region = (type: string, key = 'x') => ({ initial: key, states: { [key]: { type } } });
   const nested = (type: string, onDone: unknown, key = 'x') =>
     inState({ ...region(type, key), onDone });
@@ -225,11 +225,14 @@ describe('`check` reports an active entity whose state a deploy makes final, onl
     ['in all regions', open, regions('final', 'final'), ['not_finished s.x: a']],
     ['in one region', open, regions('final', 'atomic'), []],
     ['in which the machine has rested', nested('final', {}), nested('final', {}), []],
-  ])('%s', async (_, before, after, says) => {
-    expect((await changed(before, after)).says).toEqual(says);
-  });
+  ])(
+    'reports `not_finished` only if the change completes the machine or a state that takes `onDone` (final state: %s)',
+    async (_, before, after, says) => {
+      expect((await changed(before, after)).says).toEqual(says);
+    },
+  );
 
-  test('into which a migration leads', async () => {
+  test('reports `not_finished` if a migration moves the entity into that final state', async () => {
     const migrate = { 1: { states: { 's.x': 's.y' } } };
     const { says } = await changed(nested('atomic', 'z'), nested('final', 'z', 'y'), [], migrate);
     expect(says).toEqual(['not_finished s.y: a']);

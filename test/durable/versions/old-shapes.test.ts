@@ -69,7 +69,7 @@ describe('a migration of the context', { tags: 'slow' }, () => {
     expect(await warningsOf(input, migration)).toEqual([]);
   });
 
-  test('causes a warning for each deferred or delayed event that has a payload', async () => {
+  test('causes a warning that counts the entities with a deferred event, if that event has a payload', async () => {
     const migration = { context: widened };
     expect(await warningsOf(ofContext, migration, { type: 'edit', parts: ['hi'] })).toEqual([
       expect.stringMatching(/^waiting_event: 1 has a deferred or delayed event `edit`/),

@@ -281,7 +281,7 @@ describe('the handler that `keyHandler` has created for a key', () => {
     expect(log).toEqual(['-b', '-a']);
   });
 
-  test('is not evicted in the middle of a chain of nested requests', async () => {
+  test('completes a chain of nested requests that returns to its key, even if the cache is full', async () => {
     const transport = createMemoryTransport(onTestFinished);
     const handler = keyHandler(
       (key) =>

@@ -39,7 +39,7 @@ describePostgres('the compression of records', () => {
     expect(await methodOn(await lab.database(), alter)).toBe('pglz');
   });
 
-  test('stays pglz after the command that the documentation of `postgresStore` gives for that', async () => {
+  test('stays pglz after the command that docs/reference/postgresql.md gives for that', async () => {
     await lab.sql({}, 'create role shop login');
     await lab.server.shell(blockOf('docs/reference/postgresql.md', 'default_toast_compression'));
     expect(await methodOn(await databaseOf('shop'))).toBe('pglz');

@@ -19,23 +19,27 @@ describePostgres('a copied database with a new id', () => {
   test.for([
     ['without rows delivers each message once', false, [1, 2]],
     ['with rows repeats the messages that waited', true, [1, 1, 2]],
-  ] as const)('%s', { tags: 'slow' }, async ([, hasRows, expected]) => {
-    const original = await lab.database();
-    const first = await serveTabs(postgresStore(lab.pool(original)));
-    await first.tabs.create('a', { guest: 'ann' });
-    await first.cluster.stop();
-    await lab.sql(original, post(1));
+  ] as const)(
+    'when the copy and its original are both in use, a copy %s',
+    { tags: 'slow' },
+    async ([, hasRows, expected]) => {
+      const original = await lab.database();
+      const first = await serveTabs(postgresStore(lab.pool(original)));
+      await first.tabs.create('a', { guest: 'ann' });
+      await first.cluster.stop();
+      await lab.sql(original, post(1));
 
-    const copy = await lab.database(`template ${original.database}`);
-    const tables = await lab.sql(copy, 'select relname from pg_stat_user_tables');
-    if (!hasRows) await lab.sql(copy, `truncate ${tables.join()}`);
-    await lab.sql(copy, NEW_ID);
-    await lab.sql(copy, post(2));
+      const copy = await lab.database(`template ${original.database}`);
+      const tables = await lab.sql(copy, 'select relname from pg_stat_user_tables');
+      if (!hasRows) await lab.sql(copy, `truncate ${tables.join()}`);
+      await lab.sql(copy, NEW_ID);
+      await lab.sql(copy, post(2));
 
-    const { cluster, items } = await serveTabs(postgresStore(lab.pool(original)));
-    lab.atEnd(() => cluster.stop());
-    const other = defineKind({ name: 'other', machine: createMachine({}) });
-    await entities(cluster, other, { store: postgresStore(lab.pool(copy)) }).started;
-    await expect.poll(() => items('a')).toEqual(expected);
-  });
+      const { cluster, items } = await serveTabs(postgresStore(lab.pool(original)));
+      lab.atEnd(() => cluster.stop());
+      const other = defineKind({ name: 'other', machine: createMachine({}) });
+      await entities(cluster, other, { store: postgresStore(lab.pool(copy)) }).started;
+      await expect.poll(() => items('a')).toEqual(expected);
+    },
+  );
 });

@@ -10,7 +10,7 @@ const ROWS = 32_000;
 const PAGE = 100;
 const NOW = 1_000_000;
 
-describePostgres('pages of due entities', () => {
+describePostgres('the pages of a scan for due entities in PostgreSQL', () => {
   const lab = usePostgres();
 
   /** `due` is SQL for the due time of entity number `n`, which lies in the shard `n % count`. */

@@ -28,7 +28,7 @@ describePostgres('a message whose commit is lost between the read and the write'
       `update chartmesh_inbox set at = at + 1, body = null, event = '{"type":"credit","cents":7}'`,
       7,
     ],
-  ])('%s', async (_, loss, cents) => {
+  ])('has no effect on its entity: it %s', async (_, loss, cents) => {
     const database = await lab.database();
     const real = postgresStore(lab.pool(database));
     const losses = [loss];

@@ -21,7 +21,7 @@ test('sql/postgres-links.sql equals the script that nodes run', () => {
   expect(FILE).toBe(LINKS_SCHEMA);
 });
 
-describePostgres('links through PostgreSQL', () => {
+describePostgres('links that carry traffic between processes through PostgreSQL', () => {
   const lab = usePostgres();
 
   const start = (database: pg.PoolConfig, more: Partial<StoreClusterConfig> = {}) =>

@@ -29,7 +29,7 @@ test('the doc comments state the limits of the store', () => {
   expect([slowStatementMs, upgradePauseMs]).toEqual([5_000, 1_000]);
 });
 
-describePostgres('docs/production/databases.md', () => {
+describePostgres('the PostgreSQL advice in docs/production/databases.md', () => {
   const lab = usePostgres();
   const storeIn = (options: object) => postgresStore(lab.pool(options), { schema: 'chartmesh' });
   const shell = (script: string, { database }: { readonly database: string }) =>

@@ -47,7 +47,7 @@ describePostgres('the frequent statements read few rows', () => {
     ],
     ['with statistics of another cluster', [fill('other'), 'vacuum analyze', fill('shop')]],
     ['with true statistics', [fill('shop'), 'vacuum analyze']],
-  ])('%s', async (_, steps) => {
+  ])('when PostgreSQL plans them %s', async (_, steps) => {
     const database = await lab.database();
     await (await lab.owned(database)).close();
     await lab.sql(

@@ -10,7 +10,7 @@ const BODIES = "select key || ' ' || encode(body, 'escape') from chartmesh_inbox
 /** Rows of one statement have the same transaction id. */
 const SIZES = 'select count(*)::integer from chartmesh_inbox group by xmin::text order by min(id)';
 
-describePostgres('concurrent posts', () => {
+describePostgres('concurrent posts to the inbox in PostgreSQL', () => {
   const lab = usePostgres();
   const open = async (through = {}) => {
     const database = await lab.database();

@@ -17,7 +17,7 @@ describePostgres('a page of a list reads the narrowest index', () => {
   test.each([
     ['with statistics of empty tables', ['vacuum analyze', fill('shop', 'jsonb')]],
     ['with true statistics', [fill('shop', 'jsonb'), 'vacuum analyze']],
-  ])('%s', async (_, steps) => {
+  ])('when PostgreSQL plans its statements %s', async (_, steps) => {
     const database = await lab.database();
     await (await lab.owned(database)).close();
     for (const table of ['entity', 'field']) {

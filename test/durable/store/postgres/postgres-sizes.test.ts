@@ -10,7 +10,7 @@ const MIB = 1_048_576;
 const isSame = (found: Uint8Array | null | undefined, bytes: Buffer) =>
   found instanceof Uint8Array && bytes.equals(found);
 
-describePostgres('sizes in PostgreSQL', () => {
+describePostgres('large reads and writes in PostgreSQL', () => {
   const lab = usePostgres();
 
   test('a record of 64 MiB is written and read, while small ones overtake it', async () => {

@@ -258,7 +258,7 @@ describePostgres('the tables in PostgreSQL', () => {
       [{ schema: 'pg_temp' }],
       [{ shema: 'apart' }],
       ['apart'],
-    ])('are refused for the invalid options %j', (options) => {
+    ])('cannot be configured with the invalid options %j', (options) => {
       const problem = expect.objectContaining({ code: 'STORE_SETUP', reason: 'invalid' });
       expect(() => Reflect.apply(postgresStore, null, [lab.pool({}), options])).toThrow(problem);
     });

@@ -59,7 +59,7 @@ async function expectPage(store: Pick<Searches, 'find'>, query: object, first: s
   expect([found.length, found[0]?.key]).toEqual([LIMIT, first]);
 }
 
-describePostgres('PostgreSQL', () => {
+describePostgres('a sorted list in PostgreSQL', () => {
   let server: PostgresServer;
   let client: pg.Client;
 
@@ -98,7 +98,7 @@ describePostgres('PostgreSQL', () => {
   });
 });
 
-describeSqlite('SQLite', () => {
+describeSqlite('the SQLite store', () => {
   test('reads sorted pages by seeking in the primary keys, and sorts nothing', {
     timeout: FILL_MS,
   }, async () => {

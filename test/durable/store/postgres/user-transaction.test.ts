@@ -22,7 +22,7 @@ import { usePostgres } from './lab.ts';
 const add = (n: number) => ({ type: 'add', n }) as const;
 const ANN = { guest: 'ann' };
 
-describePostgres('a post in a transaction', () => {
+describePostgres("a post in the application's PostgreSQL transaction", () => {
   const lab = usePostgres();
 
   async function begun(options: pg.ClientConfig, begin = 'begin') {

@@ -39,7 +39,7 @@ async function openWithOtherCopy(file: string): Promise<SqliteDatabase> {
   return new (require(join(copy, 'libsql')))(file);
 }
 
-describeSqlite('a session fails permanently', () => {
+describeSqlite('a session of the SQLite store fails permanently', () => {
   test.each(['', '-wal', '-shm'])('when orders.db%s is deleted', async (end) => {
     const { file, session } = await running();
     rmSync(file + end);

@@ -22,7 +22,7 @@ async function fileWith(script: string) {
   return { store: sqliteStore(file), database };
 }
 
-describeSqlite('a file of format 1', () => {
+describeSqlite('a SQLite file of format 1', () => {
   test('is read as it is', async () => {
     const session = await sessionOf((await fileWith(sampleOf('sqlite'))).store);
     await expectSample(session);
@@ -68,7 +68,7 @@ describeSqlite('a file of format 1', () => {
   });
 });
 
-describeSqlite('a file of format 2', () => {
+describeSqlite('a SQLite file of format 2', () => {
   test('is read as it is', async () => {
     const { store } = await fileWith(readFileSync(FORMAT_2, 'utf8'));
     const session = await sessionOf(store);

@@ -21,7 +21,7 @@ async function reads(statement: string): Promise<readonly string[]> {
   return steps.map(({ detail }) => detail);
 }
 
-describeSqlite('a frequent statement', () => {
+describeSqlite('a statement that the SQLite store runs often', () => {
   const OF_KEY = 'cluster=? AND kind=? AND key=?';
   const OF_POLL = 'chartmesh_inbox_poll (cluster=? AND kind=? AND parked=?';
 
@@ -51,7 +51,7 @@ describeSqlite('a frequent statement', () => {
   });
 });
 
-describeSqlite('the counts of a kind', () => {
+describeSqlite("the counts of a kind's entities in SQLite", () => {
   const SEARCH = 'SEARCH chartmesh_entity USING';
 
   test.each([

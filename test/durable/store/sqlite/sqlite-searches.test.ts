@@ -9,7 +9,7 @@ import { expectCounts, expectPage, fill, NARROW, ORDERS } from '../narrow-search
 const BY_KEY = 'sqlite_autoindex_chartmesh_entity_1 (cluster=? AND kind=? AND key';
 const BY_VALUE = 'PRIMARY KEY (cluster=? AND kind=? AND field=? AND value=? AND key>?';
 
-describeSqlite('a page of a list', () => {
+describeSqlite('a page of a list of entities in SQLite', () => {
   test('examines few rows, and each of its statements uses the intended index', {
     tags: 'slow',
   }, async () => {

@@ -17,7 +17,7 @@ async function open(file = newFile()) {
   return database;
 }
 
-describeSqlite('a post in a transaction', () => {
+describeSqlite("a post in the application's SQLite transaction", () => {
   test('is inserted at once, gone after a rollback, and keeps its order with a creation', {
     tags: 'slow',
   }, async () => {

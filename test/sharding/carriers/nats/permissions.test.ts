@@ -118,7 +118,7 @@ describeNats('a NATS user who may not answer', () => {
 });
 
 describeNats('a transport whose NATS user may not subscribe to the reply inbox', () => {
-  test('cannot open a transport, except with another `inboxPrefix`', async () => {
+  test('fails to open, except with another `inboxPrefix`', async () => {
     const { open } = await startServer('_INBOX.>');
     expect(await failureOf(open('bound'))).toMatchObject({
       ...{ code: 'TRANSPORT_DOWN', delivered: 'no' },
@@ -130,7 +130,7 @@ describeNats('a transport whose NATS user may not subscribe to the reply inbox',
     expect(Buffer.from(answer).toString()).toBe('seven');
   });
 
-  test('any more has new requests fail without being sent, and recovers when the permission returns', {
+  test('fails new requests without sending them if it loses that permission while it is open, and recovers when the permission returns', {
     tags: 'slow',
   }, async () => {
     const { open, deny } = await startServer('nothing');

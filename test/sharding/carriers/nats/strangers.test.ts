@@ -12,7 +12,7 @@ import type { CarriedTransport } from '../../../../src/sharding/transport/carrie
 import { describeNats, NatsServer } from '../../../support/nats-server.ts';
 import { failureOf } from '../../failure-of.ts';
 
-describeNats('over a NATS server that others use, too,', () => {
+describeNats('on a NATS server that is shared with other clients', () => {
   let server: NatsServer;
   beforeAll(async () => {
     server = await NatsServer.start();

@@ -592,7 +592,7 @@ describe('createGuest', () => {
     [{ host: A }, 'a guest does not listen on a port: leave out host'],
     [{ seeds: undefined }, 'seeds must name a node: a guest cannot be alone'],
     [{ clusterSecrets: 'x' }, 'unknown option "clusterSecrets"'],
-  ])('refuses %j', async (config, reason) => {
+  ])('refuses the invalid options %j with the reason', async (config, reason) => {
     const { join, visitor } = await cluster([]);
     await expect(join(visitor(), config)).rejects.toThrow(reason);
   });

@@ -32,7 +32,7 @@ test.each([
   },
 );
 
-test('when pages exceed `entitiesPerStream`, the handler reports it only once, and keeps the stream open', async () => {
+test('when two pages exceed `entitiesPerStream` within half a minute, the handler reports that once, and keeps the stream open', async () => {
   const { sim, tab, openTab, errors } = await openLongPage();
   const other = openTab('bob');
   for (const key of ['a', 'b', 'c']) other.watch(key);

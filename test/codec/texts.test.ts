@@ -11,13 +11,16 @@ function read(at: typeof textAt, text: string): string {
 test.each([
   ['text', textAt],
   ['key', keyAt],
-])('a cached %s is not mistaken for one that differs in one byte or in length', (_, at) => {
-  const texts = Array.from({ length: 32 }, (_, length) => 'a'.repeat(length)).flatMap((text) =>
-    [...text].flatMap((_, place) => [text, `${text.slice(0, place)}b${text.slice(place + 1)}`]),
-  );
-  const all = [...texts, '', '\0', '\0\0', 'é', 'Ã©', 'é', '', '😀', '😁'];
-  expect(all.map((text) => read(at, text))).toEqual(all);
-});
+])(
+  "the decoder's string cache does not mistake a cached %s for one that differs in one byte or in length",
+  (_, at) => {
+    const texts = Array.from({ length: 32 }, (_, length) => 'a'.repeat(length)).flatMap((text) =>
+      [...text].flatMap((_, place) => [text, `${text.slice(0, place)}b${text.slice(place + 1)}`]),
+    );
+    const all = [...texts, '', '\0', '\0\0', 'é', 'Ã©', 'é', '', '😀', '😁'];
+    expect(all.map((text) => read(at, text))).toEqual(all);
+  },
+);
 
 test('strings with the same suffix are distinguished, even when they outnumber the cache slots', () => {
   const texts = Array.from({ length: 3_000 }, (_, number) => `${1_000 + number}-end`);

@@ -30,7 +30,7 @@ test('`Walk` enters no container beyond `maxDepth` or `maxValues`', () => {
   expect(doubled([[1], [2], 3], { maxValues: 3 })).toEqual([[2], 'size', 6]);
 });
 
-test('`keepsUnchanged` copies only the containers on the path to a change', () => {
+test('with `keepsUnchanged`, `Walk` copies only the containers on the path to a changed value', () => {
   const same = { list: ['a'], set: new Set(['b']), map: new Map([['c', 'd']]) };
   const copy = Object(doubled({ same, changed: [1] }, { keepsUnchanged: true }));
   expect(copy.same).toBe(same);
@@ -43,7 +43,7 @@ test('a copy by `Walk` gains no inherited fields, from a null prototype or from 
   expect(Object(doubled(JSON.parse('{"__proto__":{"isAdmin":true}}'))).isAdmin).toBeUndefined();
 });
 
-test('only `keepsSymbolKeys` copies symbol-keyed fields', () => {
+test('`Walk` copies fields with symbol keys only if `keepsSymbolKeys` is set', () => {
   const mark = Symbol('mark');
   const value = { a: 1, [mark]: 1 };
   expect(doubled(value)).toEqual({ a: 2 });
@@ -52,7 +52,7 @@ test('only `keepsSymbolKeys` copies symbol-keyed fields', () => {
   expect(Object(doubled(parsed, { keepsSymbolKeys: true })).isAdmin).toBeUndefined();
 });
 
-test('`followsCycles` leaves a cycle to the depth limit', () => {
+test('with `followsCycles`, `Walk` unrolls a cycle until it reaches `maxDepth`', () => {
   const cycle: unknown[] = [1];
   cycle.push(cycle);
   expect(doubled(cycle, { maxDepth: 2, followsCycles: true })).toEqual([2, [2, 'depth']]);

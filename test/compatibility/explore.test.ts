@@ -42,7 +42,7 @@ function expectQuickSearches(options: { faults: number; maxRuns: number }): void
   }
 }
 
-describeRelease(OLD, 'explore of today and of release', () => {
+describeRelease(OLD, '`explore` on today’s build and on release', () => {
   test('a search with two faults completes within the `maxRuns` that the release needs', () =>
     expectQuickSearches({ faults: 2, maxRuns: 1_131 }));
 

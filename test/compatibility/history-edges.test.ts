@@ -12,7 +12,7 @@ import { haltPayment, paymentAt, workflowsProgram } from './workflows.ts';
 const OLD = 'e7da767b';
 
 describeRelease(OLD, 'history entries with `edgeIds`, and release', () => {
-  describeSqlite('deploys', () => {
+  describeSqlite('in a rollback and another upgrade', () => {
     test('each build reads the history that the other has written, and appends to it', async () => {
       const site = sqliteSite();
       let app = await site.startApp('today', 'a', workflowsProgram, { config: {} });

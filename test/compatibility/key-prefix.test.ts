@@ -20,7 +20,7 @@ async function start(build: Build, file: string) {
   return { cluster, ...durable };
 }
 
-describeRelease('e7da767b', 'lists with release', () => {
+describeRelease('e7da767b', 'filters of `list` and `count`, in a cluster with release', () => {
   describeSqlite('in SQLite', () => {
     test('an old node refuses filters of later releases with `not_served`, and answers a query without them', async () => {
       const file = newFile();

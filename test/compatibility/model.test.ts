@@ -19,7 +19,7 @@ async function linesOf(seed: number): Promise<readonly string[]> {
   return program.stdout.split('\n').filter((line) => line.startsWith('seed '));
 }
 
-describeRelease('66eb89d5', 'the model campaign against release', () => {
+describeRelease('66eb89d5', 'the randomized test campaign `model`, run against release', () => {
   test.each([
     [287, 'order: a forget ran out of its turn'],
     [334, 'doubling: a message ran twice'],

@@ -251,7 +251,7 @@ describePostgresSites((openSite) => {
     expect(await node.call(({ logOf }) => logOf('p'))).toEqual([1]);
   });
 
-  describeRelease('e7da767b', 'with release', () => {
+  describeRelease('e7da767b', '`chartmesh move` between today’s build and release', () => {
     const serve = async (
       { cluster, durable, xstate, openStore }: AppScene,
       at?: Place['store'],
@@ -283,7 +283,7 @@ describePostgresSites((openSite) => {
     );
   });
 
-  describeRelease('121bcbef', 'beside release', () => {
+  describeRelease('121bcbef', 'with nodes of release', () => {
     test('`chartmesh move` is refused while an old node uses either store, whichever kind that node serves', async () => {
       const [from, to] = [await openSite(), await openSite()];
       const serve = async ({ cluster, durable, xstate }: AppScene, name = '') => {

@@ -26,7 +26,7 @@ async function program({ cluster, durable, xstate }: AppScene, knowsHold = false
   };
 }
 
-describeRelease('fb84526c', 'new events beside release', () => {
+describeRelease('fb84526c', 'a deploy that adds an event, in a cluster with release', () => {
   describeStores((openSite) => {
     test('of two nodes whose machine lacks the event, only the one of today’s build gives up its shards, and no shard moves back and forth', async () => {
       const site = await openSite();

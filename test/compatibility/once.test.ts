@@ -80,7 +80,7 @@ async function startBoth(input: Parameters<typeof program>[1] = {}) {
   return { site, nodes: { old, today }, old: on(old), today: on(today), halt, calls };
 }
 
-describeRelease(OLD, 'calls that cannot be undone, and release', () => {
+describeRelease(OLD, '`atMostOnce` and `resolve`, in a cluster with release', () => {
   describeSqlite('in SQLite', () => {
     test('with an old owner, the caller of `resolve` checks `idempotencyKey` itself, and refuses if the owner would repeat another step', async () => {
       const { nodes, today, halt, calls } = await startBoth();

@@ -56,7 +56,9 @@ async function expectToContinue(before: string, after: string): Promise<void> {
 }
 
 describePostgres('pending inline actions', () => {
-  describeReleases('and the release', testDeploys, { since: '66eb89d5' });
+  describeReleases('in a deploy between today’s build and release', testDeploys, {
+    since: '66eb89d5',
+  });
 });
 
 function testDeploys(release: Release): void {

@@ -43,7 +43,7 @@ function close({ call }: App<ReturnType<typeof program>>, ...keys: string[]) {
 
 const keysIn = async (site: Site) => (await site.list('orders')).map(({ key }) => key);
 
-describeRelease(OLD, 'retention and release', () => {
+describeRelease(OLD, '`forgetAfterMs`, in a cluster with release', () => {
   describeStores((openSite) => {
     test('entities that finished before `forgetAfterMs` was set are deleted only once no old node serves the kind', {
       timeout: 120_000,

@@ -122,7 +122,7 @@ function testDeploys(release: Release): void {
   });
 }
 
-describeRelease('1e0283a1', 'stored format 3 and release', () => {
+describeRelease('1e0283a1', 'stored deferred events (format 3) and a rollback to release', () => {
   describeStores((openSite) => {
     test('an entity is unreadable after a rollback only if it has deferred events, and those survive until the next upgrade', async () => {
       const site = await openSite();

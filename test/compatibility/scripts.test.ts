@@ -52,7 +52,7 @@ async function exitCode(build: Build, { id }: StartedMember, line: string) {
   return (await run(process.execPath, args, { env })).status;
 }
 
-describeRelease(OLD, 'scripts of release', () => {
+describeRelease(OLD, 'shell scripts that call the command line, written for release', () => {
   describeSqlite('in SQLite', () => {
     describe.each([OLD, 'today'] as const)('on %s', (build) => {
       test('commands prefer an entity or an actor to a room of the same name', async () => {

@@ -59,7 +59,7 @@ async function mailer({ cluster, durable, machine }: AppScene) {
   return { mails };
 }
 
-describeRelease(OLD, 'shared limits and release', () => {
+describeRelease(OLD, 'programs with shared limits, written for release', () => {
   describe.each([OLD, 'today'])('on %s', (build) => {
     function resultOf(program: string, result: string): unknown {
       const source = `${program}\nconsole.log(JSON.stringify(${result}));`;

@@ -37,7 +37,7 @@ async function start(build: Build, file: string) {
   };
 }
 
-describeRelease(OLD, 'lists and creations with release', () => {
+describeRelease(OLD, 'sorted lists and `ifExists`, in a cluster with release', () => {
   describeSqlite('in SQLite', () => {
     test('an old node honours `ifExists`, and refuses `sort` and `descending`, which it does not support', async () => {
       const file = newFile();

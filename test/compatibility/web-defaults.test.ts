@@ -83,7 +83,7 @@ async function open(build: Build) {
   return { sim, lamps, errors, document, watch, hide, overload };
 }
 
-describeRelease(OLD, 'pages with release', () => {
+describeRelease(OLD, 'browser clients of today’s build and of release', () => {
   describe.each([OLD, 'today'] as const)('on %s', (build) => {
     test.each([
       ['desk', 0],

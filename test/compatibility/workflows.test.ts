@@ -18,8 +18,8 @@ async function startBoth(site: Site) {
   return { old, today, keysOf };
 }
 
-describeRelease(OLD, 'composed workflows and release', () => {
-  describeSqlite('calls', () => {
+describeRelease(OLD, 'child entities and operator actions, in a cluster with release', () => {
+  describeSqlite('calls from a new node', () => {
     test('an old owner refuses `resolve`, `retry` with an event and `replaceFinished` without changing the record, and accepts a plain `retry`', async () => {
       const site = sqliteSite();
       const { old, today, keysOf } = await startBoth(site);

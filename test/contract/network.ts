@@ -132,7 +132,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(near.flushedBytes).toBe(expected.length);
     });
 
-    it('no longer needs a written buffer once `queuedBytes` is 0', async () => {
+    it('delivers a large buffer intact, and a link with `writePieces` lets the caller reuse the buffer once `queuedBytes` is 0', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       opened(near);

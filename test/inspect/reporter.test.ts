@@ -34,7 +34,7 @@ describe('events for refused handshakes', () => {
     expect(events.at(-1)).toMatchObject({ reason: 'auth', address: '10.0.0.9:5', suppressed: 2 });
   });
 
-  it('are emitted separately for different node ids of one host, but at most eight in total', () => {
+  it('are emitted separately for different node ids of one host, but only eight when that host claims a thousand ids at once', () => {
     const { events, all } = reporter();
     const refuse = (nodeId: string) =>
       all.refused('inbound', { reason: 'auth', address: '10.0.0.9:1', nodeId, detail: 'wrong' });

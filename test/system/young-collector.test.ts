@@ -104,7 +104,7 @@ test('the interval between forced collections returns to its minimum after the p
   expect(heap.steps.at(-1)).toBe(5);
 });
 
-test('a collection by V8 itself starts a new interval, even before its arrays are freed', () => {
+test('when V8 collects garbage by itself, `YoungCollector` restarts its count of received bytes, even before the arrays are freed', () => {
   const heap = new ModelHeap();
   heap.receive(4);
   heap.usedMib = 9;

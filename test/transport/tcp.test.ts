@@ -54,7 +54,7 @@ async function accepted() {
   return { socket, link, seen, open };
 }
 
-describe('tcp', () => {
+describe('the TCP network', () => {
   it.each([
     ['127.0.0.1', 0],
     ['127.0.0.1', 65_536],

@@ -269,7 +269,7 @@ describe('after the replacement of a link that lost messages', () => {
     expect(errors.at(-1)).toMatchObject({ reason: 'no_actor' });
   });
 
-  test('a node drops only the endpoints that a peer closed after declaring it lost', async () => {
+  test("a node forgets an endpoint (an internal message receiver) that a peer closed after declaring the node lost, and keeps the peer's other endpoint", async () => {
     const { here, there } = await startRenewable();
     const known: string[] = [];
     const keeper: EndpointHandler = {

@@ -44,7 +44,7 @@ test('a full outbox for one peer does not delay the queued messages for another 
   expect([peer.heard, other.heard]).toEqual([[], ['x']]);
 });
 
-test('an unserializable message is replaced by its fallback, also on a retry', () => {
+test('the retry queue sends the given fallback in place of a message that cannot be serialized, both immediately and after a full outbox', () => {
   const { peer, retryQueue } = startQueue();
   const message = { call: () => 1 };
   retryQueue.deliver(peer.association, 0, message, 'plain 1');

@@ -48,7 +48,7 @@ function nameOf(nodeId: string): string {
   return nodeId.slice(0, nodeId.indexOf('@'));
 }
 
-test("an endpoint's announcement is known everywhere once `whenKnown` resolves", async () => {
+test('once `whenKnown` resolves, the peer has the latest notice that an endpoint (an internal message receiver) has announced', async () => {
   const { here, there } = await startPair();
   const [near, far, other] = [new Log(), new Log(), new Log('other')];
   near.open(here);
@@ -67,7 +67,7 @@ test("an endpoint's announcement is known everywhere once `whenKnown` resolves",
   expect(other.told).toEqual([]);
 });
 
-test('a node that joins later gets the announcement, which is withdrawn when its node stops', async () => {
+test("a node that joins later gets the notice that an endpoint has announced, and the notice is withdrawn when the endpoint's node stops", async () => {
   const first = await startEnd('first');
   const log = new Log().open(first);
   log.post('early');
@@ -83,7 +83,7 @@ test('a node that joins later gets the announcement, which is withdrawn when its
   expect(log.told).toEqual(['first early', 'second late', 'over']);
 });
 
-test('an endpoint receives what is sent to its number, and a peer cannot stop it', async () => {
+test('an endpoint receives the messages that a peer sends to its number, but the peer can neither ask it nor stop it', async () => {
   const { here, there } = await startPair();
   const far = new Log().open(there);
   const number = far.endpoint?.number ?? 0;
@@ -95,7 +95,7 @@ test('an endpoint receives what is sent to its number, and a peer cannot stop it
   expect(far.told).toEqual(['got hello']);
 });
 
-test('at most 1,000 announcements are kept per node, with 8 MiB in total', {
+test('a node keeps at most 1,000 endpoint notices of a peer, with at most 8 MiB in total', {
   tags: 'slow',
 }, async () => {
   const { here, there } = await startPair();

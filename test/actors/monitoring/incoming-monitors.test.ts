@@ -211,7 +211,7 @@ describe.each(PLACES)('the exit of a monitored actor %s is reported', (_, start)
     expect(await downs.reasons(2)).toEqual(['normal', 'normal']);
   });
 
-  test('to no stopped monitor, because both nodes release all 10,000 monitors that were stopped', {
+  test('through monitors that are released on both nodes when they are stopped, even after 10,000 of them', {
     tags: 'slow',
   }, async () => {
     const { here, there } = await start();
@@ -345,7 +345,7 @@ test('repeated watch requests with the same token create one monitor', async () 
   expect(there.actors.node.incomingMonitors.size).toBe(0);
 });
 
-test('a peer cannot trigger the monitor of an actor that runs on another node', async () => {
+test('a peer cannot trigger the monitor of an actor that does not run on that peer', async () => {
   const { here, there } = await startPair();
   const own = await spawnOn(here, here, echo);
   const downs = new Downs();

@@ -285,7 +285,7 @@ describe('a link between actors that cannot be created', () => {
     ['the first', { there: 1, here: 100 }],
     ['the second', { there: 100, here: 1 }],
   ])(
-    'because the node of %s actor has too many monitors leaves no link or monitor behind',
+    'because the node of %s actor has too many monitors leaves no part of that link behind, and keeps an earlier link',
     async (_, max) => {
       const there = await startEnd('there', { limits: { maxMonitors: max.there } });
       const here = await startEnd('here', {

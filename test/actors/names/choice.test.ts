@@ -35,7 +35,7 @@ test('when a member leaves, only its keys move to other members', () => {
   );
 });
 
-test('among the least loaded members, the next in round-robin order is chosen', () => {
+test('when several group members have the lowest load, `leastOf` chooses the next of them in round-robin order', () => {
   const loads = [2, 1, 3, 1, 1];
   const chosen = [0, 1, 2, 3, 4].map((turn) =>
     leastOf([0, 1, 2, 3, 4], turn, (index) => loads[index] ?? 0),
@@ -43,7 +43,7 @@ test('among the least loaded members, the next in round-robin order is chosen', 
   expect(chosen).toEqual([1, 1, 3, 3, 4]);
 });
 
-test('no member is chosen from an empty list', () => {
+test('`memberFor` and `leastOf` return undefined for a group without members', () => {
   expect(memberFor('key', [])).toBeUndefined();
   expect(leastOf([], 0, () => 0)).toBeUndefined();
 });

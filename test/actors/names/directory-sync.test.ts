@@ -102,7 +102,7 @@ test("the peer's copy of the name directory converges after any sequence of chan
   );
 });
 
-test('an entry that was added and removed while the queue was full is not sent', () => {
+test('a directory entry that is added and removed again while the queue to a peer is full is never sent to that peer', () => {
   const { side, put, remove, flush } = pair();
   put(entryOf('stays', 1));
   flush();

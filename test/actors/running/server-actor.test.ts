@@ -6,7 +6,7 @@ import { measure } from '../../support/timing.ts';
 
 const WAITING = 200_000;
 
-it('a server actor handles a mailbox of 200,000 messages in order', {
+it('a server actor handles a mailbox of 200,000 messages in order, and the time that this takes is measured', {
   tags: 'slow',
 }, async () => {
   const from: Sender = { nodeId: NodeId.parse('a@10.0.0.1:1') };

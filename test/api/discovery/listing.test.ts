@@ -382,7 +382,7 @@ describe('a node that cannot connect to the other live nodes of its store', () =
     expect(await addAll(a)).toEqual(all(5));
   });
 
-  test('is isolated only if it is in one particular half, when the cluster splits into equal halves', {
+  test('is isolated in exactly one of the two halves, when a partition splits the cluster evenly', {
     tags: 'slow',
   }, async () => {
     const { world, start, pass } = lab();

@@ -112,7 +112,7 @@ describe('a node without a `logger` prints one line with the cause and the remed
     ['book', /ENTITY_HALTED.* Thrown at readReceipt \(.*default-log\.test\.ts:\d+:\d+\)$/],
     ['parse', /ATTEMPT_FAILED.* Thrown at \S*parsePage .*default-log\.test\.ts:\d+:\d+\)$/],
   ] as const)(
-    'when the event `%s` runs into a programming error, and includes where it was thrown',
+    'when the event `%s` runs into a programming error, and includes where the error was thrown',
     async ([type, line]) => {
       const { lines, send } = await shop();
       await send(['orders/o-1'], { type });

@@ -135,7 +135,7 @@ test('`ask`, `send`, a bulk `send` and `ls dead-letters` hide secret context val
   }
 });
 
-describeSqlite('`history`', () => {
+describeSqlite('`chartmesh history`', () => {
   test('hides secret context values that an error message quotes, and names who retried the entity', {
     tags: 'slow',
   }, async () => {

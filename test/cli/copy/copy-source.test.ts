@@ -5,7 +5,7 @@ import { sqliteStore } from '../../../src/durable/index.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { describeSqlite, LIFE, newFile, sessionOf } from '../../support/sqlite.ts';
 
-describeSqlite('copy', () => {
+describeSqlite('`chartmesh copy`', () => {
   test.each([
     ['its lease time', { leaseMs: 20_000 }, 20_000],
     ['4 s if it has stored no lease time', {}, 4_000],

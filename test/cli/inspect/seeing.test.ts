@@ -109,7 +109,7 @@ test("the report of a kind's problems has one line per problem, and none for a f
   expect(troublesIn([total], 0)[0]?.says).toBe('orders: 2 halted');
 });
 
-describeSqlite('--key-prefix', () => {
+describeSqlite('the filter `--key-prefix`', () => {
   test('selects entities through the nodes, and from the store alone', {
     tags: 'slow',
   }, async () => {

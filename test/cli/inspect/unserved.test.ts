@@ -36,7 +36,7 @@ async function apiWith(...kinds: readonly string[]) {
 
 const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
 
-describeSqlite('without a worker', () => {
+describeSqlite('when no node serves a kind of jobs', () => {
   test('`show` distinguishes a job that waits in the inbox from an unknown key, even when no node runs', async () => {
     const { api, cli } = await apiWith('mails');
     const waits = failure(

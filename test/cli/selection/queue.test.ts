@@ -66,7 +66,7 @@ test.for<[string[], string]>([
   expect((await callProgram(['ls', 'entities', ...args])).stderr).toContain(text);
 });
 
-describeSqlite('a queue', () => {
+describeSqlite('a job queue', () => {
   test('is filtered by `--status`, so that `forget --status queued` erases only the queued jobs', async () => {
     const { cli, listed } = await queue();
     expect(await listed('--status', 'running')).toEqual(['a']);

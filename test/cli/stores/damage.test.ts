@@ -19,7 +19,7 @@ async function commandFor(name: string) {
     callProgram([command, MODULE, '--store', file, '--kind', name, ...flags]);
 }
 
-describeSqlite('a migration that does damage', () => {
+describeSqlite('with a migration that loses values or skips work of stored entities', () => {
   test('`migrate` warns about context values that would be lost, and with `--strict` writes nothing', async () => {
     const cli = await commandFor('misspelt');
     expect(await cli('migrate', '--strict')).toMatchObject({

@@ -57,7 +57,7 @@ test('the age of a lost connection is measured from its loss, not from the last 
   expect([...withLosses(mesh, news).since]).toEqual([[pair(A, B), 8_000]]);
 });
 
-test('nodes are named without their hosts, unless two share a name', () => {
+test('the console shows nodes by their names without their addresses, unless two share a name', () => {
   expect([...shortNames([A, B, 'b@10.0.0.9:4369']).values()]).toEqual([
     ...['a', 'b@10.0.0.2:4369', 'b@10.0.0.9:4369'],
   ]);

@@ -50,7 +50,7 @@ describe('the console hides a secret context value that an error message quotes'
       0,
       { onError: { target: 'refused', actions: keep } },
     ],
-  ])('in all views, for that error %s', async (_, error, retries, more) => {
+  ])('in all views, %s', async (_, error, retries, more) => {
     const { sim, cluster, view } = await openBank();
     const machine = paying(
       step(() => Promise.reject(error), { retries }),

@@ -11,7 +11,7 @@ function setUp(takesPieces = true) {
   return { link, writes, writer: new DataWriter({ link, write }) };
 }
 
-test('the records of a flush leave in one write, in their order', () => {
+test('a flush passes all buffered records to the link in one write, in their order', () => {
   const { writer, writes } = setUp();
   writer.write(new Uint8Array(10));
   writer.write([new Uint8Array(5), new Uint8Array(20)]);

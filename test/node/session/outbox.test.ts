@@ -119,7 +119,7 @@ test('a message that fails to encode and is rolled back leaves the other message
   expect(host.payloads).toEqual(['a', 'b']);
 });
 
-test('a tick in which everything was rolled back leaves no record', () => {
+test('the outbox writes no record if every message of the tick was rolled back', () => {
   const host = new Host();
   host.outbox.open()?.number(DATA.send);
   host.outbox.undo();

@@ -47,7 +47,7 @@ async function stoppedShop(): Promise<string> {
   return file;
 }
 
-describePostgres('copy', () => {
+describePostgres('`chartmesh copy` from SQLite to PostgreSQL:', () => {
   let server: PostgresServer;
   let schemas = 0;
   beforeAll(async () => {

@@ -41,7 +41,7 @@ async function start() {
   return { cluster, addJobs, url: `postgres://${user}@127.0.0.1:${port}/${database}` };
 }
 
-describePostgres('100 kinds in a distant database', () => {
+describePostgres('with 100 kinds in a database whose round trip takes 20 ms', () => {
   test('`ls` counts the entities of every kind, and `doctor` finds no problem', LONG, async () => {
     const { url } = await start();
     const { code, stdout, stderr } = await callProgram(['ls', '--store', url]);

@@ -194,7 +194,7 @@ describe('`chartmesh doctor`, connected to a cluster,', () => {
   });
 });
 
-describePostgres('of three processes with entities in PostgreSQL', () => {
+describePostgres('with three processes that store their entities in PostgreSQL', () => {
   test('`doctor` reports a store problem for each node while the server is down, but not before or after', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());

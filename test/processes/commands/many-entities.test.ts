@@ -58,7 +58,7 @@ async function readSoFar(client: pg.Client): Promise<number> {
   return rows[0].read;
 }
 
-describePostgres('of 100,000 entities in PostgreSQL', () => {
+describePostgres('with 100,000 entities in PostgreSQL', () => {
   test('`ls` reads each entity about once, a filtered list reads little more than its matches, and `show` reads fewer than ten rows', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());

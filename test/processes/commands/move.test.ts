@@ -48,7 +48,7 @@ async function pay(store: EntityStore, cents: number) {
   }
 }
 
-describePostgres('move', () => {
+describePostgres('`chartmesh move`, which moves a kind to another database:', () => {
   let server: PostgresServer;
   let schemas = 0;
   beforeAll(async () => {

@@ -47,7 +47,7 @@ async function open(cluster: LocalCluster, path: string, width: number, user = A
   return { page, url };
 }
 
-describeBrowser('a cluster without kinds or actors', () => {
+describeBrowser('in a cluster without kinds or actors', () => {
   test('the console opens on the Cluster view, which links to the complete statechart of a peer', async () => {
     const { cluster } = await LocalNode.start({ nodeName: 'a' });
     await LocalNode.start({ nodeName: 'b', seeds: [cluster.getLocalNodeId()] });
@@ -77,7 +77,7 @@ describeBrowser('a cluster without kinds or actors', () => {
   });
 });
 
-describeBrowser('a large chart in a browser', () => {
+describeBrowser('the console’s drawing of a large statechart', () => {
   test('highlights the transitions taken, and can be zoomed, fitted and shown full-window with the keyboard', async () => {
     const { cluster } = await LocalNode.start({ store: memoryStore() });
     const kind = defineKind({ name: 'loans', machine, history: { keepMs: 3_600_000 } });

@@ -354,7 +354,7 @@ describeBrowser('the console in a browser', () => {
     await topups.forget('t');
   });
 
-  test('the kinds that all nodes have in common are collapsed', async () => {
+  test('the cluster view collapses the kinds that all nodes serve into a count, which a click expands', async () => {
     const page = await open('/cluster');
     await expect
       .poll(() => textsOf(page, '.kinds'))

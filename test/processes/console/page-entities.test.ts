@@ -69,7 +69,7 @@ const orderKind = defineKind({
   index: { customer: ({ context }) => context.customer },
 });
 
-describeBrowser('the page of 100,000 entities', () => {
+describeBrowser('the console with 100,000 entities', () => {
   const ends: (() => Promise<unknown>)[] = [];
   const problems: string[] = [];
   let address = '';

@@ -42,7 +42,7 @@ const parcel = setup({ delays: { long: 600_000 } }).createMachine({
   },
 });
 
-describeBrowser('the page in a browser', () => {
+describeBrowser('the console of `chartmesh page` in a browser', () => {
   const ends: (() => Promise<unknown>)[] = [];
   let a: ActorEnd;
   let first: Ref | undefined;

@@ -61,7 +61,7 @@ function copiesContract(newFamily: () => Promise<Family>): void {
   });
 }
 
-describePostgres('copies of a database', () => {
+describePostgres('copies of a PostgreSQL database', () => {
   const lab = usePostgres();
   copiesContract(async () => {
     const first = await lab.database();
@@ -72,7 +72,7 @@ describePostgres('copies of a database', () => {
   });
 });
 
-describeSqlite('copies of a file', () => {
+describeSqlite('copies of a SQLite file', () => {
   copiesContract(async () => {
     const [first, second] = [newFile(), newFile()];
     const copy = async () => {

@@ -18,7 +18,7 @@ const orderKind = defineKind({ name: 'orders', machine });
 const PATIENT = { timeoutMs: 60_000 };
 const add = (n: number) => ({ type: 'add', n });
 
-describePostgres('a moved kind', () => {
+describePostgres('a kind that `chartmesh move` moves to another database', () => {
   const lab = usePostgres();
 
   async function newDatabase() {

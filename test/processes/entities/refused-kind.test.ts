@@ -9,7 +9,7 @@ import { describePostgres } from '../../support/postgres-server.ts';
 
 const kind = defineKind({ name: 'reviews', machine: createMachine({}) });
 
-describePostgres('after a move', () => {
+describePostgres('after `chartmesh move` has moved a kind to another database', () => {
   const lab = usePostgres();
 
   async function newDatabase() {

@@ -63,7 +63,7 @@ describeNetworks('a node that was killed', () => {
   });
 });
 
-describeNetworks('an address', () => {
+describeNetworks('a network address', () => {
   test('that drops all packets is reported as a wrong advertised address', async () => {
     const { lab, host, node, seeds } = await labOf(3, 1);
     // A host has this address, and its firewall drops packets silently.

@@ -47,7 +47,7 @@ async function partingTimes({ lab, ofA, ofB }: Scene, fault: () => void): Promis
   return [here.at - brokenAt, there.at - brokenAt];
 }
 
-describeNetworks('a link', () => {
+describeNetworks('a network link between two nodes', () => {
   test('that delivers packets in only one direction makes each end report the other as down', async () => {
     const world = await scene(3);
     const { lab, a, b, others } = world;

@@ -16,9 +16,11 @@ const PROBE = `
   while (!(await isReady()) || Cluster.getConnectedNodeCount() === 0);
   console.log('ready with a peer');`;
 
-describeNetworks('the program of the hosting page', () => {
+describeNetworks('the example program in docs/production/hosting.md', () => {
   describePostgres('on instances that share only the database', () => {
-    test('becomes ready everywhere, and ends on SIGTERM', { tags: 'full' }, async () => {
+    test('becomes ready with a peer on every instance, and exits with 0 on SIGTERM', {
+      tags: 'full',
+    }, async () => {
       const [server, lab] = await Promise.all([PostgresServer.start(), Lab.open(2)]);
       onTestFinished(() => server.stop());
       const block = blockOf('docs/production/hosting.md', 'healthHandler');

@@ -27,7 +27,7 @@ function program(namespace: string, source: string, address: string): ChildProce
   return child;
 }
 
-describeNetworks('three hosts', () => {
+describeNetworks('nodes on three hosts', () => {
   test('stay connected when one is behind a congested link', {
     timeout: WATCHED_MS + 120_000,
   }, async () => {

@@ -18,7 +18,7 @@ interface Side {
   readonly hosts: readonly Host[];
 }
 
-describeNetworks('five hosts', () => {
+describeNetworks('nodes on five hosts', () => {
   test(`partitioned 3/2 for ${PARTED_MS} ms form two stable sides, and merge after healing`, {
     timeout: PARTED_MS + 120_000,
   }, async () => {

@@ -47,7 +47,7 @@ async function reMeshedMs(
 const marksOf = (nodes: readonly ChildNode[]): ReadonlyMap<ChildNode, number> =>
   new Map(nodes.map((node) => [node, node.journal.mark]));
 
-describeNetworks('of five processes', () => {
+describeNetworks('in a cluster of five processes', () => {
   // test/processes/faults/freeze.test.ts checks the same with three processes, in every run.
   fullTest(
     'one that is frozen for half the heartbeat timeout causes no node to be reported down',

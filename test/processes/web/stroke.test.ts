@@ -73,7 +73,7 @@ async function openPage(browser: Browser, url: string) {
   return page;
 }
 
-describeBrowser('a pen in a browser', () => {
+describeBrowser('the shared drawing board of docs/recipes/cursors.md in a browser', () => {
   describeNginx("behind Debian's nginx", () => {
     test('every point of a stroke drawn at 60 Hz reaches another viewer, with a latency of 150 ms and during a rolling deploy', {
       timeout: 300_000,

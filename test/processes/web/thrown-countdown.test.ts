@@ -63,9 +63,9 @@ const serverWith = (tally: string, script: string) => `
   await quizzes.list();
   createServer(toNode(route)).listen(Number(httpPort), '127.0.0.1', () => console.log('ready'));`;
 
-describeBrowser('a countdown that throws', () => {
+describeBrowser('a game room whose delayed transition throws', () => {
   describeNginx('behind nginx', () => {
-    test("with ifThrows: 'keep', the game continues after the fix is deployed", {
+    test("with `ifThrows: 'keep'`, the room keeps its state, and the game continues once the fix is deployed", {
       timeout: 240_000,
     }, async () => {
       const stdin = { contents: PAGE, resolveDir: process.cwd() };

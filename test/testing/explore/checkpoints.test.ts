@@ -60,7 +60,7 @@ const CASES = [
 ] as const;
 
 test.for(['quick', 'full'] as const)(
-  'in the %s engine, failed attempts do not use up the default retries only if they read and advance a checkpoint',
+  'in the %s engine, a failed attempt that has read and advanced its checkpoint does not count against the default retries, but does against explicit `retries`',
   async (engine) => {
     for (const [copy, retries, value] of CASES) {
       const outcome = await outcomeOn(engine, scenarioOf(copy, retries), ['imports/i'], {
@@ -84,7 +84,7 @@ test('a simulated outage of a step lasts through the extra retries that its chec
   expect(attempts).not.toContain('12 from 2');
 });
 
-test('in `testEntities`, failed attempts do not use up the default retries only if they read and advance a checkpoint', async () => {
+test('in `testEntities`, a failed attempt that has read and advanced its checkpoint does not count against the default retries, but does against explicit `retries`', async () => {
   for (const [copy, retries, value] of CASES) {
     const imports = importsWith(retries);
     const { of, skip, dispose } = await testEntities({ kinds: [imports], steps: { copy } });

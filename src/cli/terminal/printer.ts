@@ -31,7 +31,10 @@ export class Printer {
     this.isJson = isJson;
   }
 
-  /** A command that only prints may end when this is aborted. */
+  /**
+   * A signal that is aborted when the program that reads the output, such as `head`, has closed the
+   * pipe. A command that only prints may then stop early, since nobody reads the rest.
+   */
   get unread(): AbortSignal | undefined {
     return this.#output.unread;
   }

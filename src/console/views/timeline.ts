@@ -39,7 +39,9 @@ function storedTransition(call: Call, chart: Chart, entry: HistoryEntry): Transi
   const { seq, at, by, event, to, emitted, omitted, notes = [] } = entry;
   const { edges, hasGap } = pathOfEntry(chart, entry, totalOf(call, call.place.machine)?.version);
   const past = { at: at.getTime(), event: event.type, state: positionText(to), edges };
-  // XState's own fields repeat the label, and `replyTo` names the asker, whose kind may be hidden.
+  // Leave three of the event's fields out of the displayed data. The label of the transition
+  // already shows what `type` and `actorId` say. `replyTo` names the entity that sent the ask, and
+  // this user of the console may not be allowed to see that entity's kind.
   const { type: _, actorId: _id, replyTo: _to, ...fields } = fieldsOf(event);
   const parts = Object.entries({ ...fields, ...(emitted.length > 0 && { emitted }) });
   const data = Object.fromEntries(parts.filter(([, value]) => value !== undefined));

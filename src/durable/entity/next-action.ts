@@ -124,9 +124,10 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // A halted entity runs only for a command. If `isHalted` is true, that command has been
-  // dropped because its caller gave up. The command may already have changed the context in memory
-  // (a repair). That change must not take effect, so reload the stored record.
+  // A halted entity gets here only because a command has begun to resume it, and `isHalted` is
+  // false for as long as that command is in the queue. So if `isHalted` is true, the command has
+  // been dropped because its caller gave up. The command may already have changed the context in
+  // memory (a repair). That change must not take effect, so reload the stored record.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'expire';
   if (machine === null && record === 'present') return 'restore';

@@ -143,7 +143,11 @@ export class InventoryReader {
     return totalsLater(totals, this.#times.offsetOf(answered.nodeId, now));
   }
 
-  /** The states and edges of a machine in `counts`, cached. Undefined when no node runs it. */
+  /**
+   * Returns the chart (the states and edges) of a machine that `counts()` has listed. It asks the
+   * nodes that run the machine, and caches each chart by its hash. Returns undefined if the chart
+   * is not in the cache and none of those nodes supplies it.
+   */
   async chart(
     { machine, chart, nodes }: Pick<MachineTotal, 'machine' | 'chart' | 'nodes'>,
     options?: AskOptions,

@@ -296,7 +296,7 @@ test('what a new version adds to the current state takes effect when it is next 
   expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
-test('observers see the stored state, with an id for each actor and request', async () => {
+test('in the state that observers read from a stored record, each actor reference and each `replyTo` in the context appears as `{ id }`', async () => {
   const kid = fromTransition((n: number) => n, 0);
   const machine = setup({ actors: { kid } }).createMachine({
     context: ({ spawn }): MachineContext => ({ kid: spawn('kid', { id: 'kid' }), asker: null }),

@@ -111,7 +111,7 @@ describe('the arbiter between concurrent handshakes with one peer', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('keeps holding a second dial when an inbound handshake has displaced a slow dial', () => {
+  it("does not let this node's waiting second dial proceed when its first dial is aborted as too slow in favor of an inbound handshake", () => {
     const { clock, calls, enter, leave } = contest(SMALL);
     const slow = enter('slow dial', 'dial');
     slow.expired = () => leave(slow, false);

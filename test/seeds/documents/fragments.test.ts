@@ -62,7 +62,8 @@ describeWithDocuments('the fragments about errors and node ids', () => {
     return { lines: program.lines, stderr: program.stderr, code };
   }
 
-  test('compile without a type error', () => expect(diagnostics).toEqual([]));
+  test('the code fragments from the noex documentation compile without a type error', () =>
+    expect(diagnostics).toEqual([]));
 
   test('a name that begins with a digit causes InvalidClusterConfigError, with a reason', async () => {
     expect(await run('config')).toEqual({

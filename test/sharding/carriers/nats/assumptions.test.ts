@@ -58,7 +58,7 @@ describeNats('a node with more shards than its server allows subscriptions', () 
     expect(await failureOf(node.run())).toMatchObject({ code: 'SUBSCRIBE_FAILED', cause });
   });
 
-  test('stops with `SUBSCRIBE_FAILED` if the server restarts with that limit', async () => {
+  test("stops with `SUBSCRIBE_FAILED` if its NATS server restarts with a `max_subscriptions` that is too low for the node's shards", async () => {
     const { server, reconfigure } = await startServer();
     const transport = await open({ servers: server.url });
     const node = new Node({ transport, shards, handler: () => 'x' });

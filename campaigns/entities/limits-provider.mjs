@@ -6,7 +6,7 @@ import { timeNow } from '../../harness/fleet.mjs';
 
 /**
  * `{ path, at, open }` for each call, where `open` is the number of calls that were running when it
- * arrived.
+ * arrived, including itself.
  */
 const calls = [];
 let open = 0;

@@ -81,8 +81,8 @@ export class Diary {
    */
   steps = [];
   /**
-   * `{ step, at }` for each reply, message or effect that carries the number of a step, and so
-   * proves that the step was stored.
+   * `{ step, at }` for each reply, snapshot, message or effect that carries the number of a step,
+   * and so proves that the step was stored.
    */
   sightings = [];
   /** The calls that were made, with `process`, `endedAt`, and `value` or `error`. */

@@ -1,7 +1,7 @@
 // Finds the steps (transitions) of each entity that were stored, and replays them on the reference
-// model. A step was stored if a reply, message or effect carries its number, or that of a later
-// step. In each life (generation) of an entity, the stored steps must form one sequence that the
-// model allows.
+// model. A step was stored if a reply, snapshot, message or effect carries its number, or that of a
+// later step. In each life (generation) of an entity, the stored steps must form one sequence that
+// the model allows.
 import { isDeepStrictEqual } from 'node:util';
 import { DONE, FIRST, Life, lengthOf, refusal, targetOf } from './model.mjs';
 

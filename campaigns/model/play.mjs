@@ -34,7 +34,8 @@ const MAX_WAITS = 20;
 /** The most clock events of a run. A run that needs more is repeating something in a busy loop. */
 const BUDGET = { forAll: 150_000, perEvent: 30 };
 /**
- * The extra budget for each kind, whose feed consumers poll on every node and handle every entry.
+ * The extra budget for each kind that is defined with `defineKind`, because its feed consumers poll
+ * on every node and handle every entry.
  */
 const KIND_BUDGET = { forAll: 60_000, perEvent: 30 };
 const STUCK = ['clock_stuck', 'not_in_time'];

@@ -8,8 +8,9 @@ import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 
 /**
- * Each plan says which seeds a node has, and whether it leaves or is killed. No plan combines
- * leaving with no seeds, because a node that has left is not dialled again.
+ * Each plan says which seeds a node has, and whether it leaves or is killed. There is no plan
+ * `none-leave`. A node that has left is dialled again only if it is a seed, so without any seeds it
+ * could not rejoin.
  */
 const PLANS = {
   'all-leave': { seeds: (ids) => ids, end: (node) => node.leave() },

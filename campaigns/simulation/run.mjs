@@ -9,46 +9,78 @@
 //   npm run sim -- --mistake 'no backoff'   with a planted bug, see ../planted-bugs/cluster.mjs
 //   npm run sim -- --record          writes docs/figures
 //
-// A failed seed names the rule that the cluster broke:
-//   I1   a node is up only with a proven session
-//   I2   `nodeUp` and `nodeDown` alternate for each life of a node
-//   I3   two nodes share at most one session
-//   I4   no node is down before the silence limit T
-//   I5   a dead node is reported soon after T
-//   I6   all nodes agree once the faults are over
-//   I7   messages arrive once, in order, and never from a closed session
-//   I8   each call settles once, by its own answer or a true error
-//   I9   queues and dials stay within their limits
-//   I10  a stopped node leaves nothing behind
-//   I11  nodes that left or are forgotten are not dialled
-//   D3   after a pause a node blames only itself
-//   D4   other nodes are asked about a silent node, and told only what they report
-//   D6   of two lives of one name the later joins if the earlier is dead
-//   D8   a link that takes no data is closed
-//   D9   a node that is not heard doubts the link
-//   D10  dials are spaced
-//   D13  `nodeUp` of a flapping node waits
-//   D14  different views are repaired
-//   N1   all nodes agree on the holder of a name
-//   N2   a monitor reports the end of its actor once
-//   K1   a keyed request settles in time, by its own answer or a true error
-//   K2   no handler gets a request twice
-//   K3   the owner answers for each shard once the faults are over
-//   K4   a stopped node leaves no request
-//   E1   an entity runs each acknowledged event once, in the order of its sender
-//   E2   no answer of an entity is older than what it has acknowledged
-//   E3   delays of entities end at their times
-//   E4   work that an entity begins has a key of its own, and ends
-//   E5   messages between entities arrive once and in order
-//   E6   a shard has one owner after another, and no node loses its shards without a reason
-//   E7   every node reaches every entity once the faults are over
-//   W1   a node with `waitForNodes` runs only once it has that many nodes and their names
-//   W2   a waiting node takes no work
-//   W3   a restart of the only seed loses no acknowledged event of a room
-//   W4   without a seed, absent nodes are redialled quickly, for ten minutes and unless they reject
-//   W5   a waiting node warns once after ten seconds, and a stop ends the wait
-//   S0   the program fails
-//   S1 to S3  an unexplained status, warning or name conflict
+// A failed seed names the rule that the cluster has broken. In these rules, a run is one lifetime
+// of a node, from its start to its stop. A dial is a connection attempt, and a session is a link
+// whose handshake is complete. T is the heartbeat timeout.
+//
+// Membership and messages:
+//   I1   A peer is reported as up only while it has a session whose handshake is complete, and the
+//        node that answers a dial is the one that was dialled.
+//   I2   `nodeUp` and `nodeDown` alternate for each peer. A new run gets its `nodeUp` only after
+//        the `nodeDown` of the previous run.
+//   I3   Two nodes have at most one session with each other.
+//   I4   A peer is reported as down only if a fault explains it, and a silent peer not too early.
+//        Normally that means not before T.
+//   I5   A peer that stays silent is reported as down soon after T.
+//   I6   Once the faults are over, all nodes connect, and their membership views agree.
+//   I7   A message arrives at most once, in order, and never from a closed session. It may be lost
+//        only if its link has ended.
+//   I8   Each API call and each ask settles once and in time, with its own reply or with an error
+//        that says correctly whether it was delivered.
+//   I9   Queues, pending asks and concurrent dials stay within their limits.
+//   I10  A node stops in time, and leaves no timers, links, actors or asks behind.
+//   I11  A node does not dial peers that have left, or that it should have forgotten.
+//
+// Failure detection:
+//   D3   After its own process was paused, a node raises its own health score, and does not declare
+//        a peer dead whose data it has not read yet.
+//   D4   A node asks other nodes whether they still reach a silent peer, and reports a `link.fault`
+//        only if that peer was really alive.
+//   D5   Once a peer has refused a node's incarnation as outdated, the node uses a higher one.
+//   D6   A node admits a new run of a peer only after it has declared the previous run dead.
+//   D8   A node closes a link that accepts no more data.
+//   D9   A node whose messages do not reach a peer suspects the link, even if it still receives.
+//   D10  A node redials a lost peer promptly and for as long as it knows it, but with a backoff.
+//   D13  Flap damping delays the `nodeUp` of a peer that keeps reconnecting, by the announced time.
+//   D14  Two connected nodes do not keep different membership views.
+//
+// Names and monitors:
+//   N1   All connected nodes agree on which actor holds a name, and that actor is running.
+//   N2   A monitor reports the end of its actor exactly once, and never falsely.
+//
+// Keyed requests:
+//   K1   A keyed request settles in time, with its own reply or with an error that says correctly
+//        whether it was delivered.
+//   K2   No request is handled twice.
+//   K3   Once the faults are over, the requests for each shard are answered by its owner.
+//   K4   A stopped node has no pending requests or running handlers.
+//
+// Entities:
+//   E1   An entity runs each acknowledged event exactly once, in the order of its sender.
+//   E2   A reply or a snapshot includes every event that was acknowledged before the call began.
+//   E3   Each delay of an entity fires once, never early, and late only after a fault.
+//   E4   Each action and invocation has its own idempotency key, which is the same in every
+//        attempt, and an entity's last invocation ends.
+//   E5   Messages between entities arrive exactly once, and in order.
+//   E6   A former owner of a shard never writes an entity after a later owner has, and the lease of
+//        a healthy node is never ended.
+//   E7   Once the faults are over, every node can reach every entity.
+//
+// The option `waitForNodes`:
+//   W1   A node reaches the status `running` only once the cluster has that many nodes, and it
+//        knows their registered names.
+//   W2   A node that is still waiting gets no rooms, entities, singletons, shards or keyed
+//        requests.
+//   W3   A restart of the only seed node loses no acknowledged event of a room.
+//   W4   While no seed node is connected, missing nodes are redialled quickly. The normal backoff
+//        applies after ten minutes, or once such a node rejects the handshake.
+//   W5   A waiting node warns once, after ten seconds, and `stop` ends the wait.
+//
+// Unexpected behavior:
+//   S0   The simulation neither throws nor hangs.
+//   S1   A node's status changes only in the allowed order.
+//   S2   No observer throws, and no node warns of an internal error or of a failure.
+//   S3   No node reports a conflict between two live nodes with the same id.
 import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';

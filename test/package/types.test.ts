@@ -71,8 +71,8 @@ test('TypeScript 5.9 reports errors in test/types exactly on the lines marked wi
 });
 
 /**
- * Compiles each file of test/types separately, because a file may augment the global interface
- * `Kinds`.
+ * Compiles each file of test/types separately, because a file may augment the interface `Kinds`,
+ * which would affect the other files.
  */
 function expectMarkedLinesRefused(compiler?: string): void {
   const folder = join(ROOT, 'test/types');

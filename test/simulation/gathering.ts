@@ -1,6 +1,6 @@
 /**
- * The scenarios for `waitForNodes`, with the rules W1 to W5 of `campaigns/simulation/run.mjs`. They have a
- * cluster of their own, because the option changes the rules for dials and for the start.
+ * The scenarios for `waitForNodes`, with the rules W1 to W5 of `campaigns/simulation/run.mjs`. They
+ * have a cluster of their own, because the option changes the rules for dials and for the start.
  */
 import { chance, pick, whole } from './draw.ts';
 import { GatheringWorld, SEED } from './gathering-world.ts';

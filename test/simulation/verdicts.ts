@@ -229,7 +229,7 @@ export class Verdicts {
     return rhythm ? bound(rhythm, intervalMs, this.#isSteady(watch, word)) : silenceLimitMs;
   }
 
-  /** D15: every heartbeat received over this link has come in time. */
+  /** Whether no fault can have delayed any heartbeat that has arrived over this link. */
   #isSteady(watch: Watch, { index, link }: Word): boolean {
     if (!link) return false;
     const { troubles } = this.#scene;

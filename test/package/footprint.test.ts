@@ -89,3 +89,12 @@ test("the observables of a cluster are instances of the application's own RxJS `
   cluster.status$.subscribe(relayed);
   expect(seen).toEqual(['stopped']);
 });
+
+// The parser of TypeScript 5, which ts-jest uses, takes such a line for the start of a statement.
+test('no line of the code begins with a property name and `instanceof` after a dot on the line before', () => {
+  const folder = join(ENTRY, '../chunks');
+  const files = readdirSync(folder).filter((name) => name.endsWith('.js'));
+  const code = files.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n');
+  expect(code).toContain(' instanceof ');
+  expect(code.match(/.*\.\n#?[\w$]+ instanceof\b.*/g)).toBeNull();
+});

@@ -178,7 +178,7 @@ test.each([
   'the report of a campaign exits with code %i and prints %j for the results %j',
   async (code, result, figures) => {
     const program = runProgram(`
-    import { report } from '../../../harness/report.mjs';
+    import { report } from '../../harness/report.mjs';
     report(${JSON.stringify({ name: 'new', title: 'A new campaign', ...figures })});
   `);
     expect(await program.exit(), program.log).toBe(code);

@@ -150,7 +150,7 @@ test("line breaks in an entity's key or error are escaped, so that they cannot f
 });
 
 test('SECURITY.md states that a guest holds the same secret as a member of the cluster', () => {
-  expect(readFileSync('SECURITY.md', 'utf8')).toContain('secret of a guest is that of a member');
+  expect(readFileSync('SECURITY.md', 'utf8')).toContain('A guest has the same secret as a member');
 });
 
 test.each([

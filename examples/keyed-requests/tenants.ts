@@ -14,8 +14,7 @@ import { createTestCluster } from 'chartmesh/sharding/testing';
 import { assign, setup } from 'xstate';
 
 type TenantEvent =
-  | { readonly type: 'deposit'; readonly amount: number }
-  | { readonly type: 'balance' };
+  { readonly type: 'deposit'; readonly amount: number } | { readonly type: 'balance' };
 
 const tenant = setup({
   types: {

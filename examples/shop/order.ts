@@ -32,8 +32,7 @@ export type OrderEvent =
 
 /** What the feed of invoices needs to know. It does not depend on the names of states. */
 export type OrderFact =
-  | { type: 'sold'; customer: string; cents: number }
-  | { type: 'refunded'; cents: number };
+  { type: 'sold'; customer: string; cents: number } | { type: 'refunded'; cents: number };
 
 export const order = setup({
   types: {

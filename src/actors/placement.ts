@@ -10,11 +10,7 @@ import type { ServicePart } from './association/service.ts';
  * first, then the connected nodes.
  */
 export type Placement =
-  | NodeId
-  | 'local'
-  | 'any'
-  | 'least'
-  | ((nodes: readonly NodeInfo[]) => NodeId);
+  NodeId | 'local' | 'any' | 'least' | ((nodes: readonly NodeInfo[]) => NodeId);
 
 export class Placements implements ServicePart {
   readonly #random: () => number;

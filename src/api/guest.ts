@@ -18,11 +18,7 @@ const LISTENING = ['host', 'port', 'lastPort', 'advertiseHost', 'advertisePort']
 
 /** The options that a guest lacks, or that have another meaning for it. @inline */
 type NodeOption =
-  | 'nodeName'
-  | 'ifRunning'
-  | 'metadata'
-  | 'waitForNodes'
-  | (typeof LISTENING)[number];
+  'nodeName' | 'ifRunning' | 'metadata' | 'waitForNodes' | (typeof LISTENING)[number];
 
 export interface GuestConfig extends Omit<ClusterConfig, NodeOption> {
   /** The prefix of the name in the guest's id. Default 'guest'. */

@@ -22,9 +22,7 @@ export interface DeadLetterPage {
 
 /** Selects dead letters by id, by entity key, or all of the kind. */
 export type DeadLetterSelection =
-  | { readonly ids: readonly string[] }
-  | { readonly key: string }
-  | { readonly all: true };
+  { readonly ids: readonly string[] } | { readonly key: string } | { readonly all: true };
 
 export interface DeadLetterCalls {
   /**

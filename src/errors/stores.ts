@@ -86,13 +86,7 @@ function textOf(cause: Error): string {
 }
 
 export type StoreSetupReason =
-  | 'invalid'
-  | 'file'
-  | 'tables'
-  | 'format'
-  | 'environment'
-  | 'sequence'
-  | 'moved';
+  'invalid' | 'file' | 'tables' | 'format' | 'environment' | 'sequence' | 'moved';
 
 /** The store is unusable until you change its options, its tables or the installed release. */
 export class StoreSetupError extends ClusterError {

@@ -6,10 +6,7 @@ export type NodeStatus = 'connecting' | 'connected' | 'disconnected';
 export type ClusterStatus = 'starting' | 'running' | 'stopping' | 'stopped';
 
 export type NodeDownReason =
-  | 'heartbeat_timeout'
-  | 'connection_closed'
-  | 'connection_refused'
-  | 'graceful_shutdown';
+  'heartbeat_timeout' | 'connection_closed' | 'connection_refused' | 'graceful_shutdown';
 
 export interface NodeInfo {
   readonly id: NodeId;

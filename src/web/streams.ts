@@ -13,11 +13,7 @@ import type { Views } from './views.ts';
 import { isKey } from './writes.ts';
 
 type Limit =
-  | 'entitiesPerStream'
-  | 'streams'
-  | 'streamsPerCaller'
-  | 'stateBytes'
-  | 'stateBytesPerCaller';
+  'entitiesPerStream' | 'streams' | 'streamsPerCaller' | 'stateBytes' | 'stateBytesPerCaller';
 
 const TOO_LARGE = 'so further entities are unavailable. Watch fewer or smaller entities';
 const NO_PATCHES = 'so its page gets progress reports only when they are stored';

@@ -20,8 +20,7 @@ const packr = new Packr({
 const reader = new Reader(null, () => 0);
 
 export type Decoded =
-  | { readonly ok: true; readonly value: unknown }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly reason: string };
 
 export function encode(value: unknown): Uint8Array {
   return packr.pack(value);

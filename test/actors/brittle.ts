@@ -2,8 +2,7 @@
 import { setup } from 'xstate';
 
 type BrittleEvent =
-  | { readonly type: 'finish' }
-  | { readonly type: 'break'; readonly error?: unknown };
+  { readonly type: 'finish' } | { readonly type: 'break'; readonly error?: unknown };
 
 export const brittle = setup({
   types: { events: {} as BrittleEvent },

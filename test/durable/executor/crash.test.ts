@@ -23,13 +23,7 @@ const RUNS = IS_LONG ? Number.POSITIVE_INFINITY : 10;
  * resumes from the record.
  */
 type Kind =
-  | 'before write'
-  | 'after write'
-  | 'refused'
-  | 'unsure'
-  | 'lost'
-  | 'before effect'
-  | 'after effect';
+  'before write' | 'after write' | 'refused' | 'unsure' | 'lost' | 'before effect' | 'after effect';
 type Crash = readonly [kind: Kind, at: number];
 
 /** Limit of process instances in one run with up to three crashes. */

@@ -43,9 +43,7 @@ export type ReopenRefusal = 'not_found' | 'not_finished' | 'other_state' | 'bad_
  * reopened the entity, and false if an earlier request with the same idempotency key (`once`) did.
  */
 export type ReopenAnswer =
-  | boolean
-  | ReopenPlan
-  | { readonly reason: ReopenRefusal; readonly text: string };
+  boolean | ReopenPlan | { readonly reason: ReopenRefusal; readonly text: string };
 
 const reply = (value: ReopenAnswer): Outcome => answered({ value });
 const refuse = (reason: ReopenRefusal, text: string): Outcome => reply({ reason, text });

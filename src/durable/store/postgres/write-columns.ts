@@ -12,9 +12,7 @@ interface ColumnOf<TType extends string, TValue> {
 }
 
 export type Column =
-  | ColumnOf<'bigint', number>
-  | ColumnOf<'text' | 'jsonb', string>
-  | ColumnOf<'bytea', Uint8Array>;
+  ColumnOf<'bigint', number> | ColumnOf<'text' | 'jsonb', string> | ColumnOf<'bytea', Uint8Array>;
 
 const RECORD: readonly Column[] = [
   { name: 'shard', type: 'bigint', of: ({ shard }) => shard },

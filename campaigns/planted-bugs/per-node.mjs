@@ -24,7 +24,7 @@ const MUTANTS = [
   {
     name: 'a shard moves while a promise runs',
     rule: 'a move repeated running code',
-    edits: [edit('src/durable/entity/entity.ts', 'this.#execution?.hasStartedCode', 'false')],
+    edits: [edit('src/durable/entity/entity.ts', 'this.#execution?.code.hasStartedCode', 'false')],
   },
   {
     name: 'the balancer returns busy shards',
@@ -41,7 +41,7 @@ const MUTANTS = [
     test: moves('a call that may still succeed after its timeout'),
     edits: [
       edit(
-        'src/durable/executor/execution.ts',
+        'src/durable/executor/running-code.ts',
         'this.hasLateCalls || hasStartedCode',
         'hasStartedCode',
       ),

@@ -52,7 +52,7 @@ export const SWARM_MUTANTS = [
     name: 'retry with now keeps the backoff',
     rule: 'a backoff outlasts now',
     seed: 1,
-    edits: [edit('src/durable/entity/commands/retry.ts', 'execution.endBackoffs(ready);', '')],
+    edits: [edit('src/durable/entity/commands/retry.ts', 'execution.code.endBackoffs(ready);', '')],
   },
   {
     name: 'a trace does not count the successful attempt',

@@ -195,11 +195,11 @@ export class RecordForm {
     };
     const bookkeeping = () => {
       const { asks, spilledUntil, nested } = record.asks(held);
-      const common = [life, at, counter, spilledUntil, asks.map(askParts)];
-      if (jobTrace)
-        return [...common, firedAt ?? 0, nested?.length ? nested : null, traceParts(jobTrace)];
-      if (nested?.length) return [...common, firedAt ?? 0, nested];
-      return firedAt ? [...common, firedAt] : common;
+      const items: unknown[] = [life, at, counter, spilledUntil, asks.map(askParts)];
+      if (jobTrace) items.push(firedAt ?? 0, nested?.length ? nested : null, traceParts(jobTrace));
+      else if (nested?.length) items.push(firedAt ?? 0, nested);
+      else if (firedAt) items.push(firedAt);
+      return items;
     };
     const parts = [
       {

@@ -25,13 +25,17 @@ export type TraceParts =
       earlier: number,
     ];
 
+export function newTrace(createdAt: number): JobTrace {
+  return { createdAt, cancel: null, steps: UNKNOWN_TRACE.steps, earlier: 0 };
+}
+
 export function traceParts({ createdAt, cancel, steps, earlier }: JobTrace): TraceParts {
   if (createdAt !== null && cancel === null && steps.length === 0) return createdAt;
   return [createdAt, cancel && [cancel.at, cancel.by], steps.map(stepParts), earlier];
 }
 
 export function traceIn(parts: TraceParts): JobTrace {
-  if (typeof parts === 'number') return { createdAt: parts, cancel: null, steps: [], earlier: 0 };
+  if (typeof parts === 'number') return newTrace(parts);
   const [createdAt, cancel, steps, earlier] = parts;
   return {
     createdAt,

@@ -5,7 +5,7 @@
 
 import { textOf } from '../../../errors/short-text.ts';
 import type { Receipt, Reply } from '../../executor/asks.ts';
-import type { Refusal } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import type { Outgoing } from '../../record/message.ts';
 import type { StoredNote } from '../../record/notes.ts';
 import { isOnce } from '../../record/request-id.ts';

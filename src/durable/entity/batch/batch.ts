@@ -6,8 +6,10 @@
 import { EntityError } from '../../../errors/durable.ts';
 import type { Work } from '../../../ports.ts';
 import type { Answered } from '../../executor/asks.ts';
-import type { Execution, Refusal, Written } from '../../executor/execution.ts';
+import type { Execution } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import { replyToPaths } from '../../executor/reply-to-paths.ts';
+import type { Written } from '../../executor/written.ts';
 import { withReceivedAt } from '../../machine/now.ts';
 import type { InboxRow } from '../../store/entity-store.ts';
 import type { EntityAssignment, EntityHost } from '../host/entity-host.ts';

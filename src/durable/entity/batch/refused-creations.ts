@@ -16,7 +16,7 @@ import { isEntityErrorReason } from '../../../errors/durable.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
 import { textOf } from '../../../errors/short-text.ts';
 import type { Reply } from '../../executor/asks.ts';
-import type { Refusal } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import { runModeOf } from '../../record/child-message.ts';
 import {
   answerTo,

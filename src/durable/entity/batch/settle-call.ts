@@ -3,7 +3,7 @@
  * duplicate, and so on. It builds the caller's result, and the replies to store for retries.
  */
 import type { EntityErrorReason } from '../../../errors/durable.ts';
-import type { Refusal } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import { isPersistent } from '../../record/request-id.ts';
 import { answered, DONE, failed, type Outcome } from '../requests/outcome.ts';
 import type { EventRequest } from '../requests/queue.ts';

@@ -2,8 +2,9 @@
  * Carries out the `Dispatcher`'s decision on an inbox row. The row is deleted or becomes a dead
  * letter, and senders that wait for a reply get one.
  */
-import type { Refusal } from '../../executor/execution.ts';
+
 import { isOfInvocation } from '../../executor/logic/ask-logic.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import type { ReturnAddress, StoredRequest } from '../../record/entity-record.ts';
 import { answerTo, readMessage } from '../../record/message.ts';
 import { forwardedId } from '../../record/request-id.ts';

@@ -1,7 +1,7 @@
 /** The state that `settle-call.ts` and `settle-row.ts` share while they handle one batch. */
 import { textOf } from '../../../errors/short-text.ts';
 import type { Reply } from '../../executor/asks.ts';
-import type { Refusal } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import type { EntityHost } from '../host/entity-host.ts';
 import type { EntityKind } from '../kind/kind.ts';
 import type { BatchParts } from './batch-parts.ts';

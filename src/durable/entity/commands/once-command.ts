@@ -1,4 +1,5 @@
-import type { Execution, Refusal } from '../../executor/execution.ts';
+import type { Execution } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import type { StoredNote } from '../../record/notes.ts';
 import type { CommandRequest } from '../requests/admin-command.ts';
 import type { Command, CommandMachine, CommandResult, CommandWrite } from '../requests/command.ts';

@@ -4,7 +4,8 @@
  * command.
  */
 
-import type { Execution, Refusal } from '../../executor/execution.ts';
+import type { Execution } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
 import type { Envelope } from '../../record/envelope.ts';
 import type { OutputChoice, StepCall } from '../../record/kept-outputs.ts';

@@ -7,7 +7,7 @@
 import { LRUCache } from 'lru-cache';
 import type { EntityErrorReason } from '../../../errors/durable.ts';
 import { textOf } from '../../../errors/short-text.ts';
-import type { Refusal } from '../../executor/execution.ts';
+import type { Refusal } from '../../executor/refusal.ts';
 import { isPersistent } from '../../record/request-id.ts';
 import type { Entry } from './queue.ts';
 

@@ -1,6 +1,6 @@
 /** Computes the row that stores a machine's new record. It reads no clock and no store. */
 
-import type { Written } from '../../executor/execution.ts';
+import type { Written } from '../../executor/written.ts';
 import type { Envelope, EnvelopeCodec } from '../../record/envelope.ts';
 import type { StoredNote } from '../../record/notes.ts';
 import { longer } from '../../retention/schedule.ts';

@@ -6,7 +6,7 @@
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits/durable.ts';
 import type { Receipt } from '../../executor/asks.ts';
-import type { Written } from '../../executor/execution.ts';
+import type { Written } from '../../executor/written.ts';
 import { deferredQueueOf } from '../../record/deferred-queue.ts';
 import type { Envelope } from '../../record/envelope.ts';
 import type { HaltedCall } from '../../record/halted-calls.ts';

@@ -85,7 +85,7 @@ async function release({ jobs = 3_000 }) {
   // Each pair has its own processes and server, so that the other's idle nodes take no CPU time.
   for (const [name, kinds] of Object.entries({ 'one kind': 1, 'ten kinds': 10 })) {
     const variants = withRelease({ name, workers: 3, kind: TEN, kinds }, '0.7.0');
-    const compare = await measure(variants, jobs);
+    const compare = comparing(variants, await inFreshProcesses(variants, jobs));
     goals.push(
       ...compare('jobsPerS', name, `${name} of 0.7.0`, { atLeast: 0.95, ofRelease: true }),
     );
@@ -135,9 +135,26 @@ function summaryOf(values) {
   return { measured: median(values), ...rangeOf(values) };
 }
 
-/** Prints the medians, and returns a function that judges the ratio of two variants, if both ran. */
 async function measure(variants, jobs) {
-  const rows = await inTurns(variants, { rounds, jobs });
+  return comparing(variants, await inTurns(variants, { rounds, jobs }));
+}
+
+/**
+ * Starts new workers for each round, which then drain two backlogs, one in each order of the
+ * variants. A small difference needs that, because one set of processes may stay a little faster or
+ * slower than another for as long as it runs.
+ */
+async function inFreshProcesses(variants, jobs) {
+  const rows = [];
+  for (let round = 0; round < rounds; round += 1) {
+    const ordered = round % 2 === 0 ? variants : variants.toReversed();
+    rows.push(...(await inTurns(ordered, { rounds: 2, jobs })));
+  }
+  return rows;
+}
+
+/** Prints the medians, and returns a function that judges the ratio of two variants, if both ran. */
+function comparing(variants, rows) {
   const medians = {};
   for (const { name } of variants) {
     medians[name] = {};

@@ -1,4 +1,5 @@
 /** One call of the program: joins the cluster as a guest, runs a command and leaves. */
+import { mistyped } from '../errors/unknown-name.ts';
 import { ClusterError } from '../errors.ts';
 import { RELEASE } from '../inspect/diagnosis.ts';
 import {
@@ -80,7 +81,11 @@ async function runCommand(
 ): Promise<number> {
   if (name === undefined) throw new UsageError('name a command, such as members');
   const command = COMMANDS.get(name);
-  if (!command) throw new UsageError(`there is no command ${name}`);
+  if (!command) {
+    const meant = mistyped(name, [...COMMANDS.keys()]);
+    const advice = meant === null ? undefined : `Did you mean ${meant}?`;
+    throw new UsageError(`there is no command ${name}`, advice);
+  }
   const { takes, optional = 0, own = [] } = command;
   const [kind = '', key, ...rest] = given;
   const isApart = command.takesKeyApart && given.length > takes.length && !kind.includes('/');

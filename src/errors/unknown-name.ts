@@ -34,6 +34,15 @@ export function nearest(word: string, candidates: readonly string[]): string | n
   return best;
 }
 
+/** Like `nearest`, but also recognizes swapped letters in a word that is too short for `nearest`. */
+export function mistyped(word: string, candidates: readonly string[]): string | null {
+  const lettersOf = (text: string) => [...text].sort().join('');
+  const letters = lettersOf(word);
+  return (
+    nearest(word, candidates) ?? candidates.find((each) => lettersOf(each) === letters) ?? null
+  );
+}
+
 /** The Levenshtein distance: insertions, deletions and replacements between two words. */
 function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, column) => column);

@@ -14,6 +14,21 @@ test('a misspelt command-line option gets a suggestion, but the same word after 
   expect(readArguments(['show', '--', '--sed']).positionals).toEqual(['show', '--sed']);
 });
 
+test.each([
+  [['memebrs'], 'Did you mean members?'],
+  [['shwo', 'orders/o'], 'Did you mean show?'],
+  [['members', '--jsno'], 'Did you mean --json?'],
+])('the misspelt command line %j gets the suggestion %j', async (args, suggestion) => {
+  expect(await callProgram(args)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(suggestion),
+  });
+});
+
+test('an unknown command that resembles no command gets no suggestion', async () => {
+  expect((await callProgram(['deploy'])).stderr).not.toContain('Did you mean');
+});
+
 test('an event argument is parsed as JSON, and a bare word is taken as the event type', () => {
   expect(['pay', 'order.paid', '{"type":"pay"}', '"text"', '5', 'null'].map(readEvent)).toEqual([
     ...[{ type: 'pay' }, { type: 'order.paid' }, { type: 'pay' }, 'text', 5, null],

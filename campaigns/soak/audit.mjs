@@ -42,6 +42,16 @@ export async function outcomeRows(pool, jobs) {
   ];
 }
 
+/**
+ * The script of a job counts attempts. An attempt that is interrupted, as by a lost lease, is
+ * repeated beyond the step's `retries`. A job that is scripted to fail may then succeed, and its
+ * page and its ending look wrong although chartmesh has kept its promises. This row explains that.
+ */
+export function interruptionRow({ nodes }) {
+  const count = nodes.reduce((total, { interruptions }) => total + interruptions, 0);
+  return exactly('interrupted attempts, which let a job outlast its script', 0, count);
+}
+
 /** `samples` were taken once a minute, under load. */
 export function growthRows(samples) {
   if (samples.length < FULL_MINUTES) return [];

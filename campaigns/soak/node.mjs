@@ -15,12 +15,18 @@ const LEASE_MS = 30_000;
 /** `serve` sets the node up, and resolves to its HTTP handler. `start` resolves to its URL. */
 export function runNode(serve, commands = {}) {
   let announcements = 0;
+  let interruptions = 0;
   runCommands({
     ...commands,
     async start(config, postgres) {
       const pool = new pg.Pool(postgres);
       const store = postgresStore(pool);
       await Cluster.start({ ...config, store, leaseMs: LEASE_MS, logger: false });
+      Cluster.events$.subscribe(({ entity, error }) => {
+        if (error?.reason !== 'interrupted') return;
+        interruptions += 1;
+        console.error(`${entity}: ${error.message}`);
+      });
       const topic = Cluster.topic('jobs');
       topic.messages$.subscribe(() => {
         announcements += 1;
@@ -40,7 +46,7 @@ export function runNode(serve, commands = {}) {
       // hour.
       const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
       const handles = process.getActiveResourcesInfo().length;
-      return { bytes: heapUsed + external - codeBytes, handles, announcements };
+      return { bytes: heapUsed + external - codeBytes, handles, announcements, interruptions };
     },
   });
 }

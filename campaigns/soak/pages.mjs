@@ -25,7 +25,8 @@ export class Pages {
   async watchJob(number) {
     const { kind, endings } = scriptOf(number);
     const client = number % 2 === 0 ? this.#regular : this.#connect(`reader-${number}`, 1);
-    await shows(client.entity(kind, String(number)), ({ value }) => endings.endsWith(value));
+    const job = client.entity(kind, String(number));
+    await shows(`${kind}/${number}`, job, ({ value }) => endings.endsWith(value));
   }
 
   /** Each visitor is a new caller, who leaves a receipt in the room. */
@@ -34,11 +35,12 @@ export class Pages {
     const lobby = this.#connect(user, number).entity('tables', 'lobby');
     await lobby.ask({ type: 'click' });
     this.#clicks += 1;
-    await shows(lobby, ({ context }) => context?.online.includes(user));
+    await shows('tables/lobby', lobby, ({ context }) => context?.online.includes(user));
   }
 
   async close() {
     await shows(
+      'tables/lobby',
       this.#lobby,
       ({ context }) => context?.clicks === this.#clicks && context.online.join() === 'regular',
     ).finally(() => this.#subscription.unsubscribe());
@@ -58,10 +60,11 @@ export async function pollConsole(url, turn, number) {
   if (!response.ok) throw new Error(`the console answers ${response.status}: ${body}`);
 }
 
-async function shows(entity, isRight) {
+async function shows(name, entity, isRight) {
   const subscription = entity.subscribe(() => {});
   await until(() => isRight(entity.getSnapshot()), 500);
   const snapshot = entity.getSnapshot();
   subscription.unsubscribe();
-  if (!isRight(snapshot)) throw new Error(`a page is stale: ${JSON.stringify(snapshot)}`);
+  if (!isRight(snapshot))
+    throw new Error(`the page of ${name} is stale: ${JSON.stringify(snapshot)}`);
 }

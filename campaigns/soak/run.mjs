@@ -12,7 +12,7 @@ import { exactly } from '../../harness/goals.mjs';
 import { flag, readOptions, whole } from '../../harness/options.mjs';
 import { PostgresServer } from '../../harness/postgres-server.mjs';
 import { report } from '../../harness/report.mjs';
-import { FULL_MINUTES, growthRows, outcomeRows, remainderRows } from './audit.mjs';
+import { FULL_MINUTES, growthRows, interruptionRow, outcomeRows, remainderRows } from './audit.mjs';
 import { RETENTION_MS } from './jobs.mjs';
 import { Pages, pollConsole } from './pages.mjs';
 
@@ -83,6 +83,7 @@ async function run(boot) {
   await sleep(RETENTION_MS + SETTLE_MS);
 
   const remains = Object.entries(await api.ask('remains'));
+  const last = await sample();
   report({
     name: 'soak',
     title: `Jobs, rooms, pages and the console run on PostgreSQL for ${minutes} minutes`,
@@ -90,9 +91,10 @@ async function run(boot) {
     rows: [
       ...(await outcomeRows(pool, jobs)),
       exactly('failed calls and stale pages', 0, failures),
+      interruptionRow(last),
       ...growthRows(samples),
       ...remains.map(([name, count]) => exactly(`remaining ${name}`, 0, count)),
-      ...remainderRows(samples[0], await sample()),
+      ...remainderRows(samples[0], last),
     ],
   });
 }

@@ -137,6 +137,12 @@ export const PERMITS = {
    */
   backlogRounds: 4,
   /**
+   * A node with a backlog gives up its share only to a node that needs at most this part of
+   * `concurrency`. A service that always keeps `concurrency` jobs open would otherwise take all
+   * permits, and stop the backlog.
+   */
+  maxYieldedPart: 2 / 3,
+  /**
    * A node that has held all of its permits for this long competes for more, even if it already has
    * its fair share.
    */

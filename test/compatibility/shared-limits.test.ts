@@ -83,6 +83,19 @@ describeRelease(OLD, 'programs with shared limits, written for release', () => {
       expect(resultOf(program, "ran.filter((name) => name === 'n1').length")).toBeGreaterThan(90);
     });
 
+    test('a backlog of short jobs keeps running beside four callers who each await one long job after another', () => {
+      const program = `${services}
+        await add(on.n1, 400, 100);
+        async function call(caller) {
+          for (let n = 0; n < 10; n += 1) await (await on.n2.create(caller + n, { ms: 2_000 })).result();
+        }
+        for (const caller of 'abcd') call(caller).catch(() => {});
+        await sim.advance(3_000);
+        ran.length = 0;
+        await sim.advance(12_000);`;
+      expect(resultOf(program, "ran.filter((name) => name === 'n1').length")).toBeGreaterThan(100);
+    });
+
     test('a machine that finishes as it starts runs for each of 270 creations', () => {
       const machine = `createMachine({ initial: 'over', states: { over: { type: 'final', entry: () => ran.push(1) } } })`;
       expect(resultOf(creations(machine, '[[270, {}]]'), 'ran.length')).toBe(270);

@@ -24,6 +24,8 @@ class LazyRequest extends Request {
   static {
     const define = (name: string, member: PropertyDescriptor & ThisType<LazyRequest>) =>
       Object.defineProperty(LazyRequest.prototype, name, { configurable: true, ...member });
+    // Code that copies a request may call its constructor, with the arguments of a `Request`.
+    define('constructor', { writable: true, value: Request });
     define('signal', {
       get() {
         return this.#source.signal;

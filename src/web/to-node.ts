@@ -14,6 +14,8 @@ import { NodeWriter } from './node-writer.ts';
  *
  * For the lowest CPU time, pass the result of `web` itself. Its requests are then served without
  * web streams or a `Response`. A function that wraps the handler gets both, as in any framework.
+ * Wrap it if `caller` applies the methods of `Request.prototype` to its request with `call`,
+ * because only the request's own methods see the body otherwise.
  *
  * `request.url` has the `Host` of the request, or `localhost` if that is invalid. `X-Forwarded-*`
  * is never used. A reader that takes less than 64 kB in 30 s is disconnected.

@@ -197,10 +197,16 @@ describeRelease(OLD, 'a program with rooms, on today’s build and on release', 
     ],
     ['990,000 numbers', 'Array(990_000).fill(1)', 'kept.length', 990_000],
     [
-      'an error with 100,000 values in a custom field',
-      "Object.assign(new Error('bad rows'), { rows: Array(100_000).fill(1) })",
+      'an error with over a million values in a custom field',
+      "Object.assign(new Error('bad rows'), { rows: Array(1_000_001).fill(1) })",
       'kept.message',
       'bad rows',
+    ],
+    [
+      'an error with over 4 MB of binary data in a custom field',
+      "Object.assign(new Error('bad upload'), { body: new Uint8Array(4_100_000) })",
+      'kept.message',
+      'bad upload',
     ],
   ])('a room moves in a deploy if its context holds %s', (_, kept, read, expected) => {
     expect(resultsOf(OLD, holding(kept, read))).toEqual([expected, expected]);

@@ -122,6 +122,12 @@ describeRelease(OLD, 'a server, on today’s build and on release', () => {
       '',
     ],
     [
+      '`caller` calls the constructor of the request',
+      'ann',
+      "({ constructor, url, headers }) => new constructor(url, { headers }).headers.get('user')",
+      '',
+    ],
+    [
       'middleware has parsed the body and named the user',
       'bob',
       '(_, req) => req.user',

@@ -4,6 +4,7 @@
  */
 import { type AnyActorRef, isMachineSnapshot } from 'xstate';
 import { NotSerializableError } from '../../errors/actors.ts';
+import { isError } from '../../errors/short-text.ts';
 import { MOVES } from '../../limits/moves.ts';
 
 /**
@@ -13,29 +14,38 @@ import { MOVES } from '../../limits/moves.ts';
 const MAX_DEPTH = 1_000;
 
 /**
- * Counts what XState visits. That includes the custom fields of an error, which the codec drops. A
- * `Walk` would copy each container, and would skip the inherited fields that XState visits.
+ * Counts the values that XState would visit more than once. Other values take only linear time, and
+ * may never be sent: the codec drops the custom fields of an error, for example. So it is left to
+ * the codec to refuse too many of those. Binary data outside errors is counted too, because XState
+ * visits each byte. A `Walk` would copy each container, and would skip the inherited fields that
+ * XState visits.
  *
  * @throws NotSerializableError, or RangeError for a cycle
  */
 export function checkContextSize(actors: Iterable<AnyActorRef>, maxBytes: number): void {
-  let values = 0;
+  const seen = new Set<object>();
+  let repeats = 0;
   let bytes = 0;
-  const count = (value: unknown, depth: number): void => {
-    values += 1;
-    if (values > MOVES.maxStateValues)
+  const count = (value: unknown, depth: number, isRepeated: boolean, isInError: boolean): void => {
+    if (isRepeated) repeats += 1;
+    if (repeats > MOVES.maxStateValues)
       throw new NotSerializableError('', `holds more than ${MOVES.maxStateValues} values`);
     if (typeof value !== 'object' || value === null || isActor(value)) return;
     if (depth > MAX_DEPTH) throw new RangeError('its context contains a cycle, or is too deep');
+    const wasSeen = seen.has(value);
+    seen.add(value);
     if (ArrayBuffer.isView(value)) {
-      bytes += value.byteLength;
+      if (wasSeen || !isInError) bytes += value.byteLength;
       if (bytes > maxBytes) throw new NotSerializableError('', `is larger than ${maxBytes} bytes`);
-    } else if (Array.isArray(value)) for (const item of value) count(item, depth + 1);
-    else for (const name in value) count(Reflect.get(value, name), depth + 1);
+      return;
+    }
+    const hasError = isInError || isError(value);
+    if (Array.isArray(value)) for (const item of value) count(item, depth + 1, wasSeen, hasError);
+    else for (const name in value) count(Reflect.get(value, name), depth + 1, wasSeen, hasError);
   };
   for (const actor of actors) {
     const snapshot = actor.getSnapshot();
-    if (isMachineSnapshot(snapshot)) count(snapshot.context, 0);
+    if (isMachineSnapshot(snapshot)) count(snapshot.context, 0, false, false);
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Readable } from './cell.ts';
 import { type ConnectionState, connectionTo } from './connection.ts';
 import { type Entity, type EntityActor, entityOf, LOADING } from './entity.ts';
+import { CONNECT_OPTIONS, warnOfOptions } from './option-warnings.ts';
 import type { FirstState, State } from './protocol.ts';
 import { type ConnectOptions, serverAt } from './server.ts';
 import type { Exposed } from './shape.ts';
@@ -39,6 +40,9 @@ export interface Client<TKinds> {
  * can call `ask` and `create` without a subscriber, which opens no stream. That client keeps the
  * states of its answers, so create one for each user.
  *
+ * The client prints a warning to the console if `connect`, `ask`, `send` or `create` gets an option
+ * that it does not know, or that has the wrong type.
+ *
  * @example
  * ```ts
  * import { connect } from 'chartmesh/client';
@@ -57,6 +61,7 @@ export function connect<TApi extends { readonly '~kinds'?: unknown }>(
 ): Client<NonNullable<TApi['~kinds']>>;
 export function connect(url: string, options: ConnectOptions = {}): object {
   const { whenHidden = 'poll' } = options;
+  warnOfOptions(options, CONNECT_OPTIONS);
   if (whenHidden !== 'poll' && whenHidden !== 'stream') {
     // The server's error classes are too large for a page, so only their code is shared.
     const error = new TypeError("`whenHidden` must be 'poll' or 'stream'");

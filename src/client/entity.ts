@@ -1,4 +1,5 @@
 /** Presents a server entity as an actor, and orders the states from the stream and from replies. */
+
 import { patched } from '../codec/patch.ts';
 import { fieldsOf } from '../fields.ts';
 import { AskError } from './ask-error.ts';
@@ -7,6 +8,7 @@ import type { Connection, Watcher } from './connection.ts';
 import { deadline } from './deadline.ts';
 import { deliver } from './delivery.ts';
 import { CLIENT } from './limits.ts';
+import { ASK_OPTIONS, SEND_OPTIONS, warnOfOptions } from './option-warnings.ts';
 import { checkMerge, copyOf, type Merge, merged } from './outgoing.ts';
 import { aborted } from './platform.ts';
 import type { State } from './protocol.ts';
@@ -323,11 +325,18 @@ export function entityOf(
       id: `${kind}/${key}`,
       kind,
       key,
-      ask: (event: object, options?: AskOptions) => request('ask', { event }, options),
-      send: (event: object, options?: SendOptions<object>) =>
-        void request('ask', { event }, options, options?.merge).catch(() => {}),
-      create: async (data?: unknown, options?: AskOptions) =>
-        void (await request('create', { data }, options)),
+      ask(event: object, options?: AskOptions) {
+        warnOfOptions(options, ASK_OPTIONS);
+        return request('ask', { event }, options);
+      },
+      send(event: object, options?: SendOptions<object>) {
+        warnOfOptions(options, SEND_OPTIONS);
+        request('ask', { event }, options, options?.merge).catch(() => {});
+      },
+      async create(data?: unknown, options?: AskOptions) {
+        warnOfOptions(options, ASK_OPTIONS);
+        await request('create', { data }, options);
+      },
     },
   };
   return entity;

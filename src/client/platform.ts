@@ -1,4 +1,4 @@
-/** All that the client takes from its runtime: time, randomness, and the page if there is one. */
+/** All that the client takes from its runtime: time, randomness, a console, and the page. */
 
 import type { Clock, Random } from '../ports.ts';
 import { CLIENT } from './limits.ts';
@@ -16,6 +16,10 @@ export const realRandom: Random = {
   bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
   float: () => Math.random(),
 };
+
+export function printWarning(text: string): void {
+  console.warn(text);
+}
 
 export interface Page {
   isHidden(): boolean;

@@ -96,6 +96,7 @@ async function sendToMany(call: Call, options: EntityAskOptions): Promise<void> 
   const action: Action = {
     will: `get the event ${preview(type)}${again}`,
     idle: 'dropped the event',
+    idleHint: 'Check the spelling of the event, or narrow the filters.',
     again:
       options.once === undefined
         ? 'but only for those that lack the event: it had no --once'

@@ -1,4 +1,4 @@
-/** Says that `--status queued` lacks the jobs that are still in the inbox. */
+/** Says that `--status queued` and `--status active` lack the jobs that are still in the inbox. */
 import { ClusterError } from '../../errors.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
 import type { Call } from '../call/call.ts';
@@ -22,7 +22,7 @@ export async function inboxNoteOf(
   { guest, filter, options }: Call,
   kind: string,
 ): Promise<ClusterError | undefined> {
-  if (filter.status !== 'queued') return undefined;
+  if (filter.status !== 'queued' && filter.status !== 'active') return undefined;
   const reader = new InventoryReader(guest);
   const { machines } = await reader.running(options);
   const total = machines.find(({ machine }) => machine === `entity:${kind}`);

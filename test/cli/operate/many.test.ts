@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { step } from '../../../src/machine.ts';
+import { sequence, step } from '../../../src/machine.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { openShop, typed } from '../shop.ts';
 
@@ -270,3 +270,34 @@ test.each([
     expect(attempts).toBe(total);
   },
 );
+
+test('a bulk `retry` with `--state failed` says that failed jobs need `--failed`', {
+  tags: 'slow',
+}, async () => {
+  const { cli, node } = await openShop();
+  const refuse = () => Promise.reject(new Error('no address'));
+  const machine = sequence().step('send', refuse, { retries: 0, mayFail: 'always' }).done();
+  const kind = defineKind({ name: 'mails', machine });
+  const mails = entities(node.cluster, kind, { store: memoryStore() });
+  await (await mails.create('m')).result();
+  expect(await cli('retry', 'mails', '--state', 'failed', '--now', '--yes')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('only if you select it with --failed'),
+  });
+});
+
+test('a bulk `retry --event` does not claim that the work has restarted', {
+  tags: 'slow',
+}, async () => {
+  const { cli, node } = await openShop();
+  const refuse = () => Promise.reject(new Error('no address'));
+  const machine = sequence().step('send', refuse, { retries: 0 }).done();
+  const kind = defineKind({ name: 'mails', machine });
+  const mails = entities(node.cluster, kind, { store: memoryStore() });
+  await mails.create('m');
+  await expect.poll(() => mails.count({ status: 'halted' })).toBe(1);
+  const abort = '{"type":"cancel","abort":true}';
+  expect((await cli('retry', 'mails', '--halted', '--event', abort, '--yes')).stdout).toMatch(
+    /^1 of 1 entity done\nDone means that the entity has taken the event\./,
+  );
+});

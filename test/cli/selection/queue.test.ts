@@ -77,7 +77,7 @@ describeSqlite('a job queue', () => {
     expect(await listed()).toEqual(['torn', 'a']);
   });
 
-  test('with new jobs in the inbox makes `--status queued` warn that those jobs are not selected', async () => {
+  test('with new jobs in the inbox makes `--status queued` and `--status active` warn that those jobs are not selected', async () => {
     const { cluster, cli } = await queue();
     const few = entities(
       cluster,
@@ -85,6 +85,10 @@ describeSqlite('a job queue', () => {
     );
     await few.create('running');
     await few.create('next', undefined, { wait: false });
+    expect(await cli('ls', 'entities', 'few', '--status', 'active', '--strict')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('the new jobs of few in the inbox: 1'),
+    });
     for (const command of [
       ['ls', 'entities'],
       ['forget', '--yes'],

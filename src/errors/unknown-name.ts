@@ -34,7 +34,7 @@ export function nearest(word: string, candidates: readonly string[]): string | n
   return best;
 }
 
-/** Like `nearest`, but also recognizes swapped letters in a word that is too short for `nearest`. */
+/** Like `nearest`, but also recognizes swapped letters in a short word. */
 export function mistyped(word: string, candidates: readonly string[]): string | null {
   const lettersOf = (text: string) => [...text].sort().join('');
   const letters = lettersOf(word);

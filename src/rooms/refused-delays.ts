@@ -14,7 +14,7 @@ import { isAfter } from '../xstate/ids.ts';
  * `note` follows it.
  */
 export type Verdict =
-  | { readonly isKept: true; readonly problem: string | null }
+  | { readonly isKept: true; readonly problem: string | null; readonly isRetried?: true }
   | { readonly isKept: false; readonly note: string };
 
 const ENDS: Verdict = { isKept: false, note: '' };
@@ -36,6 +36,11 @@ export class RefusedDelays {
   constructor(movable: MovableMachine, keeps: boolean) {
     this.#movable = movable;
     this.#keeps = keeps;
+  }
+
+  /** Whether a delay that has thrown is waiting for its retry. */
+  get isFailing(): boolean {
+    return this.#movable.pendingDelays.some(({ failures }) => failures !== undefined);
   }
 
   /** Whether the actor takes the event of a delay that has already failed. */
@@ -66,7 +71,7 @@ export class RefusedDelays {
     this.#movable.repeatDelay({ ...delay, failures: failures + 1 }, ROOMS.retryDelayMs);
     const isReported = !this.#hasWarned || failures % ROOMS.retriesPerWarning === 0;
     this.#hasWarned = true;
-    return { isKept: true, problem: isReported ? RETRIES : null };
+    return { isKept: true, problem: isReported ? RETRIES : null, isRetried: true };
   }
 
   #delayOf(actor: AnyActorRef, event: EventObject): Delay | null {

@@ -172,6 +172,7 @@ export class RoomMachine implements Guard, ActorHost {
   /** Fails the pending asks with this cause. */
   stop(cause: unknown): void {
     this.#isStopped = true;
+    this.#owner.host.node.inventory?.failingDelays.remove(this.#actor);
     this.#local.stop();
     for (const replyTo of this.#kept ?? []) replyTo.fail('stopped', 'yes', cause);
   }
@@ -277,6 +278,7 @@ export class RoomMachine implements Guard, ActorHost {
       const verdict = this.#refusedDelays.judge(actor, event);
       if (!verdict.isKept) return this.#fails(error, type, verdict.note);
       if (verdict.problem) this.#warn(`${verdict.problem}, because it threw`, type, error);
+      if (verdict.isRetried) this.#noteFailingDelay(error);
     }
     this.#isPresence = false;
     resetSystemIds(
@@ -297,6 +299,7 @@ export class RoomMachine implements Guard, ActorHost {
 
   ended(reason: EndReason, detail?: unknown): void {
     if (this.#isStopped) return;
+    this.#owner.host.node.inventory?.failingDelays.remove(this.#actor);
     if (reason !== 'error') return this.#owner.ended(reason, detail, '');
     const fatal = this.#fatal?.error === detail ? this.#fatal : null;
     const type = fatal?.type ?? this.#lastType;
@@ -339,6 +342,12 @@ export class RoomMachine implements Guard, ActorHost {
     this.#nextSizeCheck = Math.max(2 * this.#events, ROOMS.firstSizeCheck);
     if (!this.#isStopped)
       this.#owner.host.checks.check(this.#owner, this.#actor, this.movable, isEarly);
+  }
+
+  #noteFailingDelay(error: unknown): void {
+    const { key, host } = this.#owner;
+    const isFailing = () => this.#refusedDelays.isFailing;
+    host.node.inventory?.delayFailed(this.#actor, `${host.name}/${key}`, error, isFailing);
   }
 
   #fails(error: unknown, type: string, note: string): false {

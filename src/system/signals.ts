@@ -13,7 +13,8 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const SHARED = Symbol.for('chartmesh.signals');
 
 type Signal = NodeJS.Signals;
-type Stop = () => Promise<void>;
+/** `endsProcess` is true if the process exits as soon as all nodes have stopped. */
+type Stop = (endsProcess: boolean) => Promise<void>;
 /** Notifies the peers of the stop, and resolves once they know of it. */
 type Announce = () => Promise<void>;
 
@@ -58,7 +59,7 @@ class Shutdown {
     const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
     if (endsProcess) await this.#awaitPeers(announced);
     const isDrained = await this.#drainRequests(endsProcess);
-    await Promise.allSettled([...this.#stops.keys()].map((stop) => stop()));
+    await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
     // A server is known only from its first request, which may have arrived during the stop.
     if (endsProcess && isDrained) await this.#drainRequests(true);
     if (endsProcess) process.exit();

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { assign, type InspectionEvent } from 'xstate';
 import { createGuest } from '../../src/index.ts';
 import { rooms } from '../../src/rooms/index.ts';
+import { consoleOf } from '../console/client.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { counter, fail, follow, site } from './site.ts';
@@ -62,6 +63,55 @@ test('`doctor --strict` reports the number of lost rooms, and still exits with 0
       code: 0,
       stdout: expect.stringMatching(/lost since its start: 2\n.*lots\/bowl.*no price/),
     });
+});
+
+test('`doctor`, `show` and the console report a room whose delay keeps throwing, until it has left that state', async () => {
+  const { cluster, id } = await LocalNode.start({ nodeName: 'a' });
+  const actions = assign(({ context }) => fail(`no price for ${context.password}`));
+  const states = { open: { after: { 1: { actions } }, on: { skip: 'next' } }, next: {} };
+  const lots = rooms(cluster, { name: 'lots', machine: counter({ states }), ifThrows: 'keep' });
+  const run = (...args: string[]) => callProgram([...args, '--seed', id]);
+  const reports = async () => {
+    const { view } = consoleOf(cluster);
+    return [
+      (await run('doctor')).stdout,
+      (await run('show', 'lots/vase')).stdout,
+      JSON.stringify(await view('overview')),
+      JSON.stringify(await view('instance', { machine: 'keyed:lots', key: 'vase' })),
+    ];
+  };
+  const vase = await lots.create('vase', { password: 'swordfish-42' });
+  await lots.create('bowl', { password: 'swordfish-42' });
+  await expect.poll(async () => (await run('doctor')).stdout).toContain('keeps throwing: 2\n');
+  await lots.forget('bowl');
+
+  const error = 'no price for [hidden]';
+  const held = `a delayed transition throws, and is retried for up to an hour: ${error}`;
+  expect(await reports()).toEqual([
+    expect.stringContaining(`keeps throwing: 1\n  such as lots/vase: ${error}\n  Deploy a fix`),
+    expect.stringContaining(`\nheld: ${held}\n`),
+    expect.stringContaining('A delayed transition keeps throwing in lots/vase'),
+    expect.stringContaining(held),
+  ]);
+  expect((await run('doctor', '--strict')).code).toBe(0);
+
+  await vase.ask({ type: 'skip' });
+  expect((await reports()).filter((text) => text.includes('delayed transition'))).toEqual([]);
+});
+
+test('`show` says how many items of a long list it omits', async () => {
+  const { cluster, id } = await LocalNode.start({ nodeName: 'a' });
+  const lots = rooms(cluster, { name: 'lots', machine: counter() });
+  await lots.create('vase', { bids: Array(600).fill(1) });
+  expect((await callProgram(['show', 'lots/vase', '--seed', id])).stdout).toContain("'500 more'");
+});
+
+test('`show` of a missing room says that a crash may have lost it', async () => {
+  const { run } = await operated(false);
+  expect(await run('show', 'lots/bowl')).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/there is no lots\/bowl.*lost in a crash/s),
+  });
 });
 
 test("ask shows a room's error with its event and line, but without the room's secrets", async () => {

@@ -67,6 +67,32 @@ test('after SIGTERM, an HTTP server keeps listening briefly for requests that we
   await prints('listening true\nclosed');
 });
 
+const WAITING_START = `
+import { createTestCluster } from 'chartmesh/testing';
+const cluster = createTestCluster();
+cluster.status$.subscribe((status) => console.log(status));
+if (process.argv[1] === 'own') process.once('SIGTERM', () => {});
+setTimeout(() => console.log('port 0'));
+await cluster
+  .start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true, waitForNodes: 2 })
+  .catch(({ reason }) => console.log('rejected: ' + reason));
+`;
+
+test.for([
+  ['exits with 0 and does not reject `start`', 'none', []],
+  ['rejects `start` if the application also listens for it', 'own', ['rejected: stopped']],
+] as const)(
+  'SIGTERM during the wait of `waitForNodes` %s',
+  { tags: 'slow' },
+  async ([, mode, rejections]) => {
+    const { child, exit, output } = await launch(mode, WAITING_START);
+    child.kill('SIGTERM');
+    expect(await exit).toEqual([0, null]);
+    expect(output().match(/rejected.*/g) ?? []).toEqual(rejections);
+    expect(output()).toContain('stopping\n');
+  },
+);
+
 /** The stop waits for the answer to an ask, which a line on standard input provides. */
 const SLOW_STOP = `
 import { createServer } from 'node:http';

@@ -304,7 +304,8 @@ export interface ClusterConfig {
    * The process exits with code 0, and its HTTP servers close first. A server that gets its first
    * request during the stop is closed afterwards, and that request gets the rest of the 4 s. The
    * warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal during
-   * `start` rejects it with a `ClusterStartError` whose reason is `stopped`.
+   * `start` rejects it with a `ClusterStartError` whose reason is `stopped`. The exception is a
+   * start with `waitForNodes`, which stays pending if the signal ends the process.
    *
    * The node does not wait for the streams of `chartmesh/web`, for responses that have been given
    * the content type `text/event-stream` with `setHeader`, or for requests of `node:http2`.

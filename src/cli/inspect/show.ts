@@ -8,6 +8,7 @@ import { storedHistory } from '../../durable/query/history.ts';
 import { fieldsOf } from '../../fields.ts';
 import { blockersIn, followAwaited, type ReadEntity } from '../../inventory/awaited.ts';
 import { traceOf } from '../../inventory/job-trace.ts';
+import { KEYED } from '../../inventory/machine-id.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { readNumbered } from '../../operations/inventory/ids.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
@@ -32,6 +33,9 @@ const MAX_LETTERS = 20;
 
 const MAY_WAIT =
   ' No node serves entities of this kind, so a job may also wait for a worker. Only the store (--store) shows that.';
+
+const MISSING_ROOM =
+  'Check the spelling. A room or a keyed actor may also have ended, or have been lost in a crash of its node. `chartmesh ls actors` lists what exists, and `chartmesh doctor` names the latest room that has ended with an error.';
 
 type Found = Omit<Shown, 'id' | 'now'>;
 
@@ -83,6 +87,8 @@ async function whyNotShown(call: Call, reader: Reader, machines: ClusterCounts['
   const [, kind, key = ''] = /^([^/]+)\/(.*)$/s.exec(target) ?? [];
   if (!kind) return notFound(target);
   const hasWorker = isServed(machines, kind);
+  if (!hasWorker && machines.some(({ machine }) => machine === KEYED + kind))
+    return new NotFoundError(`there is no ${target} with states`, MISSING_ROOM);
   const [unserved] = hasWorker ? [] : await unservedErrors(reader, kind, options);
   if (unserved) return unserved;
   // The store only improves the explanation, so its failure must not change the exit code.

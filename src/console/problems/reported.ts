@@ -1,5 +1,5 @@
 /** The console's wording of what the nodes report about themselves. */
-import { waitingText } from '../../inspect/diagnosis.ts';
+import { STUCK_ROOMS_ADVICE, waitingText } from '../../inspect/diagnosis.ts';
 import { spanText } from '../../inventory/labels.ts';
 import type { NodeFinding } from '../../operations/diagnosis/node-findings.ts';
 import type { Problem } from '../protocol/views.ts';
@@ -41,6 +41,11 @@ function wordsOf(
         `${nameOf(finding.node)} ${waitingText(finding.waiting)}`,
         'It takes no work until then. Start more nodes, or check their seeds and secrets',
       ];
+    case 'stuck_rooms': {
+      const { count, room, error } = finding.stuckRooms;
+      const rooms = count === 1 ? room : `${count} rooms, such as ${room}`;
+      return [`A delayed transition keeps throwing in ${rooms}`, `${error}. ${STUCK_ROOMS_ADVICE}`];
+    }
     case 'clock': {
       const { ahead, behind, apartMs } = finding;
       const title = `The clock of ${nameOf(ahead)} is ${spanText(Math.round(apartMs / 1_000) * 1_000)} ahead of that of ${nameOf(behind)}`;

@@ -6,6 +6,7 @@ import { fieldsOf } from '../../fields.ts';
 import type { FollowedWork } from '../../inventory/awaited.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { FAILED_STATE, failureIn } from '../../inventory/failed-jobs.ts';
+import { failingDelayText } from '../../inventory/failing-delays.ts';
 import { isAtRest } from '../../inventory/finished-states.ts';
 import { holderText } from '../../inventory/holder.ts';
 import { isCancelPending, traceOf } from '../../inventory/job-trace.ts';
@@ -56,7 +57,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     chart: total.chart,
     oldVersion: view.oldVersion ?? null,
     ...(view.hasWaitingCreation && { hasWaitingCreation: true }),
-    holder: view.holder ? holderText(view.holder, view.invocations, pausedIn(call)) : null,
+    holder: obstacleOf(call, view),
     states: view.states,
     expectedMs: exceededMs(call, total, chart, view),
     context: view.context,
@@ -178,4 +179,10 @@ export async function reveal(call: Call): Promise<Revealed> {
   const { handle, key } = await entityIn(call);
   const { context, output } = fieldsOf(await handle.get(key).snapshot());
   return { context: shown(context, () => false), output: shown(output, () => false) };
+}
+
+/** Says why an entity or a room does not continue, if its node knows. */
+function obstacleOf(call: Call, { holder, delayError, invocations }: FoundView): string | null {
+  if (holder) return holderText(holder, invocations, pausedIn(call));
+  return delayError === undefined ? null : failingDelayText(delayError);
 }

@@ -1,6 +1,6 @@
 /**
- * The steps, promises and callbacks that an entity's machine has started. The entity asks about them
- * before it leaves memory or its node, and an operator's commands steer the steps among them.
+ * The steps, promises and callbacks that an entity's machine has started. The entity asks about
+ * them before it leaves memory or its node, and an operator's commands steer the steps among them.
  */
 
 import type { AnyActorRef } from 'xstate';

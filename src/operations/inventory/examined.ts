@@ -3,6 +3,7 @@ import { fieldsOf } from '../../fields.ts';
 import type {
   HungPermits,
   LostStates,
+  StuckRooms,
   Trouble,
   UnreachedSeed,
   Waiting,
@@ -22,6 +23,7 @@ export interface Examined {
   readonly hungPermits?: readonly HungPermits[];
   readonly longLeases?: readonly LongLease[];
   readonly lostStates?: LostStates;
+  readonly stuckRooms?: StuckRooms;
   readonly unreachedSeeds?: readonly UnreachedSeed[];
   readonly waiting?: Waiting;
 }
@@ -36,7 +38,7 @@ export async function examine(
   const answer = await ask();
   const errorMs = (clock.wallNow() - askedAt) / 2;
   const { release, troubles, wallMs, hungPermits, longLeases, lostStates } = fieldsOf(answer);
-  const { unreachedSeeds } = fieldsOf(answer);
+  const { stuckRooms, unreachedSeeds } = fieldsOf(answer);
   const waiting = waitingIn(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return {
@@ -49,6 +51,7 @@ export async function examine(
     hungPermits: Array.isArray(hungPermits) ? hungPermits.filter(isHungPermits) : [],
     ...(Array.isArray(longLeases) && { longLeases: longLeases.filter(isLongLease) }),
     ...(isLostStates(lostStates) && { lostStates }),
+    ...(isStuckRooms(stuckRooms) && { stuckRooms }),
     ...(Array.isArray(unreachedSeeds) && { unreachedSeeds: unreachedSeeds.filter(isFailedSeed) }),
     ...(waiting && { waiting }),
   };
@@ -87,6 +90,11 @@ function isLongLease(value: unknown): value is LongLease {
 function isLostStates(value: unknown): value is LostStates {
   const { count, latest } = fieldsOf(value);
   return typeof count === 'number' && typeof latest === 'string';
+}
+
+function isStuckRooms(value: unknown): value is StuckRooms {
+  const { count, room, error } = fieldsOf(value);
+  return typeof count === 'number' && typeof room === 'string' && typeof error === 'string';
 }
 
 function isTrouble(value: unknown): value is Trouble {

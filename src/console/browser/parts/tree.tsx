@@ -1,6 +1,6 @@
 /** Shows a JSON value as a tree, with the names of all fields. */
 import { useState } from 'preact/hooks';
-import { counted, dateIn } from './words.ts';
+import { dateIn, sizeText } from './words.ts';
 
 const HIDDEN = '[hidden]';
 /** A value with up to this many parts is expanded completely. */
@@ -73,9 +73,6 @@ function Branch({ name, value, isSmall, isItem }: BranchProps) {
     </details>
   );
 }
-
-const sizeText = (value: object) =>
-  counted(Object.keys(value).length, Array.isArray(value) ? 'item' : 'field');
 
 /** The first fields of a value, in one line. */
 export function Preview({ value }: { value: unknown }) {

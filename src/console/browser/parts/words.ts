@@ -126,3 +126,15 @@ export function parseObject(text: string, what: string): object {
 
 export const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
+
+/** The number of items that a node sends of a long list. */
+const SHOWN_ITEMS = 100;
+
+/** The size of a list or an object from a context. */
+export function sizeText(value: object): string {
+  if (!Array.isArray(value)) return counted(Object.keys(value).length, 'field');
+  // The node cuts a long list, and appends an item such as "500 more".
+  const [, more] = /^"(\d+) more"$/.exec(JSON.stringify(value[SHOWN_ITEMS]) ?? '') ?? [];
+  const isCut = more !== undefined && value.length === SHOWN_ITEMS + 1;
+  return counted(isCut ? SHOWN_ITEMS + Number(more) : value.length, 'item');
+}

@@ -4,7 +4,9 @@ import {
   countdown,
   dateIn,
   parseObject,
+  sizeText,
 } from '../../../../src/console/browser/parts/words.ts';
+import { shown } from '../../../../src/inventory/redaction.ts';
 
 test('an overdue delay is shown as late', () => {
   expect([86_400_000, 65_000, -1_000, -120_000].map(countdown)).toEqual([
@@ -38,4 +40,12 @@ test('the console shows a number as a date only if it is a plausible timestamp i
   const noon = new Date(2027, 0, 5, 12).getTime();
   expect(dateIn('filedAt', noon)).toBe('5 Jan 2027, 12:00:00');
   expect([dateIn('format', noon), dateIn('retryAt', 3)]).toEqual([undefined, undefined]);
+});
+
+test('the size of a list includes the items that its node has not sent', () => {
+  const sizes = [1, 100, 101, 600].map((length) => {
+    const list = shown(Array(length).fill('7 more'), () => false);
+    return sizeText(list as object);
+  });
+  expect(sizes).toEqual(['1 item', '100 items', '101 items', '600 items']);
 });

@@ -1,7 +1,8 @@
 /** Headless Chromium, for tests of web pages. */
-import { accessSync, constants } from 'node:fs';
-import { type Browser, chromium } from 'playwright-core';
+import { executablePath } from '../../harness/chromium.ts';
 import { describeUnless } from './describe-unless.ts';
+
+export { openBrowser } from '../../harness/chromium.ts';
 
 // The project has no types of the DOM, and those of React declare its elements without members.
 declare global {
@@ -10,42 +11,8 @@ declare global {
   }
 }
 
-const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome'];
-
-/** Without these flags, Chromium checks for updates and contacts its vendor's hosts. */
-const QUIET = [
-  ...['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking'],
-  ...['--disable-component-update', '--disable-sync'],
-  // The loopback guard of the tests covers only Node.js, so Chromium needs its own rule against
-  // other hosts. It applies to IP addresses, too.
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
-];
-
-function canRun(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-const executablePath = (process.env.PATH ?? '')
-  .split(':')
-  .flatMap((folder) => PROGRAMS.map((name) => `${folder}/${name}`))
-  .find(canRun);
-
 /** Skips the tests with a reason when there is no browser. In CI, the tests fail instead. */
 export function describeBrowser(name: string, tests: () => void): void {
   const problem = executablePath === undefined ? 'chromium is not installed' : null;
   describeUnless(problem, name, tests);
-}
-
-export function openBrowser(): Promise<Browser> {
-  return chromium.launch({
-    ...(executablePath === undefined ? {} : { executablePath }),
-    args: QUIET,
-    // Chromium does not start with its sandbox as root.
-    chromiumSandbox: process.getuid?.() !== 0,
-  });
 }

@@ -12,10 +12,8 @@ import { NodeWriter } from './node-writer.ts';
  * with whatever middleware has added. The listener rejects only if the handler does. `clock` is for
  * tests.
  *
- * For the lowest CPU time, pass the result of `web` itself. Its requests are then served without
- * web streams or a `Response`. A function that wraps the handler gets both, as in any framework.
- * Wrap it if `caller` applies the methods of `Request.prototype` to its request with `call`,
- * because only the request's own methods see the body otherwise.
+ * For the lowest CPU time, pass the result of `web` itself. It then reads the body and writes the
+ * response directly. A function that wraps the handler uses web streams, as in any framework.
  *
  * `request.url` has the `Host` of the request, or `localhost` if that is invalid. `X-Forwarded-*`
  * is never used. A reader that takes less than 64 kB in 30 s is disconnected.
@@ -46,7 +44,7 @@ export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
 
 /** Returns undefined for an unusual request, which is left to the general path. */
 function incomingOf(req: IncomingMessage, res: ServerResponse, core: Core): Incoming | undefined {
-  if (req.method !== 'POST' || isClosed(res) || !NodeIncoming.isUsable) return undefined;
+  if (req.method !== 'POST' || isClosed(res)) return undefined;
   try {
     return new NodeIncoming(req, res, core);
   } catch {

@@ -122,6 +122,12 @@ describeRelease(OLD, 'a server, on today’s build and on release', () => {
       '',
     ],
     [
+      '`caller` clones the request with the method of `Request.prototype`',
+      'n',
+      'async (request) => (await Request.prototype.clone.call(request).json()).key',
+      '',
+    ],
+    [
       '`caller` calls the constructor of the request',
       'ann',
       "({ constructor, url, headers }) => new constructor(url, { headers }).headers.get('user')",

@@ -3,7 +3,7 @@ import type { ClusterEvent } from './events.ts';
 import type { LongLease } from './long-lease.ts';
 
 /** The release of this package. */
-export const RELEASE = '1.0.0-rc.2';
+export const RELEASE = '1.0.0-rc.3';
 
 /** Something that does not work now, or has not worked within the last minutes. */
 export interface Trouble {
@@ -32,14 +32,14 @@ export interface LostStates {
 }
 
 /** The rooms of a node whose delayed transition keeps throwing, with one of them as an example. */
-export interface StuckRooms {
+export interface FailingRooms {
   readonly count: number;
   /** The example, as `kind/key`. */
   readonly room: string;
   readonly error: string;
 }
 
-export const STUCK_ROOMS_ADVICE =
+export const FAILING_ROOMS_ADVICE =
   'Deploy a fix, after which such a room continues. It ends once it has failed for an hour';
 
 /** The progress of a start that waits for `waitForNodes`. Both numbers include the node itself. */
@@ -81,8 +81,8 @@ export interface Diagnosis {
   readonly longLeases?: readonly LongLease[];
   /** Absent if no state was lost. Releases up to 0.5.0 always omit this field. */
   readonly lostStates?: LostStates | undefined;
-  /** Absent if no room is stuck. Releases up to 0.7.0 always omit this field. */
-  readonly stuckRooms?: StuckRooms | undefined;
+  /** Absent if no room is failing. Releases up to 0.7.0 always omit this field. */
+  readonly failingRooms?: FailingRooms | undefined;
   /**
    * The configured seeds at which no node has accepted this one, whether they did not answer or
    * refused it. Releases up to 0.7.0 omit this field.

@@ -10,6 +10,12 @@ export interface FailingDelay {
   isFailing(): boolean;
 }
 
+export interface ThrownDelay extends Omit<FailingDelay, 'error'> {
+  readonly error: unknown;
+  /** The event and the line of code that threw. */
+  readonly site: string;
+}
+
 /** Has at most one entry for each running room, because a room removes its entry when it stops. */
 export class FailingDelays {
   readonly #byActor = new Map<AnyActorRef, FailingDelay>();

@@ -166,6 +166,9 @@ export class RoomMachine implements Guard, ActorHost {
       this.#isPresence = false;
     });
     withClock(this.clock, () => this.#local.start());
+    // The retry of a delay moves with the room, but its error does not.
+    if (this.#refusedDelays.isFailing)
+      this.#noteFailingDelay('it threw on its previous node', 'the next retry shows the error');
     this.#checkChildren();
   }
 
@@ -278,7 +281,7 @@ export class RoomMachine implements Guard, ActorHost {
       const verdict = this.#refusedDelays.judge(actor, event);
       if (!verdict.isKept) return this.#fails(error, type, verdict.note);
       if (verdict.problem) this.#warn(`${verdict.problem}, because it threw`, type, error);
-      if (verdict.isRetried) this.#noteFailingDelay(error);
+      if (verdict.isRetried) this.#noteFailingDelay(error, describeSite(type, error));
     }
     this.#isPresence = false;
     resetSystemIds(
@@ -344,10 +347,15 @@ export class RoomMachine implements Guard, ActorHost {
       this.#owner.host.checks.check(this.#owner, this.#actor, this.movable, isEarly);
   }
 
-  #noteFailingDelay(error: unknown): void {
+  #noteFailingDelay(error: unknown, site: string): void {
     const { key, host } = this.#owner;
     const isFailing = () => this.#refusedDelays.isFailing;
-    host.node.inventory?.delayFailed(this.#actor, `${host.name}/${key}`, error, isFailing);
+    host.node.inventory?.delayFailed(this.#actor, {
+      room: `${host.name}/${key}`,
+      error,
+      site,
+      isFailing,
+    });
   }
 
   #fails(error: unknown, type: string, note: string): false {

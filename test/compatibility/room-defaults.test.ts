@@ -203,6 +203,12 @@ describeRelease(OLD, 'a program with rooms, on today’s build and on release', 
       'bad rows',
     ],
     [
+      'the same error twice, with over a million values in a custom field',
+      "Array(2).fill(Object.assign(new Error('bad rows'), { rows: Array(1_000_001).fill(1) }))",
+      'kept[1].message',
+      'bad rows',
+    ],
+    [
       'an error with over 4 MB of binary data in a custom field',
       "Object.assign(new Error('bad upload'), { body: new Uint8Array(4_100_000) })",
       'kept.message',

@@ -85,18 +85,33 @@ test('`doctor`, `show` and the console report a room whose delay keeps throwing,
   await expect.poll(async () => (await run('doctor')).stdout).toContain('keeps throwing: 2\n');
   await lots.forget('bowl');
 
-  const error = 'no price for [hidden]';
+  const error = 'no price for [hidden] (on ';
   const held = `a delayed transition throws, and is retried for up to an hour: ${error}`;
   expect(await reports()).toEqual([
-    expect.stringContaining(`keeps throwing: 1\n  such as lots/vase: ${error}\n  Deploy a fix`),
-    expect.stringContaining(`\nheld: ${held}\n`),
-    expect.stringContaining('A delayed transition keeps throwing in lots/vase'),
+    expect.stringContaining(`keeps throwing: 1\n  such as lots/vase: ${error}`),
+    expect.stringContaining(`\nheld: ${held}`),
+    expect.stringMatching(
+      /keeps throwing in lots\/vase.*"place":\{"machine":"keyed:lots","key":"vase"/,
+    ),
     expect.stringContaining(held),
   ]);
   expect((await run('doctor', '--strict')).code).toBe(0);
 
   await vase.ask({ type: 'skip' });
   expect((await reports()).filter((text) => text.includes('delayed transition'))).toEqual([]);
+});
+
+test('`doctor` reports a room whose delay keeps throwing as soon as it has moved to another node', async () => {
+  const machine = counter({ after: { 1: { actions: assign(() => fail('no price')) } } });
+  const kind = { name: 'lots', machine, ifThrows: 'keep' } as const;
+  const a = await LocalNode.start({ nodeName: 'a', leaveTimeoutMs: 30_000 });
+  await rooms(a.cluster, kind).create('vase', {});
+  const doctor = async (id: string) => (await callProgram(['doctor', '--seed', id])).stdout;
+  await expect.poll(() => doctor(a.id)).toMatch(/lots\/vase: no price \(on .*, at .*:\d+/);
+  const b = await LocalNode.start({ nodeName: 'b', seeds: [a.id] });
+  await rooms(b.cluster, kind).list();
+  await a.cluster.stop();
+  expect(await doctor(b.id)).toContain(`${b.id}: rooms whose delayed transition keeps throwing: 1`);
 });
 
 test('`show` says how many items of a long list it omits', async () => {

@@ -12,6 +12,11 @@ import { MOVES } from '../../limits/moves.ts';
  * merely too deep reaches the codec, whose error says where.
  */
 const MAX_DEPTH = 1_000;
+/**
+ * The fields of an error count less, because they are not sent. A context may therefore hold a
+ * large error in several places, while exponential growth is still stopped.
+ */
+const ERROR_WEIGHT = 1 / 16;
 
 /**
  * Counts the values that XState would visit more than once. Other values take only linear time, and
@@ -27,7 +32,8 @@ export function checkContextSize(actors: Iterable<AnyActorRef>, maxBytes: number
   let repeats = 0;
   let bytes = 0;
   const count = (value: unknown, depth: number, isRepeated: boolean, isInError: boolean): void => {
-    if (isRepeated) repeats += 1;
+    const weight = isInError ? ERROR_WEIGHT : 1;
+    if (isRepeated) repeats += weight;
     if (repeats > MOVES.maxStateValues)
       throw new NotSerializableError('', `holds more than ${MOVES.maxStateValues} values`);
     if (typeof value !== 'object' || value === null || isActor(value)) return;
@@ -35,12 +41,14 @@ export function checkContextSize(actors: Iterable<AnyActorRef>, maxBytes: number
     const wasSeen = seen.has(value);
     seen.add(value);
     if (ArrayBuffer.isView(value)) {
-      if (wasSeen || !isInError) bytes += value.byteLength;
+      if (wasSeen || !isInError) bytes += weight * value.byteLength;
       if (bytes > maxBytes) throw new NotSerializableError('', `is larger than ${maxBytes} bytes`);
       return;
     }
     const hasError = isInError || isError(value);
-    if (Array.isArray(value)) for (const item of value) count(item, depth + 1, wasSeen, hasError);
+    // `Object.values` skips the holes of a sparse array, as XState does.
+    if (Array.isArray(value))
+      for (const item of Object.values(value)) count(item, depth + 1, wasSeen, hasError);
     else for (const name in value) count(Reflect.get(value, name), depth + 1, wasSeen, hasError);
   };
   for (const actor of actors) {

@@ -305,7 +305,7 @@ export interface ClusterConfig {
    * request during the stop is closed afterwards, and that request gets the rest of the 4 s. The
    * warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal during
    * `start` rejects it with a `ClusterStartError` whose reason is `stopped`. The exception is a
-   * start with `waitForNodes`, which stays pending if the signal ends the process.
+   * start with `waitForNodes` above 1, which stays pending if the signal ends the process.
    *
    * The node does not wait for the streams of `chartmesh/web`, for responses that have been given
    * the content type `text/event-stream` with `setHeader`, or for requests of `node:http2`.

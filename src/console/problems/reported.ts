@@ -1,6 +1,7 @@
 /** The console's wording of what the nodes report about themselves. */
-import { STUCK_ROOMS_ADVICE, waitingText } from '../../inspect/diagnosis.ts';
+import { FAILING_ROOMS_ADVICE, waitingText } from '../../inspect/diagnosis.ts';
 import { spanText } from '../../inventory/labels.ts';
+import { KEYED } from '../../inventory/machine-id.ts';
 import type { NodeFinding } from '../../operations/diagnosis/node-findings.ts';
 import type { Problem } from '../protocol/views.ts';
 
@@ -14,9 +15,15 @@ export function reportedProblems(
     const [title, detail] = wordsOf(finding, nameOf) ?? [];
     if (title === undefined || detail === undefined) return [];
     const kind = finding.type === 'store' || finding.type === 'store_rewound' ? 'store' : 'node';
-    return [{ kind, title, detail, since: null, place: { view: 'cluster' } }];
+    return [{ kind, title, detail, since: null, place: placeOf(finding) }];
   });
   return [...new Map(problems.map((each) => [`${each.title} ${each.detail}`, each])).values()];
+}
+
+function placeOf(finding: NodeFinding): Problem['place'] {
+  if (finding.type !== 'failing_rooms') return { view: 'cluster' };
+  const [, kind, key] = /^([^/]+)\/(.*)$/s.exec(finding.failingRooms.room) ?? [];
+  return kind && key ? { machine: KEYED + kind, key } : { view: 'cluster' };
 }
 
 function wordsOf(
@@ -41,10 +48,13 @@ function wordsOf(
         `${nameOf(finding.node)} ${waitingText(finding.waiting)}`,
         'It takes no work until then. Start more nodes, or check their seeds and secrets',
       ];
-    case 'stuck_rooms': {
-      const { count, room, error } = finding.stuckRooms;
+    case 'failing_rooms': {
+      const { count, room, error } = finding.failingRooms;
       const rooms = count === 1 ? room : `${count} rooms, such as ${room}`;
-      return [`A delayed transition keeps throwing in ${rooms}`, `${error}. ${STUCK_ROOMS_ADVICE}`];
+      return [
+        `A delayed transition keeps throwing in ${rooms}`,
+        `${error}. ${FAILING_ROOMS_ADVICE}`,
+      ];
     }
     case 'clock': {
       const { ahead, behind, apartMs } = finding;

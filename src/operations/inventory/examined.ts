@@ -1,9 +1,9 @@
 /** A node's own report of its release, clock and recent troubles. */
 import { fieldsOf } from '../../fields.ts';
 import type {
+  FailingRooms,
   HungPermits,
   LostStates,
-  StuckRooms,
   Trouble,
   UnreachedSeed,
   Waiting,
@@ -23,7 +23,7 @@ export interface Examined {
   readonly hungPermits?: readonly HungPermits[];
   readonly longLeases?: readonly LongLease[];
   readonly lostStates?: LostStates;
-  readonly stuckRooms?: StuckRooms;
+  readonly failingRooms?: FailingRooms;
   readonly unreachedSeeds?: readonly UnreachedSeed[];
   readonly waiting?: Waiting;
 }
@@ -38,7 +38,7 @@ export async function examine(
   const answer = await ask();
   const errorMs = (clock.wallNow() - askedAt) / 2;
   const { release, troubles, wallMs, hungPermits, longLeases, lostStates } = fieldsOf(answer);
-  const { stuckRooms, unreachedSeeds } = fieldsOf(answer);
+  const { failingRooms, unreachedSeeds } = fieldsOf(answer);
   const waiting = waitingIn(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return {
@@ -51,7 +51,7 @@ export async function examine(
     hungPermits: Array.isArray(hungPermits) ? hungPermits.filter(isHungPermits) : [],
     ...(Array.isArray(longLeases) && { longLeases: longLeases.filter(isLongLease) }),
     ...(isLostStates(lostStates) && { lostStates }),
-    ...(isStuckRooms(stuckRooms) && { stuckRooms }),
+    ...(isFailingRooms(failingRooms) && { failingRooms }),
     ...(Array.isArray(unreachedSeeds) && { unreachedSeeds: unreachedSeeds.filter(isFailedSeed) }),
     ...(waiting && { waiting }),
   };
@@ -92,7 +92,7 @@ function isLostStates(value: unknown): value is LostStates {
   return typeof count === 'number' && typeof latest === 'string';
 }
 
-function isStuckRooms(value: unknown): value is StuckRooms {
+function isFailingRooms(value: unknown): value is FailingRooms {
   const { count, room, error } = fieldsOf(value);
   return typeof count === 'number' && typeof room === 'string' && typeof error === 'string';
 }

@@ -90,11 +90,11 @@ describe('seeds', () => {
       .toEqual([{ httpPort: `${httpPort}` }]);
   });
 
-  test('SIGTERM makes a node that waits for other nodes abort its start and exit', async () => {
+  test('SIGTERM makes a node that waits for other nodes exit with 0 and without an error', async () => {
     const { program } = await startWaiting();
     program.child.kill('SIGTERM');
-    expect(await program.exit()).toBe(1);
-    expect(program.stderr).toContain('stop() was called before the node was running');
+    expect(await program.exit()).toBe(0);
+    expect(program.stderr).not.toContain('ClusterStartError');
   });
 });
 

@@ -86,10 +86,10 @@ describeRelease(OLD, 'programs with shared limits, written for release', () => {
     test('a backlog of short jobs keeps running beside four callers who each await one long job after another', () => {
       const program = `${services}
         await add(on.n1, 400, 100);
-        async function call(caller) {
+        async function work(caller) {
           for (let n = 0; n < 10; n += 1) await (await on.n2.create(caller + n, { ms: 2_000 })).result();
         }
-        for (const caller of 'abcd') call(caller).catch(() => {});
+        for (const caller of 'abcd') work(caller).catch(() => {});
         await sim.advance(3_000);
         ran.length = 0;
         await sim.advance(12_000);`;

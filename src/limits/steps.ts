@@ -137,9 +137,10 @@ export const PERMITS = {
    */
   backlogRounds: 4,
   /**
-   * A node with a backlog gives up its share only to a node that needs at most this part of
+   * A node with a backlog gives up its share only to a node that holds less than this part of
    * `concurrency`. A service that always keeps `concurrency` jobs open would otherwise take all
-   * permits, and stop the backlog.
+   * permits, and stop the backlog. The bound is on held permits and not on waiting steps, so that a
+   * steady service can still catch up after a short delay.
    */
   maxYieldedPart: 2 / 3,
   /**

@@ -93,9 +93,9 @@ function shortBeside(own: Report, members: readonly Member[]): readonly Member[]
   return waitingBeside(own, members).filter((each) => heldBy(each) < share);
 }
 
-/** Whether a part of the limit could run all of the member's running and waiting steps at once. */
-function needsLittle(member: Report, capacity: number): boolean {
-  return heldBy(member) + (member.queued ?? 0) <= PERMITS.maxYieldedPart * capacity;
+/** Whether the whole limit could run all of the member's running and waiting steps at once. */
+function fitsLimit(member: Report, capacity: number): boolean {
+  return heldBy(member) + (member.queued ?? 0) <= capacity;
 }
 
 function isBacklogged({ queued = 0 }: Report, capacity: number): boolean {
@@ -116,8 +116,9 @@ function yieldsShare(own: Report, members: readonly Member[], isDraining: boolea
   const capacity = capacityOf(members);
   if (!isDraining || !isBacklogged(own, capacity)) return false;
   const share = shareOf(members);
+  const most = PERMITS.maxYieldedPart * capacity;
   return waitingBeside(own, members).some(
-    (each) => heldBy(each) >= share && needsLittle(each, capacity),
+    (each) => heldBy(each) >= share && heldBy(each) < most && fitsLimit(each, capacity),
   );
 }
 
@@ -179,8 +180,7 @@ export function mostWantedBy(own: Report, { members }: Ledger, isDraining = fals
   const short = shortBeside(own, members);
   if (short.length === 0 || yieldsShare(own, members, isDraining)) return Number.POSITIVE_INFINITY;
   const capacity = capacityOf(members);
-  const goesFirst =
-    needsLittle(own, capacity) && short.every((each) => isBacklogged(each, capacity));
+  const goesFirst = fitsLimit(own, capacity) && short.every((each) => isBacklogged(each, capacity));
   return goesFirst ? Number.POSITIVE_INFINITY : shareOf(members) - heldBy(own);
 }
 

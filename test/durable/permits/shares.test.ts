@@ -218,16 +218,11 @@ test.each([
 );
 
 test.each([
-  ['gives up its share to a member that holds its own and waits', 41, true, { queued: 1 }, true],
-  ['keeps its share if it has no backlog', 40, true, { queued: 1 }, false],
-  ['keeps its share if its queue is not draining', 41, false, { queued: 1 }, false],
-  [
-    'keeps its share if the other needs over two thirds of the limit',
-    41,
-    true,
-    { queued: 2 },
-    false,
-  ],
+  ['gives up its share to a member that holds its own and waits', 41, true, { queued: 5 }, true],
+  ['keeps its share if it has no backlog', 40, true, { queued: 5 }, false],
+  ['keeps its share if its queue is not draining', 41, false, { queued: 5 }, false],
+  ["keeps its share if the other member's steps exceed the limit", 41, true, { queued: 6 }, false],
+  ['keeps its share if the other holds two thirds', 41, true, { held: [['', 7]] }, false],
   ['keeps its share if the other member wants no more', 41, true, { wants: [] }, false],
   ['keeps its share if the other member is below its own', 41, true, { held: [['', 4]] }, false],
   ['keeps its share if the other member is silent', 41, true, { silentMs: 2_500 }, false],
@@ -239,7 +234,7 @@ test.each([
       ...{ held: [['', 5]], wants: [['', 1]], reserved: 0, starts: 0, silentMs: 0, queued: 1 },
     };
     const members = [
-      { ...member, queued },
+      { ...member, queued, held: [['', 3]] as const },
       { ...member, id: 1, ...other },
     ];
     const ledger = { ...EMPTY_LEDGER, members };

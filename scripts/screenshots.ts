@@ -67,7 +67,8 @@ async function queue(): Promise<void> {
   const env = { PORT: String(await freePort()), DATABASE: join(folder, 'workers.db') };
   const platform = start(['--import', 'tsx', 'examples/workers/main.ts'], env);
   const url = await platform.prints(/http:\S+\/ops/);
-  const page = await open(`${url}/entities/thumbnails?state=failed`, { width: 1280, height: 960 });
+  const failed = `${url}/entities/thumbnails?state=sequence.failed`;
+  const page = await open(failed, { width: 1280, height: 960 });
   await page.getByText('197 done', { exact: true }).waitFor();
   platform.child.stdin?.write('outage\nimport\n');
   await page.getByText('203 matches').waitFor();

@@ -11,6 +11,9 @@ import type { Path } from './engines.ts';
 /** A real timer for a stalled reader would outlive the test. */
 const clock = { ...systemClock, setTimeout: () => null, clearTimeout: () => {} };
 
+/** A real server keeps each open response alive through its socket. */
+const openResponses = new Set<MemoryResponse>();
+
 export function through<TApi extends (request: Request) => Promise<Response>>(
   path: Path,
   api: TApi,
@@ -20,6 +23,8 @@ export function through<TApi extends (request: Request) => Promise<Response>>(
   const bridged = (request: Request) =>
     new Promise<Response>((resolve, reject) => {
       const res = new MemoryResponse(resolve);
+      openResponses.add(res);
+      res.on('close', () => openResponses.delete(res));
       listener(new MemoryRequest(request) as never, res as never).catch(reject);
       const leave = () => res.destroy();
       // The listener also keeps the request alive, without which its signal would never abort.

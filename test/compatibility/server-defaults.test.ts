@@ -78,6 +78,41 @@ video.text().catch(() => {});
 process.kill(process.pid, 'SIGTERM');
 `;
 
+/**
+ * The stop waits for the answer to an ask. Meanwhile the server gets its first request, which provides
+ * that answer, but whose own response never ends.
+ */
+const ENDLESS_FIRST_REQUEST = `
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { rooms } from 'chartmesh/sharding';
+import { createTestCluster } from 'chartmesh/testing';
+import { assign, createMachine } from 'xstate';
+const cluster = createTestCluster();
+await cluster.start({ host: '127.0.0.1', port: 0, nodeName: 'a', stopOnSignals: true, leaveTimeoutMs: 50_000 });
+const result = [];
+process.on('exit', (code) => console.log(JSON.stringify([...result, cluster.getStatus(), code])));
+let answer;
+const machine = createMachine({
+  entry: ({ self }) => void (answer = () => self.send({ type: 'answer' })),
+  on: {
+    wait: { actions: assign({ caller: ({ event }) => event.replyTo }) },
+    answer: { actions: ({ context }) => context.caller.send('answered') },
+  },
+});
+const room = await rooms(cluster, { name: 'games', machine }).create('g');
+room.ask({ type: 'wait' }, { timeoutMs: 50_000 }).then((reply) => result.push(reply));
+const server = createServer(() => answer()).listen(0, '127.0.0.1');
+await once(server, 'listening');
+const url = 'http://127.0.0.1:' + server.address().port;
+const { unsubscribe } = cluster.actor.subscribe((state) => {
+  if (!state.matches('stopping')) return;
+  unsubscribe();
+  fetch(url).catch(() => {});
+});
+process.kill(process.pid, 'SIGTERM');
+`;
+
 /** The subscriber on n3 starts right after `end` has ended the publisher on n2. */
 const lateSubscriber = (end: string) => `
 import { createSimulation } from 'chartmesh/testing';
@@ -153,6 +188,11 @@ describeRelease(OLD, 'a server, on today’s build and on release', () => {
   test('behind Hono, a stop waits for the application’s own response at `/watch` beside a page’s stream', () => {
     const expected = ['answered while running', 0];
     expect(outputsOf(OLD, STOP_BEHIND_HONO)).toEqual([expected, expected]);
+  });
+
+  test('the process exits with 0 although a server’s first request arrives during the stop and never ends', () => {
+    const expected = ['answered', 'stopped', 0];
+    expect(outputsOf(OLD, ENDLESS_FIRST_REQUEST)).toEqual([expected, expected]);
   });
 
   test.each([

@@ -12,6 +12,11 @@ const OLD = '7119e738';
 const load = (build: Build, entry: string) =>
   import(join(folderOf(build), 'dist', entry, 'index.js'));
 
+async function serverOf(build: Build) {
+  const entries = ['testing', 'durable', 'web'].map((entry) => load(build, entry));
+  return Object.assign({}, ...(await Promise.all(entries)));
+}
+
 describeRelease(OLD, 'large views with release', () => {
   test.each([
     [OLD, OLD, 6],
@@ -21,10 +26,7 @@ describeRelease(OLD, 'large views with release', () => {
   ] as const)(
     'stay up to date from a handler of %s to a client of %s, and are sent as patches only if both are new',
     async (handler, client, wholeViews) => {
-      const entries = await Promise.all(
-        ['testing', 'durable', 'web'].map((entry) => load(handler, entry)),
-      );
-      const { sim, settle, page } = await openBoard({}, Object.assign({}, ...entries));
+      const { sim, settle, page } = await openBoard({}, await serverOf(handler));
       const { connect } = await load(client, 'client');
       const [ann, bob] = [page('ann', connect), page('bob', connect)];
       await sim.advance(500);
@@ -59,4 +61,35 @@ describeRelease(OLD, 'large views with release', () => {
     expect(largest[0]).toSatisfy((length: number) => length > 50 && length < 256);
     expect(largest[1]).toBe(largest[0]);
   });
+});
+
+const FIRST_WITH_PATCHES = '3e7ea980';
+
+describeRelease(FIRST_WITH_PATCHES, 'views that change completely, with release', () => {
+  test.each([
+    [FIRST_WITH_PATCHES, FIRST_WITH_PATCHES],
+    [FIRST_WITH_PATCHES, 'today'],
+    ['today', FIRST_WITH_PATCHES],
+    ['today', 'today'],
+  ] as const)(
+    'stay up to date from a handler of %s to a client of %s, and are followed by patches when the changes become small',
+    async (handler, client) => {
+      const { sim, settle, page } = await openBoard({}, await serverOf(handler));
+      const { connect } = await load(client, 'client');
+      const [ann, cem] = [page('ann', connect), page('cem', connect)];
+      await sim.advance(500);
+      const rowsOf = (round: number) => [`${round}`.padEnd(20_000, `${round}`)];
+      async function show(data: unknown[]) {
+        await settle(ann.actor.ask({ type: 'set', json: JSON.stringify(data) }));
+        await sim.advance(500);
+        expect(cem.actor.getSnapshot().context).toMatchObject({ data, text: TEXT });
+      }
+      const wholeViews = () => cem.line.received.split(TEXT).length - 1;
+
+      for (let round = 1; round <= 6; round += 1) await show(rowsOf(round));
+      expect(wholeViews()).toBe(handler === 'today' ? 3 : 1);
+      for (let round = 7; round <= 16; round += 1) await show([...rowsOf(6), round]);
+      expect(wholeViews()).toBe(handler === 'today' ? 6 : 1);
+    },
+  );
 });

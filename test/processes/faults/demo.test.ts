@@ -23,7 +23,7 @@ afterEach(() => {
 test('the demo shows an order that ships after its node is killed, the return of that node, and a graceful stop', async () => {
   const startedMs = performance.now();
   const demo = run(['scripts/demo.mjs']);
-  const code = await demo.exit(20_000);
+  const code = await demo.exit();
 
   expect(code, demo.log).toBe(0);
   measure('demo: from start to exit', performance.now() - startedMs);

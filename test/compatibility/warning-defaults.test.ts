@@ -97,7 +97,7 @@ sim.start('n2', { config: { clusterSecret: 'the secret of another cluster' } });
 await sim.advance(30_000);
 sim.start('n3');
 await sim.advance(5_000);
-const outcome = sim.node('n1').cluster.getConnectedNodes().map(({ id }) => id.name);
+const outcome = sim.node('n1').cluster.getConnectedNodes().map(({ id }) => id.split('@')[0]);
 `);
 
 const LONE_PUBLISHER = withNodes(`

@@ -156,36 +156,17 @@ describePostgres('the guide', () => {
     };
   }
 
-  /** The guide's server on free ports. Once its node has begun to stop, it answers `late`. */
-  async function peersServer(): Promise<string> {
-    const offset = (await freePort()) - 4001;
-    return blockOf('docs/guides/pm2.md', 'lastPort')
-      .replace(/40\d\d/g, (at) => `${Number(at) + offset}`)
-      .replace('response.end(', "response.end(Cluster.getStatus() !== 'running' ? 'late' : ");
-  }
-
-  /**
-   * Checks that every running node has a peer during a reload. A node does not wait for a request
-   * whose connection was accepted just before the server closed. The requests are sent one at a
-   * time, so each of the two old processes can get one such late request.
-   */
-  async function reloadWithPeers({ port, reload }: Awaited<ReturnType<typeof startPm2>>) {
-    let late = 0;
-    await reload(async () => {
-      const answer = await get(port).catch(() => 'late');
-      if (answer === 'late') late += 1;
-      else expect(answer).toMatch(/^peers: [123]$/);
-    });
-    expect(late).toBeLessThanOrEqual(2);
-  }
-
   test('for pm2 keeps one cluster through reloads, without a store', LONG, async () => {
-    const pm2 = await startPm2(await peersServer());
+    const offset = (await freePort()) - 4001;
+    const server = blockOf('docs/guides/pm2.md', 'lastPort');
+    const { port, reload } = await startPm2(
+      server.replace(/40\d\d/g, (at) => `${Number(at) + offset}`),
+    );
     // The first reload moves the nodes to higher ports, because the old processes still hold
     // theirs. The second moves them back.
     for (const _ of [1, 2]) {
-      await reloadWithPeers(pm2);
-      await expect.poll(() => get(pm2.port)).toBe('peers: 1');
+      await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
+      await expect.poll(() => get(port)).toBe('peers: 1');
     }
   });
 
@@ -193,11 +174,14 @@ describePostgres('the guide', () => {
     'for pm2 starts and reloads processes that wait for each other with `waitForNodes: 2`',
     LONG,
     async () => {
-      const server = (await peersServer()).replace('stopOnSignals', 'waitForNodes: 2, $&');
+      const offset = (await freePort()) - 4001;
+      const server = blockOf('docs/guides/pm2.md', 'lastPort')
+        .replace(/40\d\d/g, (at) => `${Number(at) + offset}`)
+        .replace('stopOnSignals', 'waitForNodes: 2, stopOnSignals');
       const config = blockOf('docs/guides/pm2.md', 'exec_mode').replace('wait_ready: true,', '');
-      const pm2 = await startPm2(server, config);
-      await expect.poll(() => get(pm2.port).catch(String)).toBe('peers: 1');
-      await reloadWithPeers(pm2);
+      const { port, reload } = await startPm2(server, config);
+      await expect.poll(() => get(port).catch(String)).toBe('peers: 1');
+      await reload(async () => expect(await get(port)).toMatch(/^peers: [123]$/));
     },
   );
 

@@ -7,7 +7,8 @@ export type Release =
   | 'fb84526c'
   | 'e189fb79'
   | '7119e738'
-  | '3e7ea980';
+  | '3e7ea980'
+  | 'a24a56e3';
 
 export declare const RELEASES: readonly Release[];
 export declare function releaseFolder(release: Release, checkout?: string): string;

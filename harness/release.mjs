@@ -23,6 +23,7 @@ const COMMITS = {
   e189fb79: 'e189fb7967c39f8d7212924f98e668a6bb3cab32',
   '7119e738': '7119e73815c3b1360c00432a25dfa7a3a089c5ab',
   '3e7ea980': '3e7ea980fa4305dc2885352037129113cafd921c',
+  a24a56e3: 'a24a56e36f6dd63dcb6732b8221621c08a3015df',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [

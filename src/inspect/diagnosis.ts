@@ -3,7 +3,7 @@ import type { ClusterEvent } from './events.ts';
 import type { LongLease } from './long-lease.ts';
 
 /** The release of this package. */
-export const RELEASE = '1.0.0';
+export const RELEASE = '1.1.0-rc.0';
 
 /** Something that does not work now, or has not worked within the last minutes. */
 export interface Trouble {

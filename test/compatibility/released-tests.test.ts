@@ -28,7 +28,7 @@ const FOLDERS = Object.entries({
  * Today's path for each source file that has moved, and has changed too much for git to detect the
  * rename.
  */
-const ALIASES: Record<string, string> = { 'src/sharding/index.ts': 'src/entries/sharding.ts' };
+const ALIASES: Record<string, string> = {};
 
 /**
  * Files and tests that fail only because they use an internal that has changed. Each value names
@@ -40,13 +40,7 @@ const CHANGED_INTERNALS: Record<string, string> = {};
  * Tests that expect a wrong result, whose correction is in the changelog, and tests that list all
  * options. Each has its reason.
  */
-const EXEMPTIONS: Record<string, string> = {
-  'test/api/config/config.test.ts > fills in every default': 'it lists all options',
-  'test/api/config/config.test.ts > refuses, naming option, value and rule lists the options when none is near':
-    'it lists all options',
-  "test/api/reports/alarms.test.ts > a refusal that leaves the node without peers is not printed for 'peer.refused' 'auth' 'inbound'":
-    'the only seed is silent about its wrong secret',
-};
+const EXEMPTIONS: Record<string, string> = {};
 
 /**
  * Files that assume that a millisecond passes between two reads of the clock. On a fast host they

@@ -216,6 +216,13 @@ export interface Probe {
   ): Promise<T>;
   /** Begins the span for handling an ask that came with this trace context. */
   begin(to: AskTarget, name: string, trace: string, event?: string): Work;
+  /**
+   * Begins to measure a call of a service on the caller's node. `isKnown` is false if no replica
+   * has the method. The names may then be any text, such as a part of a URL.
+   */
+  calling?(service: string, method: string, isKnown: boolean): MeasuredCall;
+  /** Begins to measure a call of a service on the replica. */
+  serving?(service: string, method: string, trace: string | undefined): MeasuredCall;
   /** The trace context of the running code, for one-way messages. */
   trace(): string | undefined;
   /** Continues a stored trace, without starting a span. */
@@ -233,6 +240,16 @@ export interface Probe {
   stepWaited(kind: string, step: string, waitedMs: number): void;
   /** Records a store operation. `outcome` is `ok`, or the reason of the failure. */
   store(operation: string, outcome: string, tookMs: number): void;
+}
+
+/** The span and the duration of one call of a service. */
+export interface MeasuredCall {
+  /** The trace context for the replica. */
+  readonly trace: string | undefined;
+  /** Runs code in the context of the span. */
+  run<T>(run: () => T): T;
+  /** Called once. `error` is a `ServiceError`, an error of chartmesh, or the reason of an ask. */
+  end(error?: unknown): void;
 }
 
 /** The span for handling one traced ask. */

@@ -1,6 +1,7 @@
 /** The report of a node to a program like `chartmesh doctor`. */
 import type { ClusterEvent } from './events.ts';
 import type { LongLease } from './long-lease.ts';
+import type { EmptyTarget, ReplicaReport } from './service-reports.ts';
 
 /** The release of this package. */
 export const RELEASE = '1.1.0-rc.0';
@@ -90,4 +91,8 @@ export interface Diagnosis {
   readonly unreachedSeeds?: readonly UnreachedSeed[];
   /** Present only while the node's start is waiting for `waitForNodes`. */
   readonly waiting?: Waiting | undefined;
+  /** The services that this node serves. Absent if there is none. */
+  readonly replicas?: readonly ReplicaReport[] | undefined;
+  /** Absent if there is none. Releases up to 1.0.0 always omit this field. */
+  readonly emptyTargets?: readonly EmptyTarget[] | undefined;
 }

@@ -128,6 +128,11 @@ export class GroupTable {
     return this.#groups.size;
   }
 
+  /** The names of all groups, sorted. */
+  names(): readonly string[] {
+    return [...this.#groups.keys()].sort(compareTexts);
+  }
+
   add(group: string, ref: Ref): void {
     const members = this.#groups.get(group) ?? this.#create(group);
     members.byId.set(ref.id, ref);

@@ -50,6 +50,11 @@ export function explainedText(thrown: unknown, start = '', hide = (text: string)
   });
 }
 
+/** Like `explainedText`, but begins with the error's name. */
+export function namedText(thrown: unknown, hide: (text: string) => string): string {
+  return safely(() => explainedText(thrown, isError(thrown) ? thrown.name : '', hide));
+}
+
 /** Appends the offending value, if any, to the description of a broken rule. */
 export function withGiven(rule: string, given: readonly unknown[]): string {
   return given.length === 0 ? rule : `${rule}, got ${preview(given[0])}`;

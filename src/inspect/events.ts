@@ -188,6 +188,21 @@ export type ClusterEvent =
     }
   | {
       /**
+       * A method of a service on this node has thrown something other than a `ServiceError`. Within
+       * `limits.reportIntervalMs`, this is emitted once for each method and location, and at most 8
+       * times for a service.
+       */
+      readonly type: 'service.threw';
+      readonly service: string;
+      readonly method: string;
+      readonly error: unknown;
+      /** The function, file and line in the application, if the error's stack contains them. */
+      readonly location: string | undefined;
+      /** How many events for the same service were suppressed since the last one. */
+      readonly suppressed: number;
+    }
+  | {
+      /**
        * An entity is halted until `retry` is called: its code threw, or its record is incompatible
        * with the machine. Emitted once, by the node that marks the entity in the store.
        */

@@ -4,6 +4,7 @@ import { textOf } from '../errors/short-text.ts';
 import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
+import { thrownLocationOf } from './bug-location.ts';
 import type { DeadLetter } from './dead-letter.ts';
 import type { ClusterEvent, ExpiredData, FailedAttempt } from './events.ts';
 import { troubleCodeOf } from './trouble-code.ts';
@@ -92,17 +93,25 @@ export class ReportLimiter {
   }
 }
 
+/**
+ * `handled` is the data that the failed code was handling. The event must not contain it, but the
+ * logs need it to hide the secrets that the error quotes.
+ */
+type Emit = (event: ClusterEvent, handled?: unknown) => void;
+
 export class Reporter {
   readonly #limiter: ReportLimiter;
   /** A separate limiter, so that dead letters cannot crowd out the reports of refused peers. */
   readonly #letters: ReportLimiter;
   readonly #flaws: ReportLimiter;
-  readonly #emit: (event: ClusterEvent) => void;
+  readonly #exceptions: ReportLimiter;
+  readonly #emit: Emit;
 
-  constructor(clock: Clock, intervalMs: number, emit: (event: ClusterEvent) => void) {
+  constructor(clock: Clock, intervalMs: number, emit: Emit) {
     this.#limiter = new ReportLimiter(clock, intervalMs);
     this.#letters = new ReportLimiter(clock, intervalMs);
     this.#flaws = new ReportLimiter(clock, intervalMs);
+    this.#exceptions = new ReportLimiter(clock, intervalMs);
     this.#emit = emit;
   }
 
@@ -155,6 +164,22 @@ export class Reporter {
     const suppressed = this.#letters.admit(`failed ${behavior}`, textOf(error));
     if (suppressed === null) return;
     this.#emit({ type: 'actor.failed', behavior, number, error, suppressed });
+  }
+
+  /** Rate-limited by location, because the messages of one bug often differ in an id. */
+  serviceThrew(
+    service: string,
+    method: string,
+    error: unknown,
+    { input, meta }: { readonly input: unknown; readonly meta: unknown },
+  ): void {
+    const location = thrownLocationOf(error);
+    const suppressed = this.#exceptions.admit(`service ${service}`, `${method} ${location}`);
+    if (suppressed === null) return;
+    this.#emit({ type: 'service.threw', service, method, error, location, suppressed }, [
+      input,
+      meta,
+    ]);
   }
 
   entityHalted(

@@ -14,5 +14,5 @@ export interface NewsItem {
 
 export interface NewsSource {
   /** Returns the recent events, newest first. */
-  latest(isSecret?: (name: string) => boolean): readonly NewsItem[];
+  latest(): readonly NewsItem[];
 }

@@ -21,10 +21,14 @@ export function withQuotable(error: unknown, secrets: readonly string[]): unknow
   return error;
 }
 
+/** The secrets that `withQuotable` has recorded for an error. */
+export function quotableBy(error: unknown): readonly string[] {
+  return (typeof error === 'object' && error !== null && QUOTABLE.get(error)) || [];
+}
+
 /** Redacts a text about an error that `withQuotable` may have seen. */
 export function unquotedText(text: string, error: unknown): string {
-  const secrets = typeof error === 'object' && error !== null && QUOTABLE.get(error);
-  return secrets ? withoutQuoted(text, secrets) : text;
+  return withoutQuoted(text, quotableBy(error));
 }
 
 /**

@@ -40,7 +40,7 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
       const only = typeof machine === 'string' ? machine : null;
       this.#answer(replyTo, this.#show(only, String(key)));
     },
-    news: (_, replyTo) => replyTo.send([this.#now, this.node.news?.latest(this.#isSecret) ?? []]),
+    news: (_, replyTo) => replyTo.send([this.#now, this.node.news?.latest() ?? []]),
   } satisfies AskHandlers;
 
   get #now(): number {

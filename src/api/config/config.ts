@@ -335,6 +335,7 @@ export interface ClusterConfig {
    * - `STORE_REWOUND`: a store that has lost commits.
    * - `LIMIT_PAUSED` and `LIMIT_PAUSED_LONG`: a `retryAfterMs` that has paused a limit.
    * - `ACTOR_FAILED`: a singleton or a spawned actor that has ended with an error.
+   * - `SERVICE_THREW`: an exception of a service's method, with its file and line.
    * - `NODE_DOWN`: a lost node.
    *
    * A logger replaces the default log, and is called as `(event, text)`, also for every failed

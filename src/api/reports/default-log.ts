@@ -3,16 +3,15 @@
  * lost nodes, and the counts of expired data.
  */
 import { NotDurableError } from '../../errors/machines.ts';
-import { fieldsOf } from '../../fields.ts';
+import { isBug, thrownLocationOf } from '../../inspect/bug-location.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import { ReportLimiter } from '../../inspect/reporter.ts';
 import { troubleCodeOf } from '../../inspect/trouble-code.ts';
-import { unquotedText } from '../../inventory/quoted-secrets.ts';
-import { type IsSecret, redactedError } from '../../inventory/redaction.ts';
+import type { IsSecret } from '../../inventory/redaction.ts';
 import type { Clock, Timer } from '../../ports.ts';
-import { bugLocationOf } from './bug-location.ts';
-import { describe, singleLine } from './log.ts';
+import { ErrorRedactor } from './error-redactor.ts';
+import { describe, singleLine, withLocation } from './log.ts';
 
 export interface DefaultLogHost {
   readonly clock: Clock;
@@ -32,6 +31,8 @@ interface Topic {
   readonly subject: string;
   /** Appended to the message of an event that has no remedy of its own. */
   readonly remedy?: string;
+  /** Set if the events are already limited to the log's rate: how many were suppressed before. */
+  readonly suppressed?: number;
 }
 
 const LOST_NODE_REMEDY =
@@ -48,9 +49,9 @@ export class DefaultLog {
     this.#limiter = new ReportLimiter(host.clock, host.intervalMs);
   }
 
-  event(event: ClusterEvent): void {
+  event(event: ClusterEvent, handled?: unknown): void {
     const topic = topicOf(event, this.#host.hasStore);
-    if (topic !== null) this.#report(topic, event);
+    if (topic !== null) this.#report(topic, event, handled);
   }
 
   /**
@@ -70,28 +71,21 @@ export class DefaultLog {
     this.#summarize();
   }
 
-  /** Prints one report. `refused` is a dead letter's event, whose secrets the error may quote. */
-  #report({ code, scope, subject, remedy }: Topic, event: ClusterEvent, refused?: unknown): void {
+  /** Prints one report. The error may quote the secrets of `handled`, such as a message. */
+  #report(topic: Topic, event: ClusterEvent, handled: unknown): void {
+    const { code, scope, subject, remedy } = topic;
     const { clock, intervalMs, print, isSecret } = this.#host;
     const key = `${code} ${scope}`;
-    const suppressed = this.#limiter.admit(key, subject);
+    const suppressed = topic.suppressed ?? this.#limiter.admit(key, subject);
     if (suppressed === null) {
       if (this.#isStopped) return;
       this.#summaryTimer ??= clock.setTimeout(() => this.#summarize(), intervalMs);
       return;
     }
     if (suppressed > 0) this.#printSuppressed(key, suppressed);
-    const redact = (whole: string): string => {
-      const text = unquotedText(whole, fieldsOf(event).error);
-      try {
-        return redactedError(text, refused, isSecret);
-      } catch {
-        // The event is the caller's own object, whose getters may throw.
-        return redactedError(text, undefined, isSecret);
-      }
-    };
+    const redact = new ErrorRedactor(event, isSecret, handled).text;
     const text = `${describe(event, redact)}${remedy ? `. ${remedy}` : ''}`;
-    print(`chartmesh [${code}] ${text}${singleLine(thrownAt(event))}`);
+    print(`chartmesh [${code}] ${withLocation(text, bugLocationOf(event))}`);
   }
 
   #summarize(): void {
@@ -109,18 +103,12 @@ export class DefaultLog {
 }
 
 /**
- * Returns the location of the application's bug for the log line, or an empty string. A line has
+ * Returns the location of the application's bug for the log line, if there is one. A line has
  * room for only one stack frame, whereas a `logger` gets the whole stack with the error.
  */
-function thrownAt(event: ClusterEvent): string {
-  if (event.type !== 'entity.halted' && event.type !== 'step.failed') return '';
-  try {
-    const location = bugLocationOf(event.error);
-    return location === undefined ? '' : ` Thrown at ${location}`;
-  } catch {
-    // The error is the application's own object, whose getters may throw.
-    return '';
-  }
+function bugLocationOf(event: ClusterEvent): string | undefined {
+  if (event.type !== 'entity.halted' && event.type !== 'step.failed') return undefined;
+  return isBug(event.error) ? thrownLocationOf(event.error) : undefined;
 }
 
 /** Null for an event that is not printed. */
@@ -140,6 +128,13 @@ function topicOf(event: ClusterEvent, hasStore: boolean): Topic | null {
     }
     case 'actor.failed':
       return { code: 'ACTOR_FAILED', scope: event.behavior, subject: '' };
+    case 'service.threw':
+      return {
+        code: 'SERVICE_THREW',
+        scope: event.service,
+        subject: '',
+        suppressed: event.suppressed,
+      };
     case 'store.failed':
       return { code: troubleCodeOf(event.error), scope: event.store, subject: '' };
     case 'store.recovered':

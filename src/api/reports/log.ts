@@ -1,5 +1,5 @@
 import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/durable.ts';
-import { explainedText, isError, textOf } from '../../errors/short-text.ts';
+import { explainedText, isError, namedText, textOf } from '../../errors/short-text.ts';
 import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
@@ -9,6 +9,7 @@ import { NodeId } from '../../membership/node-id.ts';
 import { isGuestId } from '../../membership/node-name.ts';
 import type { Logger } from '../../ports.ts';
 import { guarded } from './callbacks.ts';
+import { ErrorRedactor } from './error-redactor.ts';
 
 type Level = keyof Logger;
 
@@ -26,6 +27,7 @@ const LEVELS: { readonly [T in ClusterEvent['type']]?: Level } = {
   'name.conflict': 'error',
   'address.unreachable': 'error',
   'actor.failed': 'error',
+  'service.threw': 'error',
   'entity.halted': 'error',
   'entity.troubled': 'error',
   'store.failed': 'error',
@@ -44,8 +46,17 @@ export function levelOf(event: ClusterEvent): Level {
 
 /** Logs an event as structured fields plus a message. Errors of the logger itself are ignored. */
 export const logEvent = guarded(
-  (logger: Logger | undefined, given: ClusterEvent) => {
+  (
+    logger: Logger | undefined,
+    given: ClusterEvent,
+    redactor: ErrorRedactor = new ErrorRedactor(given, isSecretName),
+  ) => {
     if (!logger) return undefined;
+    // Loggers rely on receiving the original errors of all other events.
+    if (given.type === 'service.threw') {
+      const event = { ...given, error: redactor.copy(given.error) };
+      return logger[levelOf(event)](event, `chartmesh ${describe(given, redactor.text)}`);
+    }
     const event = withoutRequest(given);
     return logger[levelOf(event)](event, `chartmesh ${describe(event)}`);
   },
@@ -98,6 +109,11 @@ const TEXTS: Texts = {
     `actor ${number} (${behavior}) is restarted after ${error === undefined ? 'its end' : redact(textOf(error))}`,
   'actor.failed': ({ behavior, number, error }, redact) =>
     `actor ${number} (${behavior}) ended with ${redact(textOf(error))}`,
+  'service.threw': ({ service, method, error, location }, redact) =>
+    withLocation(
+      `the method ${method} of the service ${service} threw ${namedText(error, redact)}`,
+      location,
+    ),
   'entity.halted': ({ entity, error, atMostOnceSteps, succeededSteps }, redact) =>
     `entity ${entity} is halted: ${explained(error, redact, haltRemedy(error, atMostOnceSteps, succeededSteps))}`,
   'entity.troubled': ({ entity, error }, redact) =>
@@ -120,6 +136,12 @@ const TEXTS: Texts = {
 export function describe(event: ClusterEvent, redact: Redact = (text) => text): string {
   const text = TEXTS[event.type] as Text<ClusterEvent> | undefined;
   return singleLine(text?.(event, redact) ?? event.type);
+}
+
+/** Appends the place at which an error was thrown, if it is known. */
+export function withLocation(text: string, location: string | undefined): string {
+  if (location === undefined) return text;
+  return `${text.replace(/\.$/, '')}. Thrown at ${singleLine(location)}`;
 }
 
 /** Escapes control characters, so that users' keys and errors cannot forge log lines. */

@@ -1,17 +1,16 @@
 /** The recent events of this node, which the command line and its page show. */
 
-import { fieldsOf } from '../../fields.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NewsItem } from '../../inventory/news.ts';
-import { unquotedText } from '../../inventory/quoted-secrets.ts';
-import { redactedText } from '../../inventory/redacted-text.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import type { Clock } from '../../ports.ts';
+import { ErrorRedactor } from './error-redactor.ts';
 import { describe, levelOf } from './log.ts';
 
 interface RecentEvent {
   readonly at: number;
   readonly event: ClusterEvent;
+  readonly redactor: ErrorRedactor;
   readonly times: number;
 }
 
@@ -26,7 +25,7 @@ export class News {
     this.#clock = clock;
   }
 
-  add(event: ClusterEvent): void {
+  add(event: ClusterEvent, redactor = new ErrorRedactor(event, isSecretName)): void {
     // Skip guest events: the command line is a guest, and would mostly see its own connections.
     if (levelOf(event) === 'debug' || event.type.startsWith('guest.')) return;
     const [last] = this.#recent;
@@ -34,17 +33,15 @@ export class News {
     const suppressed = 'suppressed' in event ? event.suppressed : 0;
     const times = (isSame ? last.times : 0) + 1 + suppressed;
     const earlier = isSame ? this.#recent.slice(1) : this.#recent.slice(0, MAX_EVENTS - 1);
-    this.#recent = [{ at: this.#clock.wallNow(), event, times }, ...earlier];
+    this.#recent = [{ at: this.#clock.wallNow(), event, redactor, times }, ...earlier];
   }
 
-  latest(isSecret: (name: string) => boolean = isSecretName): readonly NewsItem[] {
-    return this.#recent.map(({ at, event, times }) => ({
+  latest(): readonly NewsItem[] {
+    return this.#recent.map(({ at, event, redactor, times }) => ({
       at,
       type: event.type,
       about: subjectOf(event),
-      text: describe(event, (text) =>
-        redactedText(unquotedText(text, fieldsOf(event).error), isSecret),
-      ),
+      text: describe(event, redactor.text),
       times,
     }));
   }

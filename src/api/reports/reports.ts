@@ -21,6 +21,7 @@ import type { ClusterPorts } from '../config/cluster-ports.ts';
 import type { ResolvedConfig } from '../config/config.ts';
 import { Callbacks } from './callbacks.ts';
 import { DefaultLog } from './default-log.ts';
+import { ErrorRedactor } from './error-redactor.ts';
 import { InspectorBridge } from './inspector.ts';
 import { Alarms, logEvent, singleLine } from './log.ts';
 import { News } from './news.ts';
@@ -50,6 +51,7 @@ export class Reports implements CoreOwner {
   readonly #ports: ReportPorts;
   readonly #lists: NodeLists;
   #alarms: Alarms;
+  #isSecret = isSecretName;
   #logger: Logger | undefined;
   /** The default log. Null if the option `logger` is set, and in a simulation. */
   #defaultLog: DefaultLog | null = null;
@@ -82,6 +84,7 @@ export class Reports implements CoreOwner {
     const { clock, print } = this.#ports;
     const isSecret = (name: string) => isSecretName(name) || secretNames.includes(name);
     const hasStore = store !== null;
+    this.#isSecret = isSecret;
     this.#logger = logger || undefined;
     this.#defaultLog =
       logger === undefined && print
@@ -146,14 +149,16 @@ export class Reports implements CoreOwner {
     });
   }
 
-  event(event: ClusterEvent): void {
-    logEvent(this.#logger, event);
-    this.#defaultLog?.event(event);
+  /** `handled` is the data whose secrets the event's error may quote, such as a message. */
+  event(event: ClusterEvent, handled?: unknown): void {
+    const redactor = new ErrorRedactor(event, this.#isSecret, handled);
+    logEvent(this.#logger, event, redactor);
+    this.#defaultLog?.event(event, handled);
     this.#alarms.check(event);
     this.troubles.note(event);
     if (event.type === 'entity.troubled')
       this.#ports.actors?.inventory?.entityTroubled(event.entity, event.error);
-    this.news.add(event);
+    this.news.add(event, redactor);
     this.streams.events.next(event);
   }
 

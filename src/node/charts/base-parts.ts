@@ -18,7 +18,8 @@ export interface BaseParts extends Ports {
   readonly sessions: SessionTable;
   readonly pings: Pings;
   readonly peers: Peers;
-  readonly event: (event: ClusterEvent) => void;
+  /** `handled` is the data whose secrets the error of the event may quote. */
+  readonly event: (event: ClusterEvent, handled?: unknown) => void;
   /** Prints each warning, and reports it as an event. */
   readonly warn: (warnings: readonly Warning[]) => void;
   /** Call this when the list of nodes, or the `NodeInfo` of one of them, has changed. */

@@ -107,6 +107,7 @@ export interface DataPlaneHost {
     | 'storeRewound'
     | 'dataExpired'
     | 'limitPaused'
+    | 'serviceThrew'
     | 'threw'
   >;
   /** Reports a warning as an event, and as a warning of the process. */

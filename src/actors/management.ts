@@ -1,7 +1,11 @@
 /** Handles remote requests about the node as a whole, such as those of the command line. */
 import type { Diagnosis } from '../inspect/diagnosis.ts';
+import type { ReplicaReport } from '../inspect/service-reports.ts';
+import { SERVICES } from '../limits/services.ts';
 import type { ReplyTo } from './association/reply-to.ts';
 import type { ServicePart } from './association/service.ts';
+import type { Directory } from './names/directory.ts';
+import type { EmptyAsks } from './names/empty-asks.ts';
 
 /** The operations of the cluster object that a remote request can trigger. */
 export interface NodeManager {
@@ -12,8 +16,27 @@ export interface NodeManager {
   leave(): Promise<void>;
 }
 
+export interface ManagedNode {
+  readonly directory: Directory;
+  readonly emptyAsks: EmptyAsks;
+  /** The replicas that this node serves, by the names of their services. */
+  readonly replicas: Map<string, { report(): ReplicaReport }>;
+}
+
+function diagnoseServices(node: ManagedNode): Pick<Diagnosis, 'replicas' | 'emptyTargets'> {
+  const replicas = [...node.replicas.values()]
+    .map((replica) => replica.report())
+    .sort((a, b) => Number(b.isFailing) - Number(a.isFailing))
+    .slice(0, SERVICES.maxReportedReplicas);
+  const emptyTargets = node.emptyAsks.report(node.directory.groups);
+  return {
+    ...(replicas.length > 0 && { replicas }),
+    ...(emptyTargets.length > 0 && { emptyTargets }),
+  };
+}
+
 /** `manager` is null for actors without a cluster object, as in some tests. */
-export function createManagement(manager: NodeManager | null): ServicePart {
+export function createManagement(manager: NodeManager | null, node: ManagedNode): ServicePart {
   const drain = async (replyTo: ReplyTo<true>) => {
     replyTo.hold(null);
     try {
@@ -29,7 +52,7 @@ export function createManagement(manager: NodeManager | null): ServicePart {
     asks: {
       diagnose: (_, replyTo) => {
         const diagnosis = manager?.diagnose();
-        if (diagnosis) replyTo.send(diagnosis);
+        if (diagnosis) replyTo.send({ ...diagnosis, ...diagnoseServices(node) });
         else replyTo.fail('failed', 'no');
       },
       drain: (_, replyTo) => void drain(replyTo),

@@ -58,8 +58,6 @@ export const WEB = {
   maxChecks: 3,
   /** Validation issues of an event that are returned to its sender. */
   maxIssues: 20,
-  /** Length of one validation message, which may quote the event. */
-  maxIssueLength: 200,
   /**
    * Callers tracked by the rate limiter. Beyond this, the oldest are evicted and get a new burst.
    */

@@ -1,5 +1,5 @@
 /** Validates the arguments of calls to rooms, with the error that entities throw for them. */
-import { isSignal } from '../actors/association/deadlines.ts';
+import { isServiceCall, isSignal } from '../actors/association/deadlines.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { keyFault } from '../errors/key-fault.ts';
 import { unknownName } from '../errors/unknown-name.ts';
@@ -19,6 +19,7 @@ export function checkAskOptions(options: unknown, ...others: readonly string[]):
     'timeoutMs',
     'signal',
     ...others,
+    ...(isServiceCall(options) ? ['meta'] : []),
   ]);
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw mustBe('timeoutMs', 'a positive number', timeoutMs);

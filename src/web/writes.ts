@@ -1,12 +1,11 @@
 /** The requests that change an entity: an event, and a creation. */
 import { hash } from 'node:crypto';
 import type { EventObject } from 'xstate';
-import type { SchemaIssue, StandardSchema } from '../actors/running/standard-schema.ts';
-import type { Issue } from '../client/protocol.ts';
+import { plainIssues, type StandardSchema } from '../actors/running/standard-schema.ts';
 import type { Seen } from '../durable/live.ts';
 import { keyFault } from '../durable/store/storable.ts';
 import { EntityError } from '../errors/durable.ts';
-import { shortened, textOf } from '../errors/short-text.ts';
+import { textOf } from '../errors/short-text.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
@@ -198,18 +197,5 @@ async function resultOf(
 ): Promise<unknown> {
   const result = await inTime(schema['~standard'].validate(data), 'A schema', settings);
   if (result.issues === undefined) return result.value;
-  throw new Refusal('invalid', { issues: result.issues.slice(0, WEB.maxIssues).map(issueOf) });
-}
-
-/**
- * Converts a schema's issue for the client. Only its message and path are sent, since the issues of
- * some libraries contain the whole schema.
- */
-function issueOf({ message, path = [] }: SchemaIssue): Issue {
-  const short = (text: unknown) => shortened(String(text), WEB.maxIssueLength);
-  const steps = path.map((step) => (typeof step === 'object' ? step.key : step));
-  return {
-    message: short(message),
-    path: steps.map((step) => (typeof step === 'number' ? step : short(step))),
-  };
+  throw new Refusal('invalid', { issues: plainIssues(result.issues, WEB.maxIssues) });
 }

@@ -3,7 +3,7 @@
  * guest dials it.
  */
 import { describe, expect, it } from 'vitest';
-import type { MemberChoice } from '../../src/api/group.ts';
+import type { MemberChoice } from '../../src/actors/group-route.ts';
 import { joinAsGuest } from '../../src/api/guest.ts';
 import { outcomeOf } from './services.ts';
 import { A, B, C, PACE, virtualWorld } from './virtual-nodes.ts';

@@ -74,7 +74,9 @@ export interface ActorState {
 
 export interface LocalActor {
   receive(message: unknown, from: Sender): void;
-  receiveAsk(message: unknown, replyTo: ReplyTo, from: Sender): void;
+  receiveAsk(message: unknown, replyTo: ReplyTo, from: Sender, trace?: string): void;
+  /** True if the actor records its own spans, for which `receiveAsk` gets the trace context. */
+  readonly measuresAsks?: boolean;
   /** The current state, or after the end the last state. Null while the actor has none. */
   snapshot(): ActorState | null;
   /**

@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 import { FIXED } from '../../limits.ts';
 import type { Clock, Timer } from '../../ports.ts';
 
@@ -12,6 +13,15 @@ const DEFAULT_TIMEOUT_MS = 5_000;
 
 const ASK_OPTIONS = ['timeoutMs', 'signal'];
 
+/**
+ * Whether the options are the `ServiceCall` of a method, or a copy of it. Every ask accepts those,
+ * and ignores their `meta`. Any other `meta` is refused, because it would be dropped silently.
+ */
+export function isServiceCall(options: unknown): boolean {
+  const fields = fieldsOf(options);
+  return 'meta' in fields && 'signal' in fields && 'timeoutMs' in fields;
+}
+
 /** Throws InvalidArgumentError for unknown options of an ask. `more`: further valid names. */
 export function checkAskOptions(options: object | null | undefined, ...more: string[]): void {
   if (options === undefined || options === null) return;
@@ -21,6 +31,7 @@ export function checkAskOptions(options: object | null | undefined, ...more: str
   // `for...in` allocates no array, which matters because every ask passes here.
   for (const name in options) {
     if (name === 'timeoutMs' || name === 'signal' || more.includes(name)) continue;
+    if (name === 'meta' && isServiceCall(options)) continue;
     throw new InvalidArgumentError(unknownName([name], [...ASK_OPTIONS, ...more]) ?? name, name);
   }
 }

@@ -38,17 +38,18 @@ export class IncomingAsks implements Asker {
     this.#host = host;
   }
 
-  reply(by: number, ask: number, value: unknown): void {
+  reply(by: number, ask: number, value: unknown): unknown {
     // Most asks are answered synchronously, and `delete` hashes its key even if the map is empty.
     if (this.open.size > 0) this.open.delete(ask);
     try {
       this.#put(DATA.reply, by, ask, value);
+      return undefined;
     } catch (error) {
       if (error instanceof OverloadedError) {
         this.#dropped(ask, value);
-        return this.#refuse(by, ask, 'overloaded', 'yes');
-      }
-      this.fail(by, ask, 'not_serializable', 'yes', error);
+        this.#refuse(by, ask, 'overloaded', 'yes');
+      } else this.fail(by, ask, 'not_serializable', 'yes', error);
+      return error;
     }
   }
 

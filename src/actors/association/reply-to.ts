@@ -11,8 +11,8 @@ export interface Sender {
 
 /** The caller's side of an ask, to which the reply is sent. */
 export interface Asker extends Sender {
-  /** `by` is the number of the asked actor. */
-  reply(by: number, ask: number, value: unknown): void;
+  /** `by` is the number of the asked actor. May return the error that has prevented the reply. */
+  reply(by: number, ask: number, value: unknown): unknown;
   fail(by: number, ask: number, reason: AskReason, delivered: Delivered, error?: unknown): void;
   /** Registers an ask that the actor did not answer synchronously. */
   hold(ask: number, replyTo: ReplyTo): void;
@@ -75,9 +75,14 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
    * Replies to the ask. Later replies are dropped. A reply that cannot be serialized fails the ask.
    */
   send(value: TReply): void {
-    if (this.#isDone) return;
+    this.answer(value);
+  }
+
+  /** As `send`, but returns the error if the reply could not be sent. @internal */
+  answer(value: TReply): unknown {
+    if (this.#isDone) return undefined;
     this.#finish();
-    this.#association.reply(this.by, this.#ask, value);
+    return this.#association.reply(this.by, this.#ask, value);
   }
 
   /** Called by XState for `sendTo`. */

@@ -61,6 +61,10 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
     return entry;
   }
 
+  keysOf(number: number): readonly string[] {
+    return [...(this.#byActor.get(number) ?? [])];
+  }
+
   removeOf(number: number): boolean {
     const keys = this.#byActor.get(number);
     for (const key of [...(keys ?? [])]) this.remove(key);

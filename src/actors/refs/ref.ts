@@ -108,6 +108,11 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
     return answered as Promise<Answer<TMessage, TQuestion>>;
   }
 
+  /** As `ask`, for a caller that records its own span and duration. @internal */
+  askUnmeasured(message: TMessage, options: AskOptions, trace?: string): Promise<unknown> {
+    return this.#association().askUnmeasured(this.number, message, options, trace);
+  }
+
   /**
    * The current state of the actor: a `LogicSnapshot` for XState logic, the state of a server, or
    * undefined for a function. Child actors in the state are references. Rejects with the reason

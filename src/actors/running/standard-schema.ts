@@ -27,6 +27,8 @@ export type Checked =
 
 /** The most issues that a problem lists, since a message may have thousands. */
 const MAX_ISSUES = 5;
+/** The message and the path of an issue may quote the input, which can be of any length. */
+const MAX_ISSUE_LENGTH = 200;
 
 /** Accepts functions too, because the schemas of arktype are functions. */
 export function isSchema(value: unknown): value is StandardSchema {
@@ -54,7 +56,22 @@ export function check(schema: StandardSchema, message: unknown): Checked {
   }
 }
 
-function issuesText(issues: readonly SchemaIssue[]): string {
+/**
+ * Converts the first issues for a caller. Only their messages and paths are kept, since the issues
+ * of some libraries contain the whole schema and the whole input.
+ */
+export function plainIssues(issues: readonly SchemaIssue[], maxIssues: number) {
+  const short = (text: unknown) => shortened(String(text), MAX_ISSUE_LENGTH);
+  return Array.from(issues.slice(0, maxIssues), ({ message, path = [] }) => ({
+    message: short(message),
+    path: Array.from(path, (step) => {
+      const key = typeof step === 'object' ? step.key : step;
+      return typeof key === 'number' ? key : short(key);
+    }),
+  }));
+}
+
+export function issuesText(issues: readonly SchemaIssue[]): string {
   const shown = issues.slice(0, MAX_ISSUES).map(({ message, path = [] }) => {
     const steps = path.map((step) => String(typeof step === 'object' ? step.key : step));
     return steps.length === 0 ? message : `${steps.join('.')}: ${message}`;

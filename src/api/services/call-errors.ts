@@ -1,0 +1,59 @@
+/** The errors that the caller of a service gets. Each names the service and the method. */
+import type { GroupTable } from '../../actors/names/registry.ts';
+import { servicesIn } from '../../actors/names/service-groups.ts';
+import type { Ref } from '../../actors/refs/ref.ts';
+import { AskError, type AskReason, EmptyGroupError } from '../../errors/actors.ts';
+import { mistyped } from '../../errors/unknown-name.ts';
+import { ClusterError, preview } from '../../errors.ts';
+
+const NO_OTHER = 'and no other replica could take the call.';
+const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call.';
+
+/** These replace the hints of an ask, which speak of actors and messages. */
+const HINTS: Partial<Record<AskReason, string>> = {
+  failed: 'The method threw: see `cause`, and the log of that node for the file and line.',
+  timeout: `No reply came in time: raise \`timeoutMs\`, or check what the method waits for. ${MAY_HAVE_RUN}`,
+  node_down:
+    'That node is gone. Unless `delivered` is `no`, the method may have run, so repeat only an idempotent call.',
+  no_actor: `That node no longer serves the method, ${NO_OTHER}`,
+  stopping: `That node is stopping, ${NO_OTHER}`,
+  busy: `That replica has too many running calls, ${NO_OTHER}`,
+  stopped: `The replica stopped before the method returned. ${MAY_HAVE_RUN}`,
+  not_serializable:
+    'The method has run, but its reply cannot be sent: see `cause`, and return plain data.',
+};
+
+/** Adds the name of the call and the caller's stack to an error that an ask has just created. */
+export function namedError(error: unknown, name: string, replica: Ref): unknown {
+  if (!(error instanceof ClusterError)) return error;
+  const start = `The call of ${name} on ${replica.nodeId} failed`;
+  if (error instanceof AskError) {
+    const hint = HINTS[error.reason] ?? error.hint;
+    Object.assign(error, { hint, message: `${start} (${error.reason}): ${hint}` });
+  } else error.message = `${start}: ${error.message}`;
+  // The error was created when the reply arrived, so its stack lacks the caller.
+  Error.captureStackTrace(error, namedError);
+  return error;
+}
+
+/** The error for a method that no replica has. It suggests a similar name, if there is one. */
+export function noReplicaError(
+  groups: GroupTable,
+  service: string,
+  method: string,
+  waitedMs?: number,
+): EmptyGroupError {
+  const services = servicesIn(groups);
+  const methods = services.get(service)?.methods;
+  const meant = mistyped(methods ? method : service, [...(methods ?? services).keys()]);
+  const problem = methods
+    ? `No replica of the service ${preview(service)} has the method ${preview(method)}`
+    : `The service ${preview(service)} has no replica for the method ${preview(method)}`;
+  const waited = waitedMs === undefined ? '' : ` after ${waitedMs} ms`;
+  const message = `${problem}${waited}${meant === null ? '' : `; did you mean ${preview(meant)}?`}`;
+  const hint =
+    'Start a replica, and wait for it with `waitFor`. `chartmesh ls services` lists the services of the cluster.';
+  const error = Object.assign(new EmptyGroupError(`${service}.${method}`), { message, hint });
+  Error.captureStackTrace(error, noReplicaError);
+  return error;
+}

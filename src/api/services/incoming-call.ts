@@ -1,0 +1,143 @@
+/** Runs one call on a replica, sends its reply, and reports its outcome exactly once. */
+import type { ActorNode } from '../../actors/actor-node.ts';
+import { ThrownText } from '../../actors/association/message-writing.ts';
+import type { ReplyTo } from '../../actors/association/reply-to.ts';
+import { isThenable } from '../../codec/realm.ts';
+import { OverloadedError } from '../../errors/actors.ts';
+import { ServiceError } from '../../errors/service.ts';
+import { isError, namedText } from '../../errors/short-text.ts';
+import { thrownLocationOf } from '../../inspect/bug-location.ts';
+import { isSecretName, redactedError } from '../../inventory/redaction.ts';
+import type { MeasuredCall } from '../../ports.ts';
+import type { ServiceCall, ServiceMethod } from './methods.ts';
+import { type CallReply, type CallRequest, errorReply } from './protocol.ts';
+import type { ReplicaCounts } from './replica-counts.ts';
+
+export interface CallHost {
+  readonly node: ActorNode;
+  readonly service: string;
+  readonly counts: ReplicaCounts;
+  /** Called if the method has returned a promise, and again when that promise has settled. */
+  waiting(call: IncomingCall, isWaiting: boolean): void;
+}
+
+export class IncomingCall {
+  readonly request: Required<CallRequest>;
+  readonly #host: CallHost;
+  readonly #replyTo: ReplyTo<CallReply>;
+  readonly #measured: MeasuredCall | undefined;
+  /** Whether the outcome of the call is decided. The method may still be running. */
+  #isOver = false;
+
+  constructor(host: CallHost, request: Required<CallRequest>, replyTo: ReplyTo, trace?: string) {
+    this.request = request;
+    this.#host = host;
+    this.#replyTo = replyTo;
+    this.#measured = host.node.ports.counters.probe?.serving?.(host.service, request.method, trace);
+  }
+
+  run(method: ServiceMethod): void {
+    if (this.#measured) this.#measured.run(() => this.#run(method));
+    else this.#run(method);
+  }
+
+  refuse(): void {
+    this.#end('busy', 'the method has as many running calls as `limits.maxMailbox` allows');
+    this.#replyTo.fail('busy', 'no');
+  }
+
+  cutOff(): void {
+    this.#end('stopped', 'the replica stopped before the method returned');
+    this.#replyTo.fail('stopped', 'yes');
+  }
+
+  #run(method: ServiceMethod): void {
+    try {
+      const result = method(this.request.input, this.#argument());
+      if (isThenable(result)) this.#await(result);
+      else this.#reply({ reply: result });
+    } catch (error) {
+      this.#threw(error);
+    }
+  }
+
+  /** The getters are own properties, so that a spread copies their values. */
+  #argument(): ServiceCall {
+    const replyTo = this.#replyTo;
+    const { clock } = this.#host.node.ports;
+    const deadline = clock.now() + replyTo.timeoutMs;
+    return {
+      meta: this.request.meta,
+      get signal() {
+        return replyTo.signal;
+      },
+      get timeoutMs() {
+        return Math.max(1, Math.ceil(deadline - clock.now()));
+      },
+    };
+  }
+
+  #await(result: PromiseLike<unknown>): void {
+    this.#host.waiting(this, true);
+    this.#replyTo.hold(() =>
+      this.#end('cancelled', 'the caller gave up before the method returned'),
+    );
+    Promise.resolve(result).then(
+      (reply) => {
+        this.#reply({ reply });
+        this.#host.waiting(this, false);
+      },
+      (error: unknown) => {
+        this.#threw(error);
+        this.#host.waiting(this, false);
+      },
+    );
+  }
+
+  #reply(reply: CallReply, expected?: ServiceError): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    const problem = this.#replyTo.answer(reply);
+    if (problem instanceof OverloadedError) {
+      this.#host.counts.failed(
+        this.request.method,
+        "the reply did not fit in the node's send queue",
+      );
+      this.#measured?.end('overloaded');
+    } else if (problem !== undefined) this.#reportBug('not_serializable', problem);
+    else {
+      if (!expected) this.#host.counts.succeeded(this.request.method);
+      this.#measured?.end(expected);
+    }
+  }
+
+  #threw(error: unknown): void {
+    if (ServiceError.is(error)) return this.#reply(errorReply(error), error);
+    if (this.#isOver) return this.#log(error);
+    this.#isOver = true;
+    // A thrown plain object would be sent with all its fields, which may hold credentials.
+    this.#replyTo.fail('failed', 'yes', isError(error) ? error : new ThrownText(error));
+    this.#reportBug('failed', error);
+  }
+
+  #end(reason: string, text: string): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#host.counts.failed(this.request.method, text);
+    this.#measured?.end(reason);
+  }
+
+  #reportBug(reason: string, error: unknown): void {
+    const { counts, node } = this.#host;
+    const isSecret = node.inventory?.isSecret ?? isSecretName;
+    const text = namedText(error, (whole) => redactedError(whole, this.request, isSecret));
+    counts.threw(this.request.method, text, thrownLocationOf(error) ?? null);
+    this.#log(error);
+    this.#measured?.end(reason);
+  }
+
+  #log(error: unknown): void {
+    const { method, input, meta } = this.request;
+    this.#host.node.reporter.serviceThrew(this.#host.service, method, error, { input, meta });
+  }
+}

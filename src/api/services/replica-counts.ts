@@ -1,0 +1,89 @@
+/** Counts the calls and failures of one replica, for `ls services`, `doctor` and the console. */
+import { shortened } from '../../errors/short-text.ts';
+import {
+  type CallFailure,
+  RECENT_MINUTES,
+  type ReplicaReport,
+} from '../../inspect/service-reports.ts';
+import { SERVICES } from '../../limits/services.ts';
+import type { Clock } from '../../ports.ts';
+
+const MINUTE_MS = 60_000;
+
+type Failure = Omit<CallFailure, 'agoMs'> & { readonly at: number };
+
+/** Failures in a row, with the time of the last one. */
+interface Streak {
+  readonly count: number;
+  readonly at: number;
+}
+
+export class ReplicaCounts {
+  calls = 0;
+  readonly #clock: Clock;
+  /** The number of failures in each of the recent minutes. */
+  readonly #minutes = new Map<number, number>();
+  readonly #methodStreaks = new Map<string, Streak>();
+  #streak: Streak | undefined;
+  #lastFailure: Failure | null = null;
+  #lastBug: Failure | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  succeeded(method: string): void {
+    this.#streak = undefined;
+    if (this.#methodStreaks.size > 0) this.#methodStreaks.delete(method);
+  }
+
+  /** `error` must contain no secrets. */
+  failed(method: string, error: string, location: string | null = null): void {
+    const at = this.#clock.now();
+    const minute = Math.floor(at / MINUTE_MS);
+    this.#minutes.set(minute, (this.#minutes.get(minute) ?? 0) + 1);
+    this.#forgetOldMinutes();
+    const extended = (streak: Streak | undefined) => ({ count: (streak?.count ?? 0) + 1, at });
+    this.#streak = extended(this.#streak);
+    this.#methodStreaks.set(method, extended(this.#methodStreaks.get(method)));
+    this.#lastFailure = {
+      method,
+      error: shortened(error, SERVICES.maxReportedLength),
+      location,
+      at,
+    };
+  }
+
+  threw(method: string, error: string, location: string | null): void {
+    this.failed(method, error, location);
+    this.#lastBug = this.#lastFailure;
+  }
+
+  /** Forgets the failures in a row, because the methods have been replaced. */
+  forgetStreaks(): void {
+    this.#streak = undefined;
+    this.#methodStreaks.clear();
+  }
+
+  report(): Omit<ReplicaReport, 'service' | 'running'> {
+    this.#forgetOldMinutes();
+    const now = this.#clock.now();
+    const isFailing = ({ count, at }: Streak) =>
+      count >= SERVICES.maxFailures && now - at < RECENT_MINUTES * MINUTE_MS;
+    const failing = [...this.#methodStreaks].filter(([, streak]) => isFailing(streak));
+    const reported = ({ at, ...rest }: Failure) => ({ ...rest, agoMs: Math.round(now - at) });
+    return {
+      calls: this.calls,
+      recentFailures: [...this.#minutes.values()].reduce((sum, count) => sum + count, 0),
+      isFailing: failing.length > 0 || (this.#streak !== undefined && isFailing(this.#streak)),
+      failingMethods: failing.slice(0, SERVICES.maxReportedMethods).map(([method]) => method),
+      lastFailure: this.#lastFailure && reported(this.#lastFailure),
+      lastBug: this.#lastBug && reported(this.#lastBug),
+    };
+  }
+
+  #forgetOldMinutes(): void {
+    const first = Math.floor(this.#clock.now() / MINUTE_MS) - RECENT_MINUTES;
+    for (const minute of this.#minutes.keys()) if (minute < first) this.#minutes.delete(minute);
+  }
+}

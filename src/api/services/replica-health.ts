@@ -1,0 +1,175 @@
+/**
+ * Decides, on the caller's node, which replicas are broken. Failures in a row are counted for each
+ * replica, which finds a lost database quickly, and for each of its methods, which finds a bug in a
+ * new version. Bad requests fail on every replica, so two rules keep them from counting:
+ *
+ * - A failure is ignored if the method's last call has also failed on all other replicas.
+ * - A replica is skipped only if another one has succeeded since the failures began.
+ */
+import type { RouteRules } from '../../actors/group-route.ts';
+import type { GroupTable } from '../../actors/names/registry.ts';
+import { serviceGroup } from '../../actors/names/service-groups.ts';
+import type { Ref } from '../../actors/refs/ref.ts';
+import { AskError, type AskReason } from '../../errors/actors.ts';
+import { SERVICES } from '../../limits/services.ts';
+import type { Clock } from '../../ports.ts';
+
+/** A nested call to a hanging replica ends as `cancelled`, because the outer call expires first. */
+const FAULTS: readonly AskReason[] = ['failed', 'timeout', 'cancelled', 'not_serializable'];
+
+const NONE: readonly Ref[] = [];
+
+/** The failures in a row of a replica, or of one of its methods. */
+class Streak {
+  succeededAt = Number.NEGATIVE_INFINITY;
+  #failures = 0;
+  /** When the first of the failed calls began. */
+  #beganAt = 0;
+  /** The time between two probes, or 0 while nothing is skipped. */
+  #backoffMs = 0;
+  #probeAt = 0;
+
+  isSkipped(clock: Clock): boolean {
+    return this.#backoffMs > 0 && clock.now() < this.#probeAt;
+  }
+
+  /** Notes that a call begins, and returns whether that call is a probe. */
+  calling(now: number): boolean {
+    if (this.#backoffMs === 0 || now < this.#probeAt) return false;
+    this.#backOff(now, Math.min(2 * this.#backoffMs, SERVICES.maxProbeMs));
+    return true;
+  }
+
+  succeeded(now: number): void {
+    this.succeededAt = now;
+    this.#failures = 0;
+    this.#backoffMs = 0;
+  }
+
+  failed(beganAt: number, now: number, otherSucceededAt: number): void {
+    if (this.#failures === 0) this.#beganAt = beganAt;
+    this.#failures += 1;
+    const isBroken = this.#failures >= SERVICES.maxFailures && otherSucceededAt > this.#beganAt;
+    if (isBroken && this.#backoffMs === 0) this.#backOff(now, SERVICES.firstProbeMs);
+  }
+
+  probeAgain(): void {
+    this.#probeAt = 0;
+  }
+
+  #backOff(now: number, backoffMs: number): void {
+    this.#backoffMs = backoffMs;
+    this.#probeAt = now + backoffMs;
+  }
+}
+
+class ReplicaState extends Streak {
+  pending = 0;
+}
+
+class MethodState extends Streak {
+  hasLastCallFailed = false;
+  readonly replica: ReplicaState;
+
+  constructor(replica: ReplicaState) {
+    super();
+    this.replica = replica;
+  }
+}
+
+/**
+ * Each node has a separate `Ref` object for each membership of a group. So these states are shared
+ * by all handles of one node, and are freed when the replica leaves.
+ */
+const replicaStates = new WeakMap<Ref, ReplicaState>();
+const methodStates = new WeakMap<Ref, MethodState>();
+
+/** One call to one replica. */
+export interface Attempt {
+  readonly state: MethodState;
+  readonly beganAt: number;
+  readonly isProbe: boolean;
+}
+
+/** The health of the replicas that have one method. */
+export class ReplicaHealth implements RouteRules {
+  readonly passesEndedMembers = true;
+  readonly #groups: GroupTable;
+  readonly #clock: Clock;
+  readonly #service: string;
+  readonly #group: string;
+
+  /** `group` is the group of the method. */
+  constructor(groups: GroupTable, clock: Clock, service: string, group: string) {
+    this.#groups = groups;
+    this.#clock = clock;
+    this.#service = service;
+    this.#group = group;
+  }
+
+  pendingOf(member: Ref): number {
+    return this.#stateOf(member).replica.pending;
+  }
+
+  /** At most half of the replicas are skipped, so that the others get at most twice their load. */
+  skippedOf(members: readonly Ref[]): readonly Ref[] {
+    let skipped = NONE;
+    for (const member of members) {
+      if (2 * (skipped.length + 1) > members.length) break;
+      const state = this.#stateOf(member);
+      if (state.isSkipped(this.#clock) || state.replica.isSkipped(this.#clock)) {
+        skipped = [...skipped, member];
+      }
+    }
+    return skipped;
+  }
+
+  begin(member: Ref, now: number): Attempt {
+    const state = this.#stateOf(member);
+    state.replica.pending += 1;
+    const probesReplica = state.replica.calling(now);
+    return { state, beganAt: now, isProbe: state.calling(now) || probesReplica };
+  }
+
+  succeeded({ state }: Attempt): void {
+    const now = this.#clock.now();
+    state.replica.pending -= 1;
+    state.hasLastCallFailed = false;
+    state.succeeded(now);
+    state.replica.succeeded(now);
+  }
+
+  failed({ state, beganAt, isProbe }: Attempt, error: unknown): void {
+    state.replica.pending -= 1;
+    const streaks = [state, state.replica];
+    const others = isFault(error) ? this.#othersThan(state) : [];
+    state.hasLastCallFailed ||= isFault(error);
+    if (others.some((other) => !other.hasLastCallFailed)) {
+      const otherSucceededAt = Math.max(...others.map(({ replica }) => replica.succeededAt));
+      for (const streak of streaks) streak.failed(beganAt, this.#clock.now(), otherSucceededAt);
+    } else if (isProbe) {
+      // This probe has shown nothing about the replica, so the next call replaces it.
+      for (const streak of streaks) streak.probeAgain();
+    }
+  }
+
+  #othersThan(state: MethodState): readonly MethodState[] {
+    const states = this.#groups.members(this.#group).map((member) => this.#stateOf(member));
+    return states.filter((other) => other !== state);
+  }
+
+  #stateOf(member: Ref): MethodState {
+    const known = methodStates.get(member);
+    if (known) return known;
+    const replicas = this.#groups.members(serviceGroup(this.#service));
+    const key = replicas.find((each) => each.equals(member)) ?? member;
+    const state = new MethodState(replicaStates.get(key) ?? new ReplicaState());
+    replicaStates.set(key, state.replica);
+    methodStates.set(member, state);
+    return state;
+  }
+}
+
+function isFault(error: unknown): boolean {
+  return error instanceof AskError && error.delivered !== 'no' && FAULTS.includes(error.reason);
+}

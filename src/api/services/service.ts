@@ -1,0 +1,163 @@
+/** The caller's side of a service. */
+import type { Actors } from '../../actors/actors.ts';
+import type { AskOptions } from '../../actors/association/association.ts';
+import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
+import { onAbort } from '../../actors/association/on-abort.ts';
+import { checkChoice, GroupRoute, type MemberChoice } from '../../actors/group-route.ts';
+import { serviceGroup } from '../../actors/names/service-groups.ts';
+import type { Ref } from '../../actors/refs/ref.ts';
+import { InvalidArgumentError } from '../../errors/actors.ts';
+import { trackCall } from '../../errors/first-calls.ts';
+import { ClusterNotStartedError, preview } from '../../errors.ts';
+import { isPlain } from '../../fields.ts';
+import { SERVICES } from '../../limits/services.ts';
+import { namedError, noReplicaError } from './call-errors.ts';
+import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
+import { type CallRequest, resultOf } from './protocol.ts';
+import { ReplicaHealth } from './replica-health.ts';
+
+/** The options of a call. A method's own `ServiceCall` is such an object too. */
+export interface ServiceAskOptions extends AskOptions {
+  /** Values that belong to the whole request, such as its user. The method gets `call.meta`. */
+  readonly meta?: object | undefined;
+  /**
+   * Which replica gets the call. Default 'roundRobin'. A key chooses the same replica for all
+   * methods that the replica has, and does not skip a broken replica.
+   */
+  readonly by?: MemberChoice | undefined;
+}
+
+/** The input may be omitted if the method accepts `undefined`. */
+type CallArguments<TInput> = undefined extends TInput
+  ? [input?: TInput, options?: ServiceAskOptions]
+  : [input: TInput, options?: ServiceAskOptions];
+
+/** The names of methods may come from URLs, so a handle caches only this many of their groups. */
+const MAX_CACHED_GROUPS = 1_000;
+
+/**
+ * A handle that calls the methods of a service. It needs no closing, may be created before the node
+ * starts, and stays valid when the node restarts.
+ */
+export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, ServiceMethod>> {
+  readonly name: string;
+  readonly #actors: Actors;
+  readonly #groups = new Map<string, string>();
+
+  /** @internal */
+  constructor(name: string, actors: Actors) {
+    checkServiceName('service', name);
+    this.name = name;
+    this.#actors = actors;
+  }
+
+  /**
+   * Calls a method on one of the replicas that have it, and resolves to a copy of its result. The
+   * default timeout is 5,000 ms.
+   *
+   * A call runs at most once. If a replica refuses it before it runs, as a stopping one does, it
+   * goes to another replica, so do not modify the input or `meta` until the call has settled.
+   *
+   * See `docs/reference/services.md` for the errors, and for how broken replicas are skipped.
+   *
+   * @throws ServiceError, AskError, EmptyGroupError, NotSerializableError, OverloadedError,
+   * InvalidArgumentError, ClusterNotStartedError
+   */
+  ask<TName extends keyof TMethods & string>(
+    method: TName,
+    ...rest: CallArguments<Parameters<TMethods[TName]>[0]>
+  ): Promise<Awaited<ReturnType<TMethods[TName]>>>;
+  ask(method: string, input?: unknown, options?: ServiceAskOptions): Promise<unknown> {
+    return trackCall(this.#ask(method, input, options ?? {}));
+  }
+
+  async #ask(method: string, input: unknown, options: ServiceAskOptions): Promise<unknown> {
+    const group = this.#groupOf(method);
+    checkAskOptions(options, 'by', 'meta');
+    const { by = 'roundRobin', meta, signal } = options;
+    checkChoice(by);
+    const request = requestOf(method, input, meta);
+    let timeoutMs = timeLimitMs(options.timeoutMs);
+    const run = this.#actors.openLife;
+    if (!run) throw new ClusterNotStartedError();
+    const { clock, counters } = run.ports;
+    const { groups } = run.node.directory;
+    const health = new ReplicaHealth(groups, clock, this.name, group);
+    const route = new GroupRoute(run, group, by, health);
+    let replica = route.choose();
+    const measured = counters.probe?.calling?.(this.name, method, replica !== undefined);
+    if (!replica) {
+      run.node.emptyAsks.add(group);
+      const error = noReplicaError(groups, this.name, method);
+      measured?.end(error);
+      throw error;
+    }
+    const deadline = clock.now() + timeoutMs;
+    for (;;) {
+      const asked: Ref = replica;
+      const attempt = health.begin(asked, deadline - timeoutMs);
+      try {
+        const answer = await asked.askUnmeasured(request, { timeoutMs, signal }, measured?.trace);
+        const result = resultOf(answer);
+        health.succeeded(attempt);
+        measured?.end();
+        return result;
+      } catch (error) {
+        health.failed(attempt, error);
+        timeoutMs = deadline - clock.now();
+        replica = timeoutMs > 0 ? route.chooseAfter(asked, error) : undefined;
+        if (replica) continue;
+        measured?.end(error);
+        throw namedError(error, `${this.name}.${method}`, asked);
+      }
+    }
+  }
+
+  /**
+   * Resolves once this node knows a replica that has the method. The default timeout is 30,000 ms.
+   * If `signal` is aborted, the promise rejects with the signal's reason.
+   *
+   * @throws EmptyGroupError (the timeout has expired), InvalidArgumentError,
+   * ClusterNotStartedError (the node is not running, or has stopped during the wait)
+   */
+  async waitFor(method: keyof TMethods & string, options: AskOptions = {}): Promise<void> {
+    const group = this.#groupOf(method);
+    checkAskOptions(options);
+    const timeoutMs = timeLimitMs(options?.timeoutMs ?? SERVICES.waitMs);
+    const signal = usableSignal(options?.signal);
+    const actors = this.#actors;
+    await actors.whenStarted();
+    const node = actors.running();
+    const { clock } = node.ports;
+    const isServed = () => node.directory.groups.members(group).length > 0;
+    if (isServed()) return;
+    const cleanups: (() => void)[] = [];
+    const isFound = await new Promise<boolean>((resolve) => {
+      const giveUp = () => resolve(false);
+      const timer = clock.setTimeout(giveUp, timeoutMs);
+      cleanups.push(() => clock.clearTimeout(timer), node.stops.add(giveUp));
+      cleanups.push(actors.directoryWatch.onGroup(group, () => isServed() && resolve(true)));
+      if (signal) cleanups.push(onAbort(signal, giveUp));
+    });
+    for (const cleanup of cleanups) cleanup();
+    if (isFound) return;
+    if (signal?.aborted) throw signal.reason;
+    if (node.isOver) throw new ClusterNotStartedError();
+    throw noReplicaError(node.directory.groups, this.name, method, timeoutMs);
+  }
+
+  #groupOf(method: string): string {
+    const known = this.#groups.get(method);
+    if (known !== undefined) return known;
+    checkServiceName('method', method);
+    const group = serviceGroup(this.name, method);
+    if (this.#groups.size < MAX_CACHED_GROUPS) this.#groups.set(method, group);
+    return group;
+  }
+}
+
+function requestOf(method: string, input: unknown, meta: unknown): CallRequest {
+  if (meta === undefined) return { method, input };
+  if (isPlain(meta)) return { method, input, meta };
+  throw new InvalidArgumentError(`meta must be a plain object, got ${preview(meta)}`, 'meta');
+}

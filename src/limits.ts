@@ -175,6 +175,13 @@ export const FIXED = {
    * had already routed to this node but not yet sent.
    */
   routedRequestsMs: 100,
+  /**
+   * How long `stopOnSignals` waits for a request that may never arrive or never end, as a part of
+   * `httpDrainMs`. It covers a slow round trip, and leaves most of the 1.6 s that pm2 allows.
+   */
+  briefWaitMs: 500,
+  /** A second signal within this time may come from npm, which forwards the first one. */
+  repeatedSignalMs: 1_000,
   /** How long a process may outlive its node after a signal, until `stopOnSignals` warns. */
   exitWarningMs: 3_000,
   maxSecrets: 4,

@@ -1,5 +1,6 @@
 /** HTTP liveness and readiness probes for load balancers and orchestrators. */
-import type { Readiness } from './readiness.ts';
+import { isShuttingDown } from '../system/signals.ts';
+import { type Readiness, STOPPING } from './readiness.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
 export interface HealthCluster {
@@ -36,14 +37,15 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
  * JSON. Other requests go to `next`, or get 404 if there is no `next`.
  *
  * `/livez` fails only if the process needs a restart. `/readyz` fails while `cluster.ready()`
- * reports that the node is not ready.
+ * reports that the node is not ready. With `stopOnSignals`, it fails from the signal on, although
+ * the node stays ready for the requests that are still running.
  *
  * Call `entities` before `start`, or the node is ready before its entities are. A node is ready
  * even if its seeds do not answer, because the first node of a cluster gets no answer. The body of
  * `/readyz` has `isReady`, `detail` and one of these values of `reason`:
  *
  * - `starting`, `stopped`: the node is not running.
- * - `stopping`: `stop` was called.
+ * - `stopping`: `stop` was called, or a signal is stopping the process.
  * - `alone`: the node is refused or isolated, or a guest has no link.
  * - `store`: the store has not answered for 3 s.
  * - `entities`, `shards`: these are starting or stopping on this node.
@@ -72,7 +74,8 @@ export function healthHandler(cluster: HealthCluster): HealthHandler {
       raw.end(`${JSON.stringify(body)}\n`);
     };
     if (probe === undefined) return answer(false, { error: 'ask for /livez or /readyz' }, 404);
-    const { isReady, reason, detail } = cluster.ready();
+    const own = cluster.ready();
+    const { isReady, reason, detail } = own.isReady && isShuttingDown() ? STOPPING : own;
     if (probe === 'readyz') return answer(isReady, { isReady, reason, detail });
     const isAlive = reason !== 'broken';
     answer(isAlive, isAlive ? { isAlive } : { isAlive, reason, detail });

@@ -32,10 +32,12 @@ const DETAILS = {
   broken: 'the node has failed permanently: start a new process',
 } as const;
 
+export const STOPPING = unready('stopping', DETAILS.stopping);
+
 export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actors): Readiness {
   const { isBroken, isLeaving, node, status } = lifecycle;
   if (isBroken) return unready('broken', DETAILS.broken);
-  if (isLeaving) return unready('stopping', DETAILS.stopping);
+  if (isLeaving) return STOPPING;
   const waiting = status === 'starting' && lifecycle.waiting;
   if (waiting) return unready('starting', `the node ${waitingText(waiting)}`);
   if (status !== 'running') return unready(status, DETAILS[status]);

@@ -3,7 +3,9 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FIXED } from '../limits.ts';
 import { systemClock } from './clock.ts';
-import { HttpRequests } from './http-requests.ts';
+import { HttpRequests } from './http/requests.ts';
+import { openPageStreams } from './page-streams.ts';
+import { printToStderr } from './stderr.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 /**
@@ -27,11 +29,18 @@ export function stopOnSignals(stop: Stop, announce?: Announce): () => void {
   return shutdown.add(stop, announce);
 }
 
+/** Whether a signal has begun to stop the nodes of this process, and they have not all stopped. */
+export function isShuttingDown(): boolean {
+  const shutdown: Shutdown | undefined = Reflect.get(globalThis, SHARED);
+  return shutdown?.beganAt !== undefined;
+}
+
 class Shutdown {
+  /** The time of the first signal. */
+  beganAt: number | undefined;
   readonly #stops = new Map<Stop, Announce | undefined>();
-  readonly #requests = new HttpRequests();
+  readonly #requests = new HttpRequests(systemClock, openPageStreams);
   readonly #listener = (signal: Signal): void => void this.#run(signal);
-  #hasBegun = false;
   #isAwaitingPeers = false;
 
   constructor() {
@@ -44,48 +53,79 @@ class Shutdown {
     this.#stops.set(stop, announce);
     return () => {
       this.#stops.delete(stop);
-      if (this.#stops.size === 0 && !this.#hasBegun) this.#close();
+      if (this.#stops.size === 0 && this.beganAt === undefined) this.#close();
     };
   }
 
   async #run(signal: Signal): Promise<void> {
-    // npm forwards a Ctrl-C, so the process gets it twice. The wait for peers delays the stop, so
-    // it must equally delay the exit that this second signal causes.
-    if (this.#isAwaitingPeers) await sleep(FIXED.leavingNoticeMs + FIXED.routedRequestsMs);
-    // A second signal exits. Raising it again would not work for PID 1 of a container.
-    if (this.#hasBegun) process.exit(128 + constants.signals[signal]);
-    this.#hasBegun = true;
+    if (this.beganAt !== undefined) return this.#exitEarly(signal, this.beganAt);
+    this.beganAt = systemClock.now();
     const endsProcess = process.listenerCount(signal) === 1;
     const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
     if (endsProcess) await this.#awaitPeers(announced);
     const isDrained = await this.#drainRequests(endsProcess);
     await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
-    // A server is known only from its first request, which may have arrived during the stop.
+    // A server is known only from its first connection, which may have arrived during the stop.
     if (endsProcess && isDrained) await this.#drainRequests(true);
-    if (endsProcess) process.exit();
+    if (endsProcess) await this.#exit();
     this.#close();
     await warnIfAlive(signal);
+  }
+
+  async #exit(): Promise<void> {
+    const count = this.#requests.uncertainCount;
+    if (count > 0) {
+      await warnOfCutOff(
+        `${count} HTTP requests will be cut off. The stop waits only ${FIXED.briefWaitMs} ms for ` +
+          'a request that may never end: one whose headers are incomplete, a gRPC call, or an ' +
+          'HTTP/2 response that has begun without a length. Set `content-length` on downloads, ' +
+          'or handle the signal yourself instead of using `stopOnSignals`.',
+      );
+    }
+    process.exit();
+  }
+
+  /** Ends the process on a second signal. */
+  async #exitEarly(signal: Signal, beganAt: number): Promise<void> {
+    const requests = this.#requests;
+    const mayBeRepeat = systemClock.now() - beganAt < FIXED.repeatedSignalMs;
+    // npm forwards a Ctrl-C, so the process gets it twice. The waits for peers and for connections
+    // delay the stop, so they must equally delay the exit that this second signal causes.
+    if (this.#isAwaitingPeers || (mayBeRepeat && requests.hasWaitedBriefly)) {
+      await sleep(FIXED.leavingNoticeMs + FIXED.routedRequestsMs);
+      if (requests.hasWaitedBriefly) await sleep(FIXED.briefWaitMs);
+    }
+    // These are not warnings, because Node.js prints a warning only in a later tick.
+    const count = requests.finiteCount + requests.uncertainCount;
+    if (count > 0) printToStderr(`chartmesh: a second signal cuts off ${count} HTTP requests.`);
+    if (mayBeRepeat) {
+      printToStderr(
+        `chartmesh: a second signal (${signal}) ends the process before its stop has finished. ` +
+          'npm may have repeated the first one. To avoid that, start the program with `node`, ' +
+          'and not through `npm` or `npx`.',
+      );
+    }
+    // Raising the signal again would not work for PID 1 of a container.
+    process.exit(128 + constants.signals[signal]);
   }
 
   /** Peers route requests to this process until they know that it is leaving. */
   async #awaitPeers(announced: Promise<unknown>): Promise<void> {
     this.#isAwaitingPeers = true;
     await announced;
-    if (this.#requests.hasServers) await sleep(FIXED.routedRequestsMs);
+    if (this.#requests.isServing) await sleep(FIXED.routedRequestsMs);
     this.#isAwaitingPeers = false;
   }
 
   /** Resolves to whether all requests have finished in time. */
   async #drainRequests(endsProcess: boolean): Promise<boolean> {
-    const count = await this.#requests.drain(systemClock, { closesServers: endsProcess });
+    const count = await this.#requests.drain({ closesServers: endsProcess });
     if (count === 0) return true;
     const outcome = endsProcess ? 'will be cut off' : 'will find the node stopped';
     const message =
       `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and ${outcome}. ` +
       'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
-    process.emitWarning(message, { code: 'CHARTMESH_REQUESTS_CUT_OFF' });
-    // Wait, since Node.js prints a warning only in a later tick.
-    await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
+    await warnOfCutOff(message);
     return false;
   }
 
@@ -94,6 +134,12 @@ class Shutdown {
     for (const signal of SIGNALS) process.off(signal, this.#listener);
     this.#requests.close();
   }
+}
+
+async function warnOfCutOff(message: string): Promise<void> {
+  process.emitWarning(message, { code: 'CHARTMESH_REQUESTS_CUT_OFF' });
+  // Wait, since Node.js prints a warning only in a later tick.
+  await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
 }
 
 /**

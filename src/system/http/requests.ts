@@ -1,0 +1,149 @@
+/** Lets the HTTP requests of this process finish in a shutdown. */
+import { FIXED } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import { countFinite, type Duration, durationOf } from './responses.ts';
+import { HttpTraffic } from './traffic.ts';
+import { type HttpServer, spareIdleConnections } from './undocumented.ts';
+
+const POLL_MS = 20;
+
+export class HttpRequests {
+  /** Whether `drain` has waited for a request that might never arrive, or might never end. */
+  hasWaitedBriefly = false;
+  readonly #clock: Clock;
+  readonly #openPageStreams: () => number;
+  readonly #traffic: HttpTraffic;
+  /** The servers that `drain` has closed, each with the result of `spareIdleConnections`. */
+  readonly #closed = new Map<HttpServer, () => void>();
+  /** When the wait began for each request that may be endless. */
+  readonly #briefWaits = new WeakMap<object, number>();
+  /** All calls of `drain` share this time, so that a stop has one bound however often it drains. */
+  #remainingMs: number = FIXED.httpDrainMs;
+
+  constructor(clock: Clock, openPageStreams: () => number) {
+    this.#openPageStreams = openPageStreams;
+    this.#clock = clock;
+    this.#traffic = new HttpTraffic(clock);
+  }
+
+  get isServing(): boolean {
+    return this.#traffic.isServing;
+  }
+
+  /** The number of running requests that will end by themselves. */
+  get finiteCount(): number {
+    const responses = [...this.#traffic.connections.values()].flatMap((each) => each.responses);
+    return countFinite(responses, this.#openPageStreams()) + this.#streams('finite').length;
+  }
+
+  /** The number of running requests of which nothing shows whether they will end. */
+  get uncertainCount(): number {
+    return this.#uncertain().length;
+  }
+
+  /**
+   * Waits for the running requests, as `Duration` describes. Resolves to the number of finite
+   * requests that still run when `FIXED.httpDrainMs` have been spent waiting.
+   */
+  async drain({ closesServers }: { readonly closesServers: boolean }): Promise<number> {
+    const beganAt = this.#clock.now();
+    const deadline = beganAt + this.#remainingMs;
+    if (closesServers) await this.#awaitArrivals(Math.min(deadline, beganAt + FIXED.briefWaitMs));
+    for (;;) {
+      if (closesServers) this.#closeServers();
+      const briefUntil = this.#briefWaitsEnd();
+      const until = this.finiteCount > 0 ? deadline : Math.min(deadline, briefUntil);
+      if (until <= this.#clock.now()) break;
+      await this.#pause(until);
+    }
+    this.#remainingMs = deadline - this.#clock.now();
+    const count = this.finiteCount;
+    for (const [server, stopSparing] of this.#closed) {
+      stopSparing();
+      // A further request would find the node stopped. But this call also destroys a response that
+      // has ended and is not sent yet.
+      if (count === 0 && 'closeIdleConnections' in server) server.closeIdleConnections();
+    }
+    return count;
+  }
+
+  close(): void {
+    this.#traffic.close();
+  }
+
+  /**
+   * Closes the servers, and waits for the requests that may be on their way over connections that
+   * were just opened or used. Then closes the connections that have stayed idle.
+   */
+  async #awaitArrivals(limit: number): Promise<void> {
+    const { connections } = this.#traffic;
+    this.#closeServers();
+    if (connections.size > 0) await this.#readSockets();
+    for (;;) {
+      const briefUntil = Math.max(this.#arrivalsEnd(), this.#briefWaitsEnd());
+      // A running response may have promised to keep its connection alive.
+      const until = this.finiteCount > 0 ? limit : Math.min(limit, briefUntil);
+      if (until <= this.#clock.now()) break;
+      await this.#pause(until);
+      this.#closeServers();
+    }
+    for (const connection of connections.values()) connection.closeIfIdle();
+  }
+
+  /** Until when a request is expected on a connection that has none now. */
+  #arrivalsEnd(): number {
+    const { connections, handshakes } = this.#traffic;
+    const idle = [...connections.values()].filter(({ state }) => state === 'idle');
+    return this.#briefWaitAfter([...handshakes.values(), ...idle.map(({ usedAt }) => usedAt)]);
+  }
+
+  /** Until when to wait for the requests that may be endless. Starts the wait for each new one. */
+  #briefWaitsEnd(): number {
+    const times = [...this.#uncertain(), ...this.#streams('streaming')].map((request) => {
+      const since = this.#briefWaits.get(request) ?? this.#clock.now();
+      this.#briefWaits.set(request, since);
+      return since;
+    });
+    return this.#briefWaitAfter(times);
+  }
+
+  #briefWaitAfter(times: readonly number[]): number {
+    const latest = times.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY);
+    const until = latest + FIXED.briefWaitMs;
+    this.hasWaitedBriefly ||= until > this.#clock.now();
+    return until;
+  }
+
+  #uncertain(): object[] {
+    const connections = [...this.#traffic.connections.values()];
+    const receiving = connections.filter(({ state }) => state === 'receiving');
+    return [...receiving, ...this.#streams('uncertain')];
+  }
+
+  #streams(duration: Duration): object[] {
+    return [...this.#traffic.streams]
+      .filter(([stream, headers]) => durationOf(stream, headers) === duration)
+      .map(([stream]) => stream);
+  }
+
+  #closeServers(): void {
+    for (const server of this.#traffic.servers.keys()) {
+      if (!server.listening || this.#closed.has(server)) continue;
+      this.#closed.set(server, spareIdleConnections(server));
+      // Call the server's own method, because the application may have wrapped it.
+      server.close();
+    }
+    this.#traffic.refuseReuse();
+  }
+
+  async #pause(until: number): Promise<void> {
+    const delayMs = Math.min(POLL_MS, until - this.#clock.now());
+    await new Promise<void>((resolve) => this.#clock.setTimeout(resolve, delayMs));
+    await this.#readSockets();
+  }
+
+  /** Lets Node.js read the requests that have arrived, or their connections would look idle. */
+  #readSockets(): Promise<void> {
+    return new Promise((resolve) => this.#clock.afterPoll(resolve));
+  }
+}

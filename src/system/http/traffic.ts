@@ -1,0 +1,135 @@
+/** Tracks the HTTP servers, connections and requests of this process, each until it closes. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { ServerResponse } from 'node:http';
+import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { Server, Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { Clock } from '../../ports.ts';
+import { Connection } from './connection.ts';
+import { type HttpServer, httpServerOf } from './undocumented.ts';
+
+/** Built-in channels of Node.js. Frameworks such as Next.js give no other access to the server. */
+const REQUESTS = 'http.server.request.start';
+const SOCKETS = 'net.server.socket';
+
+interface RequestStart {
+  readonly response: ServerResponse;
+  readonly socket: Socket;
+  readonly server: HttpServer;
+}
+
+export class HttpTraffic {
+  /** The servers that have had a connection, each with a function that stops tracking it. */
+  readonly servers = new Map<HttpServer, () => void>();
+  readonly connections = new Map<Socket, Connection>();
+  /**
+   * When each connection was accepted that is still in its TLS handshake, or has not had its first
+   * HTTP/2 request. The key is its addresses, because later events name another socket object.
+   */
+  readonly handshakes = new Map<string, number>();
+  readonly sessions = new Set<Http2Session>();
+  /** The running HTTP/2 requests, with their headers. */
+  readonly streams = new Map<ServerHttp2Stream, IncomingHttpHeaders>();
+  readonly #http1Servers = new Set<HttpServer>();
+  readonly #clock: Clock;
+  #refusesReuse = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    subscribe(REQUESTS, this.#onRequest);
+    subscribe(SOCKETS, this.#onSocket);
+  }
+
+  /** Whether an open server has had an HTTP/1 request, or an HTTP/2 session is open. */
+  get isServing(): boolean {
+    return this.#http1Servers.size > 0 || this.sessions.size > 0;
+  }
+
+  /** Asks all clients to send their further requests over new connections. */
+  refuseReuse(): void {
+    this.#refusesReuse = true;
+    for (const connection of this.connections.values()) connection.refuseReuse();
+    // This sends GOAWAY, and lets the running requests finish.
+    for (const session of this.sessions) session.close();
+  }
+
+  close(): void {
+    unsubscribe(REQUESTS, this.#onRequest);
+    unsubscribe(SOCKETS, this.#onSocket);
+    for (const forget of this.servers.values()) forget();
+  }
+
+  readonly #onSocket = (message: unknown): void => {
+    const { socket } = message as { readonly socket: Socket };
+    const server = httpServerOf(socket);
+    if (!server || socket.destroyed) return;
+    this.#addServer(server);
+    if ('setSecureContext' in server || 'updateSettings' in server) this.#addHandshake(socket);
+    else this.#connectionOf(socket);
+  };
+
+  readonly #onSecure = (socket: TLSSocket): void => {
+    if (socket.alpnProtocol === 'h2') return;
+    this.handshakes.delete(addressesOf(socket));
+    this.#connectionOf(socket);
+  };
+
+  readonly #onRequest = (message: unknown): void => {
+    const { response, socket, server } = message as RequestStart;
+    this.#addServer(server);
+    this.#http1Servers.add(server);
+    const connection = this.#connectionOf(socket);
+    connection.add(response);
+    if (this.#refusesReuse) connection.refuseReuse();
+  };
+
+  readonly #onStream = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void => {
+    const { session } = stream;
+    if (!session || session.destroyed) return;
+    this.streams.set(stream, headers);
+    stream.on('close', () => this.streams.delete(stream));
+    if (!this.sessions.has(session)) this.#addSession(session);
+  };
+
+  #addSession(session: Http2Session): void {
+    this.handshakes.delete(addressesOf(session.socket));
+    this.sessions.add(session);
+    session.on('close', () => this.sessions.delete(session));
+  }
+
+  #addHandshake(socket: Socket): void {
+    const key = addressesOf(socket);
+    this.handshakes.set(key, this.#clock.now());
+    socket.on('close', () => this.handshakes.delete(key));
+  }
+
+  #connectionOf(socket: Socket): Connection {
+    const known = this.connections.get(socket);
+    if (known) return known;
+    const connection = new Connection(socket, this.#clock);
+    if (socket.destroyed) return connection;
+    this.connections.set(socket, connection);
+    socket.on('close', () => this.connections.delete(socket));
+    return connection;
+  }
+
+  #addServer(server: HttpServer): void {
+    if (this.servers.has(server)) return;
+    const events: Server = server;
+    const forget = () => {
+      events.off('secureConnection', this.#onSecure).off('stream', this.#onStream);
+      events.off('close', forget);
+      this.servers.delete(server);
+      this.#http1Servers.delete(server);
+    };
+    events.prependListener('secureConnection', this.#onSecure);
+    // Node.js 20 has no channel for the requests of HTTP/2.
+    events.prependListener('stream', this.#onStream);
+    events.on('close', forget);
+    this.servers.set(server, forget);
+  }
+}
+
+function addressesOf({ remoteAddress, remotePort, localPort }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localPort}`;
+}

@@ -7,6 +7,7 @@ import { type Pause, pauseBefore } from '../association/planned.ts';
 import { isSent, RetryQueue } from '../association/retry-queue.ts';
 import type { SendHandlers, ServicePart } from '../association/service.ts';
 import type { ServiceAsk } from '../association/service-messages.ts';
+import { FailurePacer } from './failure-pacer.ts';
 import { withMatchesIfLogic } from './matches.ts';
 import type { Sink } from './observe.ts';
 import { RETRY_MS } from './state-publisher.ts';
@@ -32,11 +33,13 @@ export class StateSubscriptions implements ServicePart {
   /** Subscriptions that wait for room in an outbox to request the next state. */
   readonly #unrequested = new Set<StateSubscription>();
   readonly #retry: Pause;
+  readonly #pacer: FailurePacer;
 
   /** `isLeaving` returns whether this node is stopping, in which case a lost node is no error. */
   constructor(clock: Clock, isLeaving: () => boolean) {
     this.#isLeaving = isLeaving;
     this.#retryQueue = new RetryQueue(clock);
+    this.#pacer = new FailurePacer(clock);
     this.#retry = pauseBefore(() => this.#repeat(), clock, RETRY_MS);
   }
 
@@ -46,12 +49,13 @@ export class StateSubscriptions implements ServicePart {
     const token = this.#lastToken;
     const subscription = { token, association, number, sink, isGranted: false };
     this.#subscriptions.set(token, subscription);
+    const paced = this.#pacer.attempt();
     this.#ask(subscription).catch((error: unknown) => {
       if (subscription.isGranted || !this.#subscriptions.has(token)) return;
       // A node that is only paused still counts as up, so ask again. If it never answers, it is
       // declared lost, which fails the subscription.
       if (error instanceof AskError && error.reason === 'timeout') this.#askAgain(subscription);
-      else this.#fail(subscription, error);
+      else paced(() => this.#fail(subscription, error));
     });
     return () => {
       if (this.#subscriptions.delete(token))

@@ -1,0 +1,34 @@
+/** Subscribers that retry `snapshots$` of an actor whose node is gone. */
+import { setImmediate } from 'node:timers/promises';
+import { firstValueFrom, retry, tap } from 'rxjs';
+import { expect, test } from 'vitest';
+import { addWorker, outcomeOf, services } from '../../api/services.ts';
+
+async function lostActor() {
+  const { sim, actorsOf } = await services({ nodes: 2 });
+  await addWorker(sim, 'n2');
+  const ref = actorsOf('n1').whereis('n2');
+  if (!ref) throw new Error('the name has not arrived');
+  await sim.settle(sim.node('n2').cluster.stop());
+  await sim.advance(100);
+  return { sim, snapshots$: ref.snapshots$ };
+}
+
+test('`retry` without a delay pauses after 16 failures, and continues later', async () => {
+  const { sim, snapshots$ } = await lostActor();
+  let failures = 0;
+  const outcome = outcomeOf(
+    firstValueFrom(snapshots$.pipe(tap({ error: () => failures++ }), retry(39))),
+  );
+  await setImmediate();
+  expect(failures).toBe(16);
+  expect(await sim.settle(outcome)).toBe('node_down, no');
+  expect(failures).toBe(40);
+  expect(await outcomeOf(firstValueFrom(snapshots$))).toBe('node_down, no');
+});
+
+test('100 concurrent subscribers all fail without an advance of the clock', async () => {
+  const { snapshots$ } = await lostActor();
+  const outcomes = Array.from({ length: 100 }, () => outcomeOf(firstValueFrom(snapshots$)));
+  expect(await Promise.all(outcomes)).toEqual(Array(100).fill('node_down, no'));
+});

@@ -23,6 +23,11 @@ export function textOf(thrown: unknown): string {
   return safely(() => stringOf(thrown));
 }
 
+/** Like `textOf`, but hides secrets first, because shortening could cut one of them in two. */
+export function redactedTextOf(thrown: unknown, hide: (text: string) => string): string {
+  return safely(() => hide(stringOf(thrown)));
+}
+
 /** Like `textOf`, but without the error's name. */
 export function thrownText(thrown: unknown): string {
   return safely(() => (isError(thrown) ? thrown.message : stringOf(thrown)));

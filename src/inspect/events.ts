@@ -188,6 +188,24 @@ export type ClusterEvent =
     }
   | {
       /**
+       * An actor on this node has thrown a `TypeError`, `ReferenceError`, `RangeError` or
+       * `SyntaxError`, or any error while it handled a message of `send`. Within
+       * `limits.reportIntervalMs`, this is emitted once for each location, and at most 8 times for
+       * a behavior.
+       */
+      readonly type: 'actor.threw';
+      /** The name of the behavior, or `exposed` for an actor of `expose`. */
+      readonly behavior: string;
+      /** The actor's `Ref.number`. */
+      readonly number: number;
+      readonly error: unknown;
+      /** The function, file and line in the application, if the error's stack contains them. */
+      readonly location: string | undefined;
+      /** How many events for the same behavior were suppressed since the last one. */
+      readonly suppressed: number;
+    }
+  | {
+      /**
        * A method of a service on this node has thrown something other than a `ServiceError`. Within
        * `limits.reportIntervalMs`, this is emitted once for each method and location, and at most 8
        * times for a service.

@@ -4,8 +4,8 @@ import { textOf } from '../errors/short-text.ts';
 import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
-import { thrownLocationOf } from './bug-location.ts';
-import type { DeadLetter } from './dead-letter.ts';
+import { isBug, thrownLocationOf } from './bug-location.ts';
+import { type DeadLetter, LETTER_EVENTS } from './dead-letter.ts';
 import type { ClusterEvent, ExpiredData, FailedAttempt } from './events.ts';
 import { troubleCodeOf } from './trouble-code.ts';
 
@@ -13,6 +13,14 @@ type RefusedEvent = Extract<ClusterEvent, { readonly type: 'peer.refused' }>;
 
 /** A failed handshake, and the peer as far as it is known. */
 export type RefusedHandshake = Omit<RefusedEvent, 'type' | 'direction' | 'suppressed'>;
+
+export interface ActorException {
+  readonly error: unknown;
+  /** The message that the actor was handling, if any. */
+  readonly message: unknown;
+  /** True for a message of `send`, whose sender does not receive the error. */
+  readonly isSent: boolean;
+}
 
 export interface FailedDial {
   readonly failure: ConnectReason;
@@ -155,15 +163,24 @@ export class Reporter {
   }
 
   /** Reports every restart. The restart policy of the actor bounds their number. */
-  actorRestarted(behavior: string, number: number, error: unknown): void {
-    this.#emit({ type: 'actor.restarted', behavior, number, error });
+  actorRestarted(behavior: string, number: number, error: unknown, message?: unknown): void {
+    this.#emit({ type: 'actor.restarted', behavior, number, error }, message);
   }
 
   /** Rate-limited per behavior, since any node may start actors that fail. */
-  actorFailed(behavior: string, number: number, error: unknown): void {
+  actorFailed(behavior: string, number: number, error: unknown, message?: unknown): void {
     const suppressed = this.#letters.admit(`failed ${behavior}`, textOf(error));
     if (suppressed === null) return;
-    this.#emit({ type: 'actor.failed', behavior, number, error, suppressed });
+    this.#emit({ type: 'actor.failed', behavior, number, error, suppressed }, message);
+  }
+
+  /** Ignores the ordinary errors of asks, which their callers receive and may well expect. */
+  actorThrew(behavior: string, number: number, { error, message, isSent }: ActorException): void {
+    if (!isSent && !isBug(error)) return;
+    const location = thrownLocationOf(error);
+    const suppressed = this.#exceptions.admit(`actor ${behavior}`, location);
+    if (suppressed === null) return;
+    this.#emit({ type: 'actor.threw', behavior, number, error, location, suppressed }, message);
   }
 
   /** Rate-limited by location, because the messages of one bug often differ in an id. */
@@ -239,7 +256,7 @@ export class Reporter {
     // Counts by node, not by actor: messages to made-up numbers must not fill the log.
     const suppressed = this.#letters.admit(`${reason} ${from} ${target.split('/', 1)[0]}`);
     if (suppressed === null) return;
-    this.#emit({ type: 'letter.dead', suppressed, ...letter });
+    this.#emit({ type: 'letter.dead', suppressed, ...letter }, LETTER_EVENTS.get(letter));
   }
 
   /** A function of the user threw outside the handling of a message. */

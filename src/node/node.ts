@@ -175,6 +175,7 @@ export class ClusterNode implements Effects {
       done();
       return () => {};
     }
+    core.dataPlane.leaving?.();
     const cancel = core.sessionLifecycle.sayGoodbye(done);
     const { dataPlane, seeds, warn } = core;
     const published = dataPlane.topicPublisher.count;

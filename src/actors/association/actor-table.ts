@@ -1,4 +1,5 @@
 import type { DeadLetterReason } from '../../inspect/dead-letter.ts';
+import type { ActorException } from '../../inspect/reporter.ts';
 import type { ReplyTo, Sender } from './reply-to.ts';
 
 /** Whether a number from a peer can identify an actor. Number 0 is reserved for the service. */
@@ -89,6 +90,8 @@ export interface LocalActor {
   stop(error?: unknown): void;
   /** Resolves once an asynchronous actor is idle or, after its end, has finished its last work. */
   settled?(): Promise<void>;
+  /** The number of sent messages, as opposed to asks, that the actor has not finished handling. */
+  unfinishedSends?(): number;
   /** True while the actor has a pending delayed event or promise. */
   isWaiting?(): boolean;
   /** True if the actor handles one message at a time, so that asking itself would deadlock. */
@@ -98,8 +101,13 @@ export interface LocalActor {
 }
 
 export interface ActorHost {
-  /** Called exactly once. `detail`: the error, or after a normal end the output. */
-  ended(reason: EndReason, detail?: unknown): void;
+  /**
+   * Called exactly once. `detail`: the error, or after a normal end the output. `message` is the
+   * message that has caused the error, which may quote its secrets.
+   */
+  ended(reason: EndReason, detail?: unknown, message?: unknown): void;
+  /** Logs an exception of the actor. Omitted by rooms and keys, which have their own reports. */
+  logException?(exception: ActorException): void;
   /** A sent message was not delivered, or the actor threw `error` (reason `threw`). */
   deadLetter(reason: DeadLetterReason, message: unknown, from: Sender, error?: unknown): void;
   /** A user function threw outside the handling of a message, as `terminate` can. */

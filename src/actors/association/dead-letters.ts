@@ -86,7 +86,7 @@ export class DeadLetters {
     this.#counters.add('letters.dead');
     const fields = { ...head, message: kindOf(message), count: 1 };
     const letter = error === undefined ? fields : { ...fields, error };
-    if (head.reason === 'entity') LETTER_EVENTS.set(letter, message);
+    if (error !== undefined) LETTER_EVENTS.set(letter, message);
     this.#report(letter);
   }
 

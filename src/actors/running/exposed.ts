@@ -104,6 +104,7 @@ export class ExposedActors extends NodePart<ActorServices> implements ServicePar
       },
       deadLetter: (why, message, from, error) =>
         this.node.deadLetters.undelivered(why, number, from.nodeId, message, error),
+      logException: (exception) => this.node.reporter.actorThrew('exposed', number, exception),
       threw: (error) => this.node.reporter.threw('terminate', error),
     };
     const localActor = new ExposedActor(actor, host);

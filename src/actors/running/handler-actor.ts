@@ -10,6 +10,7 @@ export class HandlerActor implements LocalActor {
   readonly #open = new Set<ReplyTo>();
   /** The number of promises that have not settled. */
   #unsettled = 0;
+  #unfinishedSends = 0;
   /** Called when the last promise has settled. */
   #idle: (() => void) | null = null;
 
@@ -28,23 +29,43 @@ export class HandlerActor implements LocalActor {
     try {
       const result = this.#handler(message, undefined);
       if (!isThenable(result)) return;
-      const failed = (error: unknown) => this.#host.deadLetter('threw', message, from, error);
-      this.#wait(result, () => {}, failed);
+      this.#unfinishedSends += 1;
+      const finished = () => {
+        this.#unfinishedSends -= 1;
+      };
+      this.#wait(result, finished, (error) => {
+        finished();
+        this.#sendFailed(message, from, error);
+      });
     } catch (error) {
-      this.#host.deadLetter('threw', message, from, error);
+      this.#sendFailed(message, from, error);
     }
+  }
+
+  #sendFailed(message: unknown, from: Sender, error: unknown): void {
+    this.#host.logException?.({ error, message, isSent: true });
+    this.#host.deadLetter('threw', message, from, error);
+  }
+
+  unfinishedSends(): number {
+    return this.#unfinishedSends;
   }
 
   receiveAsk(message: unknown, replyTo: ReplyTo): void {
     if (this.#isFull()) return replyTo.fail('busy', 'no');
     try {
       const result = this.#handler(message, replyTo);
-      if (isThenable(result)) this.#answerLater(result, replyTo);
+      if (isThenable(result)) this.#answerLater(result, message, replyTo);
       else if (this.#isAnswer(result)) replyTo.send(result);
       else this.#keepOpen(replyTo);
     } catch (error) {
-      replyTo.fail('failed', 'yes', error);
+      this.#askFailed(message, replyTo, error);
     }
+  }
+
+  #askFailed(message: unknown, replyTo: ReplyTo, error: unknown): void {
+    replyTo.fail('failed', 'yes', error);
+    this.#host.logException?.({ error, message, isSent: false });
   }
 
   #isAnswer(result: unknown): boolean {
@@ -57,14 +78,14 @@ export class HandlerActor implements LocalActor {
     replyTo.hold(() => this.#open.delete(replyTo));
   }
 
-  #answerLater(result: PromiseLike<unknown>, replyTo: ReplyTo): void {
+  #answerLater(result: PromiseLike<unknown>, message: unknown, replyTo: ReplyTo): void {
     this.#keepOpen(replyTo);
     this.#wait(
       result,
       (value) => {
         if (this.#isAnswer(value)) replyTo.send(value);
       },
-      (error) => replyTo.fail('failed', 'yes', error),
+      (error) => this.#askFailed(message, replyTo, error),
     );
   }
 

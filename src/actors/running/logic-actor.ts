@@ -1,4 +1,4 @@
-import type { AnyActorRef, StateValue } from 'xstate';
+import type { AnyActorRef, EventObject, StateValue } from 'xstate';
 import { failed } from '../../inventory/tap.ts';
 import { STOP_EVENT } from '../../xstate/logic.ts';
 import type { ActorHost, ActorState, EndReason, LocalActor } from '../association/actor-table.ts';
@@ -16,6 +16,9 @@ export class LogicActor implements LocalActor {
   #isOver = false;
   /** The error that has ended the actor. */
   #thrown: { readonly error: unknown } | null = null;
+  /** The event that the machine is handling, for the report of an exception. */
+  #event: unknown;
+  #isSent = false;
 
   constructor(actor: AnyActorRef, host: ActorHost) {
     this.actor = actor;
@@ -55,7 +58,7 @@ export class LogicActor implements LocalActor {
 
   receive(event: unknown, from: Sender): void {
     if (!isEvent(event)) return this.#host.deadLetter('not_an_event', event, from);
-    this.actor.send(event);
+    this.#deliver(event, true);
     if (this.#thrown) this.#host.deadLetter('threw', event, from, this.#thrown.error);
   }
 
@@ -63,7 +66,7 @@ export class LogicActor implements LocalActor {
     if (!isEvent(message)) return replyTo.fail('not_an_event', 'no');
     const event = withReplyTo(message, replyTo);
     const before: unknown = this.actor.getSnapshot();
-    this.actor.send(event);
+    this.#deliver(event, false);
     if (replyTo.isDone) return;
     if (this.#thrown) return replyTo.fail('failed', 'yes', this.#thrown.error);
     if (this.#isOver) return replyTo.fail('stopped', 'yes');
@@ -72,6 +75,17 @@ export class LogicActor implements LocalActor {
     this.#unanswered ??= new Set();
     const unanswered = this.#unanswered.add(replyTo);
     replyTo.hold(() => unanswered.delete(replyTo));
+  }
+
+  #deliver(event: EventObject, isSent: boolean): void {
+    this.#event = event;
+    this.#isSent = isSent;
+    try {
+      this.actor.send(event);
+    } finally {
+      this.#event = undefined;
+      this.#isSent = false;
+    }
   }
 
   snapshot(): ActorState {
@@ -112,7 +126,10 @@ export class LogicActor implements LocalActor {
       this.#fatal === undefined ? [ended, detail] : ['error', this.#fatal];
     const error = reason === 'error' ? last : undefined;
     for (const replyTo of [...(this.#unanswered ?? [])]) replyTo.fail('stopped', 'yes', error);
-    this.#host.ended(reason, last);
+    const message = this.#event;
+    if (ended === 'error')
+      this.#host.logException?.({ error: detail, message, isSent: this.#isSent });
+    this.#host.ended(reason, last, message);
   }
 }
 

@@ -5,7 +5,8 @@
  */
 import type { ActorRefLike, AnyActorRef, AnyEventObject, InspectionEvent } from 'xstate';
 import { fieldsOf, isPlain } from '../../fields.ts';
-import { HIDDEN, type IsSecret, shown } from '../../inventory/redaction.ts';
+import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
+import { HIDDEN, type IsSecret, secretsIn, shown } from '../../inventory/redaction.ts';
 import { logicOf, parentOf, setParent } from '../../xstate/actors.ts';
 import { edgesIn } from '../../xstate/inspection.ts';
 import { ActorRefBase } from '../association/actor-ref-base.ts';
@@ -20,17 +21,37 @@ const DATA_FIELDS = ['context', 'input', 'output', 'params', 'event'];
 const NAMED_FIELDS = ['states', 'on', 'after'];
 /** Matches the types of the internal events that carry an error in their field `data`. */
 const FAILURE = /^xstate\..*\.(reject|failed|error)$/;
+/** How many secrets are remembered after they have left an entity's state. */
+const MAX_FORMER_SECRETS = 100;
 
 export function redactingInspector(inspect: Inspect, isSecret: IsSecret): Inspect {
-  const redactor = new Redactor(isSecret);
-  return (event) => inspect(redactor.inspectionEvent(event));
+  const redactors = new WeakMap<ActorRefLike, Redactor>();
+  return (event) => {
+    // The target of an event may be a reference to an actor outside the entity.
+    const source =
+      'sourceRef' in event && event.actorRef instanceof ActorRefBase && event.sourceRef;
+    const root = rootOf(source || event.actorRef);
+    const redactor = redactors.get(root) ?? new Redactor(root, isSecret);
+    redactors.set(root, redactor);
+    inspect(redactor.inspectionEvent(event));
+  };
 }
 
+function rootOf(actor: ActorRefLike): ActorRefLike {
+  const parent = parentOf(actor);
+  return parent ? rootOf(parent) : actor;
+}
+
+/** Makes the copies for one entity. */
 class Redactor {
   readonly #isSecret: IsSecret;
   readonly #actors = new WeakMap<ActorRefLike, ActorRefLike>();
+  readonly #root: ActorRefLike;
+  /** The secret values that the entity's errors may quote, with the latest first. */
+  #secrets: readonly string[] = [];
 
-  constructor(isSecret: IsSecret) {
+  constructor(root: ActorRefLike, isSecret: IsSecret) {
+    this.#root = root;
     this.#isSecret = isSecret;
   }
 
@@ -40,6 +61,7 @@ class Redactor {
    */
   inspectionEvent(original: InspectionEvent): InspectionEvent {
     const { type, rootId, actorRef } = original;
+    this.#collectSecrets(original);
     const copy = {
       type,
       rootId,
@@ -64,6 +86,22 @@ class Redactor {
     return copy as InspectionEvent;
   }
 
+  /** Keeps former secrets too, since an error may outlast the event or the step that it quotes. */
+  #collectSecrets(original?: InspectionEvent): void {
+    const { event, snapshot } = fieldsOf(original);
+    try {
+      const current = new Set([
+        ...secretsIn(event, this.#isSecret),
+        ...secretsOfActor(snapshot, this.#isSecret),
+        ...secretsOfActor(this.#root.getSnapshot(), this.#isSecret),
+      ]);
+      const former = this.#secrets.filter((secret) => !current.has(secret));
+      this.#secrets = [...current, ...former.slice(0, MAX_FORMER_SECRETS)];
+    } catch {
+      // An actor that is being created has no snapshot yet, and a getter of a value may throw.
+    }
+  }
+
   #actor(actor: ActorRefLike): ActorRefLike {
     if (actor instanceof ActorRefBase) return actor;
     const known = this.#actors.get(actor);
@@ -80,7 +118,10 @@ class Redactor {
       get logic() {
         return { config: definition() };
       },
-      getSnapshot: () => this.#snapshot(real.getSnapshot()),
+      getSnapshot: () => {
+        this.#collectSecrets();
+        return this.#snapshot(real.getSnapshot());
+      },
       send: () => {
         throw new TypeError('an inspector cannot send to an entity: use its reference');
       },
@@ -136,7 +177,7 @@ class Redactor {
    */
   #value(value: unknown): unknown {
     try {
-      return shown(value, this.#isSecret);
+      return shown(value, this.#isSecret, this.#secrets);
     } catch {
       return HIDDEN;
     }

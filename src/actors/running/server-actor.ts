@@ -24,6 +24,8 @@ export class ServerActor implements LocalActor, Terminable {
   #state: unknown;
   readonly #mailbox = new Fifo<Job>();
   #current: Job | null = null;
+  /** Includes the messages that the server has dropped from its mailbox when it was shut down. */
+  #unfinishedSends = 0;
   #isReady = false;
   /** True once the node is stopping: the server takes no further messages. */
   #isClosing = false;
@@ -61,6 +63,10 @@ export class ServerActor implements LocalActor, Terminable {
     replyTo.hold(null);
     if (!this.#put({ message, replyTo, from }))
       replyTo.fail(this.#isClosing ? 'stopping' : 'busy', 'no');
+  }
+
+  unfinishedSends(): number {
+    return this.#unfinishedSends;
   }
 
   snapshot(): ActorState {
@@ -102,6 +108,7 @@ export class ServerActor implements LocalActor, Terminable {
 
   #put(job: Job): boolean {
     if (this.#isOver || this.#isClosing || this.#mailbox.length >= this.#maxMailbox) return false;
+    if (job.replyTo === null) this.#unfinishedSends += 1;
     this.#mailbox.push(job);
     this.#next();
     return true;
@@ -146,6 +153,7 @@ export class ServerActor implements LocalActor, Terminable {
     if (this.#isOver) return;
     this.#current = null;
     if (replyTo === null) {
+      this.#unfinishedSends -= 1;
       this.#become(result);
     } else if (Array.isArray(result) && result.length === 2) {
       this.#become(result[1]);
@@ -164,14 +172,15 @@ export class ServerActor implements LocalActor, Terminable {
   #failed({ message, replyTo, from }: Job, error: unknown): void {
     if (replyTo === null) this.#host.deadLetter('threw', message, from, error);
     else replyTo.fail('failed', 'yes', error);
-    this.#end('error', error);
+    this.#host.logException?.({ error, message, isSent: replyTo === null });
+    this.#end('error', error, message);
   }
 
-  #end(reason: EndReason, error?: unknown): void {
+  #end(reason: EndReason, error?: unknown, message?: unknown): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#finish(reason, error);
-    this.#host.ended(reason, error);
+    this.#host.ended(reason, error, message);
   }
 
   /** Fails the open asks, and calls `terminate`. */

@@ -14,8 +14,8 @@ export interface Supervision {
   readonly random: Random;
   /** The actor has ended, and will be started again. */
   restarting(error: unknown): void;
-  /** Called right before the restart. */
-  restarted(error: unknown): void;
+  /** Called right before the restart. `message` is the message that has caused the error. */
+  restarted(error: unknown, message: unknown): void;
 }
 
 export function supervised(supervision: Supervision): Launch {
@@ -61,6 +61,10 @@ class SupervisedActor implements LocalActor {
     else replyTo.fail('busy', 'no');
   }
 
+  unfinishedSends(): number {
+    return this.#current?.unfinishedSends?.() ?? 0;
+  }
+
   snapshot(): ActorState | null {
     return this.#current?.snapshot() ?? null;
   }
@@ -85,7 +89,8 @@ class SupervisedActor implements LocalActor {
 
   #begin(ready: () => void): void {
     const host: ActorHost = {
-      ended: (reason, detail) => this.#ended(reason, detail),
+      ended: (reason, detail, message) => this.#ended(reason, detail, message),
+      logException: (exception) => this.#host.logException?.(exception),
       deadLetter: (why, message, from, error) => this.#host.deadLetter(why, message, from, error),
       threw: (error) => this.#host.threw(error),
     };
@@ -97,25 +102,29 @@ class SupervisedActor implements LocalActor {
     });
   }
 
-  #ended(reason: EndReason, detail: unknown): void {
+  #ended(reason: EndReason, detail: unknown, message: unknown): void {
     if (this.#isOver) return;
     const { clock, policy, random, restarting } = this.#supervision;
     // An actor that finishes during its start counts as started, and is restarted.
     if (reason === 'normal' && policy.when === 'always') this.#started?.();
-    if (this.#started) return this.#end(reason, detail);
+    if (this.#started) return this.#end(reason, detail, message);
     // `#started` stops the actor if the spawner has given up meanwhile.
     if (this.#isOver) return;
     const error = reason === 'error' ? detail : undefined;
     const verdict = judgeEnd(policy, this.#restarts, reason, clock.now(), random.float());
-    if (verdict.does === 'end') return this.#end(reason, detail);
+    if (verdict.does === 'end') return this.#end(reason, detail, message);
     if (verdict.does === 'give_up') {
-      return this.#end('error', error ?? new Error('the actor ended too often, without an error'));
+      return this.#end(
+        'error',
+        error ?? new Error('the actor ended too often, without an error'),
+        message,
+      );
     }
     const former = this.#current;
     this.#current = null;
     this.#unobserve = null;
     this.#restarts = verdict.restarts;
-    const restart = () => this.#afterEnd(former, () => this.#restart(error));
+    const restart = () => this.#afterEnd(former, () => this.#restart(error, message));
     this.#timer = clock.setTimeout(restart, verdict.delayMs);
     restarting(error);
   }
@@ -134,9 +143,9 @@ class SupervisedActor implements LocalActor {
     void settled.then(once);
   }
 
-  #restart(error: unknown): void {
+  #restart(error: unknown, message: unknown): void {
     this.#timer = null;
-    this.#supervision.restarted(error);
+    this.#supervision.restarted(error, message);
     // A listener may have stopped the actor.
     if (this.#isOver) return;
     this.#begin(() => {
@@ -146,8 +155,8 @@ class SupervisedActor implements LocalActor {
     });
   }
 
-  #end(reason: EndReason, detail: unknown): void {
+  #end(reason: EndReason, detail: unknown, message: unknown): void {
     this.#isOver = true;
-    this.#host.ended(reason, detail);
+    this.#host.ended(reason, detail, message);
   }
 }

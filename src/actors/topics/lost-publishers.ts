@@ -4,7 +4,8 @@
  *
  * A script may join the cluster, publish and stop before some node has connected to it. That node
  * cannot detect the loss by counting messages. So each node that loses a publisher sends a notice
- * to its peers, and a peer that was never connected to that run of the publisher reports a gap.
+ * to its peers, and a peer that was never connected to that run of the publisher reports a gap. A
+ * node that leaves sends a notice for each of its publishers, because it cannot do so later.
  */
 import { TOPICS } from '../../limits/topics.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
@@ -83,6 +84,12 @@ export class LostPublishers extends NodePart<NoticeHost> implements ServicePart 
       this.#oldest += 1;
     }
     this.#sendSoon();
+  }
+
+  /** Like `report`, but sends the notice at once, so that it precedes this node's goodbye. */
+  reportNow(uid: string, count: number): void {
+    if (uid !== this.node.self.uid) this.report(uid, count);
+    this.#sendAll();
   }
 
   resync(association: Association): void {

@@ -72,6 +72,13 @@ export class TopicReceiver extends NodePart<ReceiverHost> implements ServicePart
     if (oldest && this.#absent.size > this.node.limits.maxNodes) this.#absent.delete(oldest);
   }
 
+  /** Reports all publishers as lost, since this node may be the only one that has met some. */
+  leaving(): void {
+    for (const [{ uid }, { received }] of this.#publishers) {
+      this.node.lostPublishers.reportNow(uid, received);
+    }
+  }
+
   /** A stopped node misses all messages. Its subscribers get these gaps after its next start. */
   stopped(): void {
     const connected = [...this.#publishers.keys()].map(({ nodeId }) => nodeId);

@@ -335,12 +335,12 @@ export interface ClusterConfig {
    * - `STORE_REWOUND`: a store that has lost commits.
    * - `LIMIT_PAUSED` and `LIMIT_PAUSED_LONG`: a `retryAfterMs` that has paused a limit.
    * - `ACTOR_FAILED`: a singleton or a spawned actor that has ended with an error.
-   * - `SERVICE_THREW`: an exception of a service's method, with its file and line.
+   * - `ACTOR_THREW` and `SERVICE_THREW`: an exception, with its location.
    * - `NODE_DOWN`: a lost node.
    *
    * A logger replaces the default log, and is called as `(event, text)`, also for every failed
-   * attempt of a step. Its errors are not redacted, except that the error of an HTTP client comes
-   * without its request and response.
+   * attempt of a step. Its errors are redacted only in `actor.threw` and `service.threw`, but the
+   * error of an HTTP client always comes without its request and response.
    */
   readonly logger?: Logger | false | undefined;
   /**

@@ -1,6 +1,6 @@
 /**
  * What a node without a `logger` prints: failures of entities that reach no caller, failed actors,
- * lost nodes, and the counts of expired data.
+ * exceptions of actors and services, lost nodes, and the counts of expired data.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { isBug, thrownLocationOf } from '../../inspect/bug-location.ts';
@@ -128,6 +128,13 @@ function topicOf(event: ClusterEvent, hasStore: boolean): Topic | null {
     }
     case 'actor.failed':
       return { code: 'ACTOR_FAILED', scope: event.behavior, subject: '' };
+    case 'actor.threw':
+      return {
+        code: 'ACTOR_THREW',
+        scope: event.behavior,
+        subject: '',
+        suppressed: event.suppressed,
+      };
     case 'service.threw':
       return {
         code: 'SERVICE_THREW',

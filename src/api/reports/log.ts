@@ -1,5 +1,11 @@
 import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/durable.ts';
-import { explainedText, isError, namedText, textOf } from '../../errors/short-text.ts';
+import {
+  explainedText,
+  isError,
+  namedText,
+  redactedTextOf,
+  textOf,
+} from '../../errors/short-text.ts';
 import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
@@ -27,6 +33,7 @@ const LEVELS: { readonly [T in ClusterEvent['type']]?: Level } = {
   'name.conflict': 'error',
   'address.unreachable': 'error',
   'actor.failed': 'error',
+  'actor.threw': 'error',
   'service.threw': 'error',
   'entity.halted': 'error',
   'entity.troubled': 'error',
@@ -53,7 +60,7 @@ export const logEvent = guarded(
   ) => {
     if (!logger) return undefined;
     // Loggers rely on receiving the original errors of all other events.
-    if (given.type === 'service.threw') {
+    if (given.type === 'service.threw' || given.type === 'actor.threw') {
       const event = { ...given, error: redactor.copy(given.error) };
       return logger[levelOf(event)](event, `chartmesh ${describe(given, redactor.text)}`);
     }
@@ -106,9 +113,11 @@ const TEXTS: Texts = {
   'address.unreachable': ({ nodeId, advertised, failure, observed }) =>
     `${nodeId} advertises ${advertised}, where ${describeDialBack(failure)}; it connects from ${observed}`,
   'actor.restarted': ({ behavior, number, error }, redact) =>
-    `actor ${number} (${behavior}) is restarted after ${error === undefined ? 'its end' : redact(textOf(error))}`,
+    `actor ${number} (${behavior}) is restarted after ${error === undefined ? 'its end' : redactedTextOf(error, redact)}`,
   'actor.failed': ({ behavior, number, error }, redact) =>
-    `actor ${number} (${behavior}) ended with ${redact(textOf(error))}`,
+    `actor ${number} (${behavior}) ended with ${redactedTextOf(error, redact)}`,
+  'actor.threw': ({ behavior, number, error, location }, redact) =>
+    withLocation(`actor ${number} (${behavior}) threw ${namedText(error, redact)}`, location),
   'service.threw': ({ service, method, error, location }, redact) =>
     withLocation(
       `the method ${method} of the service ${service} threw ${namedText(error, redact)}`,
@@ -128,7 +137,8 @@ const TEXTS: Texts = {
   'limit.paused': describePause,
   'letter.dead': describeLetter,
   'timer.late': ({ lagMs }) => `this process was paused or busy for ${Math.round(lagMs)} ms`,
-  'observer.failed': ({ observer, error }, redact) => `${observer} threw: ${redact(textOf(error))}`,
+  'observer.failed': ({ observer, error }, redact) =>
+    `${observer} threw: ${redactedTextOf(error, redact)}`,
   warning: ({ message }) => message,
 };
 
@@ -210,7 +220,8 @@ function describeLetter(event: DeadLetterEvent, redact: Redact): string {
     return `entity ${target}: dead letter ${preview(message)} from ${from}: ${cause}`;
   }
   // A schema's error quotes the rejected value, and logs must not show the content of messages.
-  const cause = error === undefined || reason === 'invalid' ? '' : `: ${redact(textOf(error))}`;
+  const cause =
+    error === undefined || reason === 'invalid' ? '' : `: ${redactedTextOf(error, redact)}`;
   return `a message (${preview(message)}) from ${from} to ${target} failed (${reason})${cause}`;
 }
 

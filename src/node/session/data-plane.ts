@@ -20,6 +20,8 @@ export interface DataPlane {
   readonly drain: DrainPhases;
   /** Counts the messages that this run has published to topics, for its goodbye. */
   readonly topicPublisher: { readonly count: number };
+  /** Called just before the goodbye, while messages can still be sent. */
+  leaving?(): void;
   /** Called when the node stops. */
   stop(): void;
   /** Set only on a guest. */
@@ -97,6 +99,7 @@ export interface DataPlaneHost {
     Reporter,
     | 'actorFailed'
     | 'actorRestarted'
+    | 'actorThrew'
     | 'bug'
     | 'deadLetter'
     | 'entityHalted'

@@ -129,3 +129,41 @@ test('the inspector gets the chart of the lease, named after its store', async (
   });
   expect([...states]).toEqual(['joining', 'serving']);
 });
+
+test("secrets of the context and of a step's input are hidden where an error quotes them, also after the step has ended", async () => {
+  const refuse = step(() => Promise.reject(new Error('LEAK-1 may not use LEAK-2')), { retries: 0 });
+  const keep = assign(({ event }) => ({ lastError: event.error.message }));
+  const login = createMachine(
+    {
+      context: { iban: 'LEAK-1' },
+      initial: 'checking',
+      states: {
+        checking: {
+          invoke: {
+            src: 'refuse',
+            input: { pin: 'LEAK-2' },
+            onError: { target: 'refused', actions: keep },
+          },
+        },
+        refused: { after: { 1: 'closed' } },
+        closed: { type: 'final' },
+      },
+    },
+    { actors: { refuse } },
+  );
+  const events: InspectionEvent[] = [];
+  const cluster = createCluster();
+  const config = { port: await freePort(), host: '127.0.0.1', store: memoryStore() };
+  await cluster.start({ ...config, logger: false, inspect: (event) => events.push(event) });
+  onTestFinished(() => cluster.stop());
+  await (
+    await entities(cluster, defineKind({ name: 'logins', machine: login })).create('a')
+  ).result();
+  const { rootId } =
+    events.find(({ actorRef }) => Reflect.get(actorRef, 'id') === 'logins/a') ?? {};
+  const own = events.filter((event) => event.rootId === rootId);
+  const all = own.map((event) => [event, event.actorRef.getSnapshot()]);
+  const text = print(all, { depth: null, maxArrayLength: null });
+  expect(text).toContain("lastError: '[hidden] may not use [hidden]'");
+  expect(text.match(/.*LEAK.*/g)).toBeNull();
+});

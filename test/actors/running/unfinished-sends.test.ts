@@ -1,0 +1,41 @@
+/** The warning of a stop that cuts off the handlers of sent messages. */
+import * as v from 'valibot';
+import { expect, test } from 'vitest';
+import { addWorker, services, sleep, timeOf } from '../../api/services.ts';
+
+const warningOf = (count: number) =>
+  `this node stops with unfinished work (sent messages that a function or a server has not finished handling: ${count}). If that work must finish, use \`ask\`, for which a stop waits, or a job`;
+
+test('a stop counts the sent messages that a function is still handling, and does not wait for them', async () => {
+  const { sim, warnings } = await services({ nodes: 1 });
+  const worker = await addWorker(sim, 'n1');
+  for (const ms of [10, 500, 500]) worker.send(ms);
+  await sim.advance(50);
+  expect(await timeOf(sim, sim.node('n1').cluster.stop())).toBe(0);
+  expect(warnings).toEqual([warningOf(2)]);
+});
+
+test('a stop counts the current and the queued messages of a server with `schema` and `restart`', async () => {
+  const { sim, warnings, actorsOf } = await services({ nodes: 1 });
+  const handleCast = (ms: number) => sleep(sim.node('n1'), ms);
+  const server = { init: () => {}, handleCall: () => [0, undefined] as const, handleCast };
+  actorsOf('n1').behaviors.register('mails', server, {
+    schema: v.number(),
+    restart: { when: 'onError' },
+  });
+  const ref = await sim.settle(actorsOf('n1').spawn('mails'));
+  for (const ms of [10, 500, 500, 500]) ref.send(ms);
+  await sim.advance(50);
+  await sim.settle(sim.node('n1').cluster.stop());
+  expect(warnings).toEqual([warningOf(3)]);
+});
+
+test('a handler that has rejected, or that finishes during the stop, causes no warning', async () => {
+  const { sim, warnings, actorsOf } = await services({ nodes: 1 });
+  actorsOf('n1').behaviors.register('broken', () => Promise.reject(new Error('no template')));
+  (await sim.settle(actorsOf('n1').spawn('broken'))).send('mail');
+  const worker = await addWorker(sim, 'n1');
+  worker.send(100);
+  await sim.settle(Promise.all([worker.ask(200), sim.node('n1').cluster.stop()]));
+  expect(warnings).toEqual([]);
+});

@@ -1,7 +1,7 @@
-# Alerts for the entities of chartmesh. Name this file under `rule_files` of Prometheus.
+# Alerts for the entities and services of chartmesh. Name this file under `rule_files` of Prometheus.
 #
 # Each node that serves a kind reports the numbers of the whole store, so the rules take the maximum
-# of the nodes. Only the metrics of steps are each node's own, and are summed.
+# of the nodes. Only the metrics of steps and services are each node's own, and are summed.
 # `job` keeps clusters apart.
 groups:
   - name: chartmesh
@@ -109,3 +109,35 @@ groups:
         annotations:
           summary: "The step {{ $labels.step }} of {{ $labels.entity }} waits {{ $value | humanizeDuration }} for a permit, on average"
           description: "See `chartmesh ls limits`. Raise the limit, or add workers if it has `perNode`."
+
+      # A `ServiceError` has no `error_type`. A call that its own caller has aborted is not a failure.
+      - alert: ChartmeshServiceFailing
+        expr: |
+          sum by (job, rpc_method) (
+            rate(rpc_client_call_duration_count{rpc_system_name="chartmesh", error_type!~"|cancelled"}[5m])
+            or rate(rpc_client_call_duration_seconds_count{rpc_system_name="chartmesh", error_type!~"|cancelled"}[5m])
+          ) / sum by (job, rpc_method) (
+            rate(rpc_client_call_duration_count{rpc_system_name="chartmesh"}[5m])
+            or rate(rpc_client_call_duration_seconds_count{rpc_system_name="chartmesh"}[5m])
+          ) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.rpc_method }} fail"
+          description: "See `chartmesh doctor`. Start the service, or fix its bug. `_OTHER` is a method that the caller has never reached."
+
+      # Callers skip a broken replica, so it fails too few of their calls for the rule above.
+      - alert: ChartmeshServiceReplicaFailing
+        expr: |
+          sum by (job, instance, rpc_method) (
+            rate(rpc_server_call_duration_count{rpc_system_name="chartmesh", error_type!=""}[5m])
+            or rate(rpc_server_call_duration_seconds_count{rpc_system_name="chartmesh", error_type!=""}[5m])
+          ) / sum by (job, instance, rpc_method) (
+            rate(rpc_server_call_duration_count{rpc_system_name="chartmesh"}[5m])
+            or rate(rpc_server_call_duration_seconds_count{rpc_system_name="chartmesh"}[5m])
+          ) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Most calls of {{ $labels.rpc_method }} fail on {{ $labels.instance }}"
+          description: "See its last bug with `chartmesh doctor`. Fix the cause, or roll back."

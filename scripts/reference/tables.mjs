@@ -108,6 +108,7 @@ export function metricTables(source) {
   return blocks(
     'In the following tables, the attribute `entity` is the name of the kind.',
     section('Histograms', 'HISTOGRAMS'),
+    section('Histograms of services', 'RPC_HISTOGRAMS'),
     section('Counters', 'COUNTERS'),
     section('Gauges', 'GAUGES'),
     section('Entity health', 'STORE_GAUGES'),

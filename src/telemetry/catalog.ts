@@ -34,6 +34,20 @@ export const HISTOGRAMS = {
   },
 } as const;
 
+/** Histograms of the calls of services, in seconds, by OpenTelemetry's conventions for RPC. */
+export const RPC_HISTOGRAMS = {
+  'rpc.client.call.duration': {
+    unit: 's',
+    description: 'Measures the duration of an outgoing Remote Procedure Call (RPC).',
+    attributes: ['rpc.system.name', 'rpc.method', 'rpc.status_code', 'error.type'],
+  },
+  'rpc.server.call.duration': {
+    unit: 's',
+    description: 'Measures the duration of an incoming Remote Procedure Call (RPC).',
+    attributes: ['rpc.system.name', 'rpc.method', 'rpc.status_code', 'error.type'],
+  },
+} as const;
+
 /** Totals of this node. */
 export const COUNTERS = {
   'chartmesh.peer.transitions': {
@@ -208,7 +222,7 @@ export const STORE_GAUGES = {
   },
 } as const;
 
-const METRICS = { ...HISTOGRAMS, ...COUNTERS, ...GAUGES, ...STORE_GAUGES };
+const METRICS = { ...HISTOGRAMS, ...RPC_HISTOGRAMS, ...COUNTERS, ...GAUGES, ...STORE_GAUGES };
 
 export type MetricName = keyof typeof METRICS;
 

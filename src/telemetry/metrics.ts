@@ -36,12 +36,17 @@ const BOUNDARIES = [
  */
 const LATE_BOUNDARIES = [...BOUNDARIES, 30, 60, 300, 900, 3_600, 14_400, 86_400];
 
+/** The boundaries that OpenTelemetry recommends for RPC, so that other libraries have the same. */
+const RPC_BOUNDARIES = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
+
 const DURATIONS = {
   ask: 'chartmesh.ask.duration',
   heartbeat: 'chartmesh.heartbeat.rtt',
   delay: 'chartmesh.delay.lateness',
   store: 'chartmesh.store.duration',
   wait: 'chartmesh.step.wait',
+  client: 'rpc.client.call.duration',
+  server: 'rpc.server.call.duration',
 } as const;
 
 export type Duration = keyof typeof DURATIONS;
@@ -65,9 +70,11 @@ export class Metrics {
     this.#durations = {
       ask: this.#histogram('ask'),
       heartbeat: this.#histogram('heartbeat'),
-      delay: this.#histogram('delay'),
+      delay: this.#histogram('delay', LATE_BOUNDARIES),
       store: this.#histogram('store'),
-      wait: this.#histogram('wait'),
+      wait: this.#histogram('wait', LATE_BOUNDARIES),
+      client: this.#histogram('client', RPC_BOUNDARIES),
+      server: this.#histogram('server', RPC_BOUNDARIES),
     };
     this.#gauges();
     this.#counts();
@@ -90,10 +97,9 @@ export class Metrics {
     return this.#meter.createCounter(name, optionsOf(name));
   }
 
-  #histogram(name: Duration): Histogram {
+  #histogram(name: Duration, boundaries = BOUNDARIES): Histogram {
     const metric = DURATIONS[name];
-    const isLong = name === 'delay' || name === 'wait';
-    const advice = { explicitBucketBoundaries: isLong ? LATE_BOUNDARIES : BOUNDARIES };
+    const advice = { explicitBucketBoundaries: boundaries };
     return this.#meter.createHistogram(metric, { ...optionsOf(metric), advice });
   }
 

@@ -1,35 +1,28 @@
 import {
   type Attributes,
-  type Context,
   context,
-  createTraceState,
-  isSpanContextValid,
   ROOT_CONTEXT,
   type Span,
-  type SpanContext,
   SpanKind,
   SpanStatusCode,
   trace as traces,
 } from '@opentelemetry/api';
-import { ClusterError, ReasonError } from '../errors.ts';
-import type { AskTarget, Clock, Probe, Work } from '../ports.ts';
+import type { AskTarget, Clock, MeasuredCall, Probe, Work } from '../ports.ts';
 import type { Metrics } from './metrics.ts';
-
-/** A W3C `traceparent`: version, trace id, span id and flags, as hexadecimal numbers. */
-const TRACEPARENT = /^[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})/;
-/** W3C Trace Context recommends propagating at least this many characters of a `tracestate`. */
-const MAX_STATE_LENGTH = 512;
-/** The `error.type` of OpenTelemetry for a failure without a name. */
-const OTHER = '_OTHER';
+import { OTHER, outcomeOf } from './outcomes.ts';
+import { ServiceCalls } from './service-calls.ts';
+import { contextOf, read, write } from './trace-context.ts';
 
 export class NodeProbe implements Probe {
   readonly #metrics: Metrics;
   readonly #clock: Clock;
+  readonly #calls: ServiceCalls;
   readonly #tracer = traces.getTracer('chartmesh');
 
   constructor(metrics: Metrics, clock: Clock) {
     this.#metrics = metrics;
     this.#clock = clock;
+    this.#calls = new ServiceCalls(metrics, clock);
   }
 
   ask<T>(
@@ -60,6 +53,14 @@ export class NodeProbe implements Probe {
   begin(to: AskTarget, name: string, trace: string, event?: string): Work {
     const options = { kind: SpanKind.SERVER, attributes: attributesOf(to, name, event) };
     return workOf(this.#tracer.startSpan(`handle ${name}`, options, contextOf(trace)));
+  }
+
+  calling(service: string, method: string, isKnown: boolean): MeasuredCall {
+    return this.#calls.calling(service, method, isKnown);
+  }
+
+  serving(service: string, method: string, trace: string | undefined): MeasuredCall {
+    return this.#calls.serving(service, method, trace);
   }
 
   resume(trace: string): Work {
@@ -109,25 +110,10 @@ export class NodeProbe implements Probe {
   }
 }
 
-/**
- * The `outcome` attribute of a failed ask: the error's reason, or else its code. Both come from
- * short lists, which keeps the number of series small.
- */
-function outcomeOf(error: unknown): string {
-  if (error instanceof ReasonError) return error.reason;
-  return ClusterError.is(error) ? error.code.toLowerCase() : 'failed';
-}
-
 /** The attributes of a span. They never include the key of an entity or the payload of an event. */
 function attributesOf(to: AskTarget, name: string, event: string | undefined): Attributes {
   if (to !== 'entity') return { 'chartmesh.to': to, 'chartmesh.event.type': name };
   return { 'chartmesh.to': to, 'chartmesh.entity.kind': name, 'chartmesh.event.type': event };
-}
-
-/** The context in which spans become children of the given trace. */
-function contextOf(trace: string | undefined): Context {
-  const parent = trace === undefined ? undefined : read(trace);
-  return parent ? traces.setSpanContext(ROOT_CONTEXT, parent) : ROOT_CONTEXT;
 }
 
 function workOf(span: Span): Work {
@@ -149,29 +135,4 @@ function endedAs(outcome: string): Attributes {
 function fail(span: Span, type: string, message?: string): void {
   span.setAttribute('error.type', type);
   span.setStatus({ code: SpanStatusCode.ERROR, ...(message !== undefined && { message }) });
-}
-
-function write(span: SpanContext): string | undefined {
-  if (!isSpanContextValid(span)) return undefined;
-  const flags = span.traceFlags.toString(16).padStart(2, '0');
-  const parent = `00-${span.traceId}-${span.spanId}-${flags}`;
-  const state = wholeEntries(span.traceState?.serialize() ?? '');
-  return state === '' ? parent : `${parent} ${state}`;
-}
-
-function wholeEntries(state: string): string {
-  if (state.length <= MAX_STATE_LENGTH) return state;
-  return state.slice(0, Math.max(0, state.lastIndexOf(',', MAX_STATE_LENGTH)));
-}
-
-/**
- * Parses a trace context. Returns undefined if it is invalid, since another node may send any
- * string.
- */
-function read(text: string): SpanContext | undefined {
-  const [parent = '', traceId = '', spanId = '', flags = ''] = TRACEPARENT.exec(text) ?? [];
-  const span = { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };
-  if (!isSpanContextValid(span)) return undefined;
-  const state = text[parent.length] === ' ' ? wholeEntries(text.slice(parent.length + 1)) : '';
-  return state === '' ? span : { ...span, traceState: createTraceState(state) };
 }

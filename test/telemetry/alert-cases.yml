@@ -208,3 +208,38 @@ tests:
             exp_annotations:
               summary: The step pay of orders waits 20m 0s for a permit, on average
               description: "See `chartmesh ls limits`. Raise the limit, or add workers if it has `perNode`."
+  # Expected errors, aborted calls and the calls of other libraries raise no alert.
+  - interval: 1m
+    input_series:
+      - series: 'rpc_client_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="ok"}'
+        values: 0+90x20
+      - series: 'rpc_client_call_duration_seconds_count{job="shop", instance="b", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="timeout", error_type="timeout"}'
+        values: 0+10x20
+      - series: 'rpc_client_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="mail/send", rpc_status_code="404"}'
+        values: 0+50x20
+      - series: 'rpc_client_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="mail/send", rpc_status_code="cancelled", error_type="cancelled"}'
+        values: 0+50x20
+      - series: 'rpc_client_call_duration_count{job="shop", instance="a", rpc_system_name="grpc", rpc_method="Maps/Find", rpc_status_code="INTERNAL", error_type="INTERNAL"}'
+        values: 0+50x20
+      - series: 'rpc_server_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="404"}'
+        values: 0+900x20
+      - series: 'rpc_server_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="failed", error_type="failed"}'
+        values: 0+10x20
+      - series: 'rpc_server_call_duration_seconds_count{job="shop", instance="b", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="failed", error_type="failed"}'
+        values: 0+10x20
+    alert_rule_test:
+      - { alertname: ChartmeshServiceFailing, eval_time: 4m, exp_alerts: [] }
+      - alertname: ChartmeshServiceFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: shop, rpc_method: users/get, severity: warning }
+            exp_annotations:
+              summary: 10% of the calls of users/get fail
+              description: "See `chartmesh doctor`. Start the service, or fix its bug. `_OTHER` is a method that the caller has never reached."
+      - alertname: ChartmeshServiceReplicaFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: shop, instance: b, rpc_method: users/get, severity: warning }
+            exp_annotations:
+              summary: Most calls of users/get fail on b
+              description: "See its last bug with `chartmesh doctor`. Fix the cause, or roll back."

@@ -57,7 +57,7 @@ test('the Prometheus exporter provides each metric and label that the alert rule
   expect(lines).toContain('chartmesh_entity_stuck{entity="orders",state="packing"} 1');
   expect(lines).toContainEqual(expect.stringMatching(/^chartmesh_feed_waiting{.*"mail"} [1-9]/));
   const used = [...rules.matchAll(/expr: \w+ by \(job, (.*?)\) \((\w+)/g)];
-  expect(used).toHaveLength(alertsIn(rules).filter((name) => !name.includes('Steps')).length);
+  expect(used).toHaveLength(alertsIn(rules).filter((name) => !/Steps|Service/.test(name)).length);
   for (const [, labels = '', name] of used) {
     const line = lines.find((each) => each.startsWith(`${name}{`));
     expect(line?.match(/\w+(?==")/g), name).toEqual(labels.split(', '));
@@ -82,6 +82,17 @@ test('the Prometheus exporter provides the metrics and labels that the alert rul
   expect(names.size).toBe(3);
   for (const name of names)
     expect(lines).toContainEqual(expect.stringContaining(`${name}{entity="mails",step="send"`));
+});
+
+test('the Prometheus exporter provides the metrics and labels that the alert rules for services use', async () => {
+  const { scrape, cluster } = await shop();
+  await cluster.actors.serve('users', { get: () => JSON.parse('') });
+  await expect(cluster.actors.service('users').ask('get')).rejects.toThrow();
+  const names = new Set(rules.replaceAll('_seconds', '').match(/rpc_\w+_count/g));
+  expect(names.size).toBe(2);
+  const labels =
+    'rpc_system_name="chartmesh",rpc_method="users/get",rpc_status_code="failed",error_type="failed"';
+  for (const name of names) expect(await scrape()).toContain(`${name}{${labels}} 1`);
 });
 
 test('a store outage sets `chartmesh_entity_uncounted`, and the last halted count stays so that its alert keeps firing', async () => {
@@ -132,7 +143,7 @@ describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => 
     execFileSync(promtool ?? '', args, { encoding: 'utf8' });
 
   test("accepts the package's alert rules", { tags: 'slow' }, () => {
-    expect(run('check', 'rules', RULES)).toContain('SUCCESS: 11 rules found');
+    expect(run('check', 'rules', RULES)).toContain('SUCCESS: 13 rules found');
   });
 
   test('sees each alert fire once per kind, whatever the number of nodes', {

@@ -484,6 +484,31 @@ minutes after the last attempt.
 `,
   },
   {
+    title: 'Services and groups',
+    commands: ['doctor', 'ls'],
+    text: `
+\`ls services\` prints a row for each replica. \`calls\` counts from the replica's start, and \`failed\`
+covers the last 5 minutes. A call has failed if its method threw anything but a ServiceError, if
+its reply could not be sent, if its caller gave up, or if the method had too many running calls.
+The status is ok, failing, or unknown if the node does not answer.
+
+\`ls services NAME\` prints a row for each method. Its status may also be missing, which means that
+calls find no replica with that method. A replica reports at most 10 failing methods, and its other
+methods are then unknown. \`ls groups\` lists the groups of \`actors.group\`.
+
+\`doctor\` reports the following problems, and \`ls services\` warns of the first three. Those change
+the exit code only with --strict, and the last never does. In \`doctor --json\`, \`trouble\` is:
+
+  failing_replica   the latest calls of a replica, or of one of its methods, have all failed
+  no_replica        a service is called, but no node serves it
+  no_method         a method is called, but no replica that the caller reaches has it
+  empty_group       a group is asked, but has no member
+
+The last three are reported by the calling node, until a member appears, or for 5 minutes after
+the last call. Guests and nodes up to release 1.0.0 do not report their calls.
+`,
+  },
+  {
     title: 'Problems of kinds',
     commands: ['doctor', 'ls'],
     text: `

@@ -9,6 +9,8 @@ Inspect:
   chartmesh console              the console in a browser: charts, states, problems
   chartmesh page                 the same as console
   chartmesh ls                   how many actors and entities are in which state
+  chartmesh ls services [NAME]   replicas with their calls and last bug; with NAME, its methods
+  chartmesh ls groups [NAME]     groups of actors, with the number and the nodes of their members
   chartmesh ls actors [KIND]     rooms and machines of \`spawn\`, with state, age and node
   chartmesh ls entities [KIND]   entities, asleep or awake, with state, age and node
   chartmesh ls dead-letters      dead letters with their ids; add a KIND or an ENTITY to filter

@@ -21,6 +21,7 @@ import { machine } from './views/machine.ts';
 import { cluster, feeds, limits, overview } from './views/overview.ts';
 import { notingSecrets, unquotedHistory } from './views/quoted.ts';
 import { search } from './views/search.ts';
+import { groups, services } from './views/services.ts';
 
 export interface RouteCall extends Call {
   readonly drawings: Drawings;
@@ -60,6 +61,8 @@ export const ROUTES = {
   feeds: view(feeds),
   limits: view(limits),
   cluster: { ...view(cluster), isClusterWide: true },
+  services: { ...view(services), isClusterWide: true },
+  groups: { ...view(groups), isClusterWide: true },
   chart: read(drawnChart),
   history: read(unquotedHistory),
   keys: read(keys),

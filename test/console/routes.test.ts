@@ -90,6 +90,8 @@ const letter = async (key: string) => {
   return batch((await shop.orders.deadLetters({ key }))[0]?.id ?? '');
 };
 
+const CLUSTER_WIDE = ['cluster', 'services', 'groups'];
+
 const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   overview: reads({}),
   machine: reads(orders, { ...orders, field: 'customer', value: 'grace' }, charges, {
@@ -109,6 +111,8 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   feeds: reads({}),
   limits: reads({}),
   cluster: reads({}),
+  services: reads({}),
+  groups: reads({}),
   chart: reads({ machine: 'node:cluster' }),
   history: reads({ ...orders, key: 'blocked' }, { ...orders, key: 'paid' }),
   keys: reads({ ...charges, status: 'halted' }),
@@ -235,7 +239,7 @@ describe.each(Object.entries(TABLE))(
 
     test('gives the same refusal for a kind that the user may not see as for one that does not exist', async () => {
       const user = { ...ADMIN, kinds: ['shipments'] };
-      const message = `you may not see ${route === 'cluster' ? 'the cluster' : 'this kind'}`;
+      const message = `you may not see ${CLUSTER_WIDE.includes(route) ? 'the cluster' : 'this kind'}`;
       for (const machine of ['entity:orders', 'entity:orders/inner', 'entity:none', 'node:peer']) {
         const aimed = (sent: Sent) => ({ ...sent, user, place: { ...sent.place, machine } });
         expect(await refusals(aimed), machine).toEqual(only(403, message));

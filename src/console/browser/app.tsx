@@ -21,7 +21,10 @@ const NOTICE_MS = 8_000;
 function subjectOf(path = ''): string {
   const [route, query] = path.split('?');
   const parts = new URLSearchParams(query);
-  return JSON.stringify([route, ...['machine', 'key', 'node', 'q'].map((part) => parts.get(part))]);
+  return JSON.stringify([
+    route,
+    ...['machine', 'key', 'node', 'q', 'name'].map((part) => parts.get(part)),
+  ]);
 }
 
 export function App() {
@@ -109,7 +112,8 @@ function useEscape(place: Place): void {
     const leave = ({ key, target }: KeyboardEvent) => {
       const isTyping = target instanceof Element && target.matches('input, select');
       if (key !== 'Escape' || isTyping || document.querySelector('dialog[open]')) return;
-      if (place.view || place.machine) go(isInstance(place) ? { machine: place.machine } : {});
+      if (place.view && place.name) go({ view: place.view });
+      else if (place.view || place.machine) go(isInstance(place) ? { machine: place.machine } : {});
     };
     addEventListener('keydown', leave);
     return () => removeEventListener('keydown', leave);

@@ -6,6 +6,7 @@ import { isInstance, kindOf, type Place } from '../protocol/place.ts';
 import type {
   ClusterView,
   FeedsView,
+  GroupsView,
   InstanceView,
   LettersView,
   LimitsView,
@@ -13,18 +14,23 @@ import type {
   Missing,
   Overview,
   SearchView,
+  ServicesView,
+  ServiceView,
 } from '../protocol/views.ts';
 import { Empty, Heading } from './parts/elements.tsx';
 import { href } from './parts/navigation.ts';
 import { titleOf } from './parts/words.ts';
 import { ClusterPage } from './views/cluster.tsx';
 import { FeedsPage } from './views/feeds.tsx';
+import { GroupsPage } from './views/groups.tsx';
 import { InstancePage } from './views/instance.tsx';
 import { LettersPage } from './views/letters.tsx';
 import { LimitsPage } from './views/limits.tsx';
 import { MachinePage } from './views/machine.tsx';
 import { OverviewPage, UnservedTile } from './views/overview.tsx';
 import { SearchPage } from './views/search.tsx';
+import { ServicePage } from './views/service.tsx';
+import { ServicesPage } from './views/services.tsx';
 
 export function routeOf(place: Place) {
   if (place.view || !place.machine) return place.view ?? 'overview';
@@ -46,6 +52,11 @@ export function Page({ place, view }: { place: Place; view: unknown }) {
       return <SearchPage view={view as SearchView} place={place} />;
     case 'dead-letters':
       return <LettersPage view={view as LettersView} place={place} />;
+    case 'services':
+      if (place.name === undefined) return <ServicesPage view={view as ServicesView} />;
+      return <ServicePage view={view as ServiceView} name={place.name} />;
+    case 'groups':
+      return <GroupsPage view={view as GroupsView} />;
     case 'feeds':
       return <FeedsPage view={view as FeedsView} />;
     case 'limits':

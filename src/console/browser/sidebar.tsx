@@ -40,7 +40,7 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
     const link = places.current?.querySelector<HTMLElement>('[aria-current=page]');
     if (link) places.current?.scrollTo({ left: link.offsetLeft - innerWidth / 3 });
   }, [current]);
-  const { problems, deadLetters, feeds, limits, nodes } = frame;
+  const { problems, deadLetters, feeds, limits, nodes, services, groups } = frame;
   return (
     <nav aria-label="Console">
       <a class="brand" href={href({})}>
@@ -60,6 +60,24 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
             count={problems || undefined}
             hasProblems={problems > 0}
           />
+          {services && (
+            <Item
+              current={current}
+              place={{ view: 'services' }}
+              icon="service"
+              title="Services"
+              {...services}
+            />
+          )}
+          {groups && (
+            <Item
+              current={current}
+              place={{ view: 'groups' }}
+              icon="members"
+              title="Groups"
+              {...groups}
+            />
+          )}
         </ul>
         <p class="group">System</p>
         <ul aria-label="System">

@@ -11,6 +11,7 @@ import {
 } from '../../operations/diagnosis/machine-findings.ts';
 import { nodeFindingsIn } from '../../operations/diagnosis/node-findings.ts';
 import type { Examined } from '../../operations/inventory/examined.ts';
+import type { ServiceSurvey } from '../../operations/inventory/service-survey.ts';
 import type { LimitRow, Problem } from '../protocol/views.ts';
 import { brokenIn } from './broken.ts';
 import { type Mesh, pair } from './mesh.ts';
@@ -18,6 +19,7 @@ import { limitProblem } from './pauses.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import { reportedProblems } from './reported.ts';
 import { several } from './sentences.ts';
+import { serviceProblems } from './services.ts';
 import {
   type ClusterCounts,
   type ClusterNews,
@@ -65,6 +67,7 @@ export interface Around {
   readonly limitsError?: unknown;
   /** The nodes that have reported on themselves. */
   readonly examined?: readonly Examined[];
+  readonly survey?: ServiceSurvey;
   /** The kinds in the stores of this process that no node serves. */
   readonly unserved?: readonly Unserved[] | undefined;
   /** Set if those stores have not answered, so that `unserved` is missing or old. */
@@ -84,6 +87,7 @@ export function findingsOf(around: Around): readonly Problem[] {
   return [
     ...(around.isStoreSilent ? [SILENT_STORE] : []),
     ...brokenIn(found.filter(({ type }) => isFault(type))),
+    ...(around.survey ? serviceProblems(around.survey, around.names) : []),
     ...limitFindingsIn(around).map(limitProblem),
     ...nodeFindingsOf(around),
   ];

@@ -4,7 +4,15 @@
  */
 import type { Activity } from '../../durable/record/due-times.ts';
 
-const VIEWS = ['dead-letters', 'feeds', 'limits', 'cluster', 'search'] as const;
+const VIEWS = [
+  'services',
+  'groups',
+  'dead-letters',
+  'feeds',
+  'limits',
+  'cluster',
+  'search',
+] as const;
 
 /** The URL parameters that filter, sort or page through a list. */
 const LIST_PARTS = [
@@ -14,7 +22,7 @@ const LIST_PARTS = [
   ...(['prefix', 'since', 'outdated'] as const),
   ...(['sort', 'descending', 'after'] as const),
 ];
-const PARTS = ['machine', 'key', 'node', 'q', ...LIST_PARTS] as const;
+const PARTS = ['machine', 'key', 'node', 'q', 'name', ...LIST_PARTS] as const;
 
 /**
  * A view and its parameters. Without `view`, it is the overview, a machine such as `entity:orders`,

@@ -9,6 +9,7 @@ import type {
   Waiting,
 } from '../../inspect/diagnosis.ts';
 import type { LongLease } from '../../inspect/long-lease.ts';
+import type { EmptyTarget, ReplicaReport } from '../../inspect/service-reports.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface Examined {
@@ -26,6 +27,8 @@ export interface Examined {
   readonly failingRooms?: FailingRooms;
   readonly unreachedSeeds?: readonly UnreachedSeed[];
   readonly waiting?: Waiting;
+  readonly replicas?: readonly ReplicaReport[];
+  readonly emptyTargets?: readonly EmptyTarget[];
 }
 
 /** `ask` sends the request `diagnose`. Null for an answer that cannot be read. */
@@ -38,7 +41,7 @@ export async function examine(
   const answer = await ask();
   const errorMs = (clock.wallNow() - askedAt) / 2;
   const { release, troubles, wallMs, hungPermits, longLeases, lostStates } = fieldsOf(answer);
-  const { failingRooms, unreachedSeeds } = fieldsOf(answer);
+  const { failingRooms, unreachedSeeds, replicas, emptyTargets } = fieldsOf(answer);
   const waiting = waitingIn(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return {
@@ -54,6 +57,8 @@ export async function examine(
     ...(isFailingRooms(failingRooms) && { failingRooms }),
     ...(Array.isArray(unreachedSeeds) && { unreachedSeeds: unreachedSeeds.filter(isFailedSeed) }),
     ...(waiting && { waiting }),
+    ...(Array.isArray(replicas) && { replicas: replicas.filter(isReplicaReport) }),
+    ...(Array.isArray(emptyTargets) && { emptyTargets: emptyTargets.filter(isEmptyTarget) }),
   };
 }
 
@@ -95,6 +100,34 @@ function isLostStates(value: unknown): value is LostStates {
 function isFailingRooms(value: unknown): value is FailingRooms {
   const { count, room, error } = fieldsOf(value);
   return typeof count === 'number' && typeof room === 'string' && typeof error === 'string';
+}
+
+const isString = (value: unknown) => typeof value === 'string';
+
+function isReplicaReport(value: unknown): value is ReplicaReport {
+  const { service, calls, running, recentFailures, isFailing } = fieldsOf(value);
+  const { failingMethods, lastFailure, lastBug } = fieldsOf(value);
+  return (
+    typeof isFailing === 'boolean' &&
+    Array.isArray(failingMethods) &&
+    [service, ...failingMethods].every(isString) &&
+    [calls, running, recentFailures].every(Number.isFinite) &&
+    [lastFailure, lastBug].every((each) => each === null || isCallFailure(each))
+  );
+}
+
+function isCallFailure(value: unknown): boolean {
+  const { method, error, location, agoMs } = fieldsOf(value);
+  return (
+    [method, error, location === null ? '' : location].every(isString) && Number.isFinite(agoMs)
+  );
+}
+
+function isEmptyTarget(value: unknown): value is EmptyTarget {
+  const { name, method, count, agoMs } = fieldsOf(value);
+  return (
+    [name, method === null ? '' : method].every(isString) && [count, agoMs].every(Number.isFinite)
+  );
 }
 
 function isTrouble(value: unknown): value is Trouble {

@@ -6,6 +6,7 @@ import { capSign, counted, number, titleOf } from '../parts/words.ts';
 import { ClusterPage } from './cluster.tsx';
 import { Problems } from './problems.tsx';
 import { QueueFigures } from './queue.tsx';
+import { ServicesCard } from './services.tsx';
 
 const MAX_STATES = 6;
 
@@ -13,7 +14,7 @@ export const summaryOf = (problems: number): string =>
   problems === 0 ? 'No problems' : counted(problems, 'problem');
 
 export function OverviewPage({ view }: { view: Overview }) {
-  const { problems, machines, unserved, cluster } = view;
+  const { problems, machines, unserved, services, cluster } = view;
   if (cluster) return <ClusterPage view={{ ...cluster, problems }} />;
   return (
     <>
@@ -30,7 +31,8 @@ export function OverviewPage({ view }: { view: Overview }) {
         }
       />
       <Problems problems={problems} />
-      {machines.length === 0 && problems.length === 0 && (
+      {services && <ServicesCard services={services} />}
+      {!services && machines.length === 0 && problems.length === 0 && (
         <div class="card">
           <Empty icon="chart" title="No entities or actors yet">
             A kind appears here as soon as a node serves it.

@@ -18,14 +18,19 @@ const SEVERE: readonly Problem['kind'][] = [
   'lost',
   'cut',
   'store',
+  'service',
 ];
+
+/** A problem stays the same when its count changes. For services and groups, digits are in names. */
+const withoutCount = (kind: Problem['kind'], title: string) =>
+  kind === 'service' || kind === 'group' ? title : title.replace(/[\d,]+/, '');
 
 export function Problems({ problems }: { problems: readonly Problem[] }) {
   if (problems.length === 0) return null;
   return (
     <ul class="card problems" aria-label="Problems">
-      {problems.map(({ kind, title, detail, since, place, parts }) => (
-        <li key={`${kind} ${title.replace(/[\d,]+/, '')} ${place.cause}`}>
+      {problems.map(({ kind, title, detail, location, since, place, parts }) => (
+        <li key={`${kind} ${withoutCount(kind, title)} ${place.cause}`}>
           <span class={`mark ${SEVERE.includes(kind) ? 'alarm' : 'warn'}`}>
             <Icon name="alert" />
           </span>
@@ -44,6 +49,7 @@ export function Problems({ problems }: { problems: readonly Problem[] }) {
                 </span>
               ))}
             </p>
+            {location && <code class="location">{location}</code>}
           </div>
           {since !== null && (
             <span class="when">

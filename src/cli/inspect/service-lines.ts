@@ -1,0 +1,43 @@
+/** The wording of the problems of services and groups in `doctor` and `ls`. */
+import { type CallFailure, RECENT_MINUTES } from '../../inspect/service-reports.ts';
+import {
+  SERVICE_REMEDIES,
+  type ServiceFinding,
+  someNames,
+} from '../../operations/diagnosis/service-findings.ts';
+import { durationText } from '../terminal/durations.ts';
+
+export function serviceHeadline(found: ServiceFinding): string {
+  if (found.trouble === 'empty_group') return `group ${found.group}: asks find no member`;
+  const { service, methods } = found;
+  if (found.trouble !== 'failing_replica') {
+    return `service ${service}: calls of ${someNames(methods)} find no replica`;
+  }
+  const calls = methods.length === 1 ? `calls of ${methods[0]}` : 'calls';
+  return `service ${service}: ${calls} keep failing on ${found.node}`;
+}
+
+export function serviceLines(found: ServiceFinding): readonly string[] {
+  const details = [...evidenceOf(found), `${SERVICE_REMEDIES[found.trouble]}.`];
+  return [serviceHeadline(found), ...details.map((line) => `  ${line}`)];
+}
+
+function evidenceOf(found: ServiceFinding): readonly string[] {
+  if (found.trouble !== 'failing_replica') {
+    const { count, agoMs, callers } = found;
+    return [`${count} failed, the last ${durationText(agoMs)} ago, from ${someNames(callers)}`];
+  }
+  const { recentFailures, lastBug, lastFailure } = found;
+  return [
+    `${recentFailures} failed in the last ${RECENT_MINUTES} min`,
+    ...(lastFailure?.error === lastBug?.error ? [] : failureLines('failure', lastFailure)),
+    ...failureLines('bug', lastBug),
+  ];
+}
+
+function failureLines(label: string, failure: CallFailure | null): readonly string[] {
+  if (!failure) return [];
+  const { method, agoMs, error, location } = failure;
+  const line = `last ${label}, in ${method}, ${durationText(agoMs)} ago: ${error}`;
+  return location === null ? [line] : [line, `  at ${location}`];
+}

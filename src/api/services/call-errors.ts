@@ -2,9 +2,15 @@
 import type { GroupTable } from '../../actors/names/registry.ts';
 import { servicesIn } from '../../actors/names/service-groups.ts';
 import type { Ref } from '../../actors/refs/ref.ts';
-import { AskError, type AskReason, EmptyGroupError } from '../../errors/actors.ts';
+import {
+  AskError,
+  type AskReason,
+  EmptyGroupError,
+  NotSerializableError,
+} from '../../errors/actors.ts';
 import { mistyped } from '../../errors/unknown-name.ts';
 import { ClusterError, preview } from '../../errors.ts';
+import { withArgumentName } from './protocol.ts';
 
 const NO_OTHER = 'and no other replica could take the call.';
 const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call.';
@@ -24,7 +30,8 @@ const HINTS: Partial<Record<AskReason, string>> = {
 };
 
 /** Adds the name of the call and the caller's stack to an error that an ask has just created. */
-export function namedError(error: unknown, name: string, replica: Ref): unknown {
+export function namedError(given: unknown, name: string, replica: Ref): unknown {
+  const error = given instanceof NotSerializableError ? withArgumentName(given) : given;
   if (!(error instanceof ClusterError)) return error;
   const start = `The call of ${name} on ${replica.nodeId} failed`;
   if (error instanceof AskError) {

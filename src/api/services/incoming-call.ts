@@ -9,8 +9,9 @@ import { isError, namedText } from '../../errors/short-text.ts';
 import { thrownLocationOf } from '../../inspect/bug-location.ts';
 import { isSecretName, redactedError } from '../../inventory/redaction.ts';
 import type { MeasuredCall } from '../../ports.ts';
-import type { ServiceCall, ServiceMethod } from './methods.ts';
-import { type CallReply, type CallRequest, errorReply } from './protocol.ts';
+import { callArgument } from './call-argument.ts';
+import type { ServiceMethod } from './methods.ts';
+import { type CallRequest, writeError, writeResult } from './protocol.ts';
 import type { ReplicaCounts } from './replica-counts.ts';
 
 export interface CallHost {
@@ -22,14 +23,16 @@ export interface CallHost {
 }
 
 export class IncomingCall {
-  readonly request: Required<CallRequest>;
+  readonly request: CallRequest;
+  /** Its position among the `RunningCalls`. */
+  index = 0;
   readonly #host: CallHost;
-  readonly #replyTo: ReplyTo<CallReply>;
+  readonly #replyTo: ReplyTo;
   readonly #measured: MeasuredCall | undefined;
   /** Whether the outcome of the call is decided. The method may still be running. */
   #isOver = false;
 
-  constructor(host: CallHost, request: Required<CallRequest>, replyTo: ReplyTo, trace?: string) {
+  constructor(host: CallHost, request: CallRequest, replyTo: ReplyTo, trace?: string) {
     this.request = request;
     this.#host = host;
     this.#replyTo = replyTo;
@@ -53,28 +56,13 @@ export class IncomingCall {
 
   #run(method: ServiceMethod): void {
     try {
-      const result = method(this.request.input, this.#argument());
+      const { input, meta } = this.request;
+      const result = method(input, callArgument(meta, this.#replyTo, this.#host.node.ports.clock));
       if (isThenable(result)) this.#await(result);
-      else this.#reply({ reply: result });
+      else this.#reply(writeResult(result));
     } catch (error) {
       this.#threw(error);
     }
-  }
-
-  /** The getters are own properties, so that a spread copies their values. */
-  #argument(): ServiceCall {
-    const replyTo = this.#replyTo;
-    const { clock } = this.#host.node.ports;
-    const deadline = clock.now() + replyTo.timeoutMs;
-    return {
-      meta: this.request.meta,
-      get signal() {
-        return replyTo.signal;
-      },
-      get timeoutMs() {
-        return Math.max(1, Math.ceil(deadline - clock.now()));
-      },
-    };
   }
 
   #await(result: PromiseLike<unknown>): void {
@@ -84,7 +72,7 @@ export class IncomingCall {
     );
     Promise.resolve(result).then(
       (reply) => {
-        this.#reply({ reply });
+        this.#reply(writeResult(reply));
         this.#host.waiting(this, false);
       },
       (error: unknown) => {
@@ -94,7 +82,7 @@ export class IncomingCall {
     );
   }
 
-  #reply(reply: CallReply, expected?: ServiceError): void {
+  #reply(reply: unknown, expected?: ServiceError): void {
     if (this.#isOver) return;
     this.#isOver = true;
     const problem = this.#replyTo.answer(reply);
@@ -112,7 +100,7 @@ export class IncomingCall {
   }
 
   #threw(error: unknown): void {
-    if (ServiceError.is(error)) return this.#reply(errorReply(error), error);
+    if (ServiceError.is(error)) return this.#reply(writeError(error), error);
     if (this.#isOver) return this.#log(error);
     this.#isOver = true;
     // A thrown plain object would be sent with all its fields, which may hold credentials.

@@ -28,7 +28,7 @@ export type ServiceMethod = {
 }['method'];
 
 /** An object in which every property is a method. */
-export type ServiceMethods<TMethods> = Record<keyof TMethods, ServiceMethod>;
+export type ServiceMethods<TMethods> = { readonly [K in keyof TMethods]: ServiceMethod };
 
 /** The rest of a name is free, so that names such as `v2.users` work. */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}]/u;

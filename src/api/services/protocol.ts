@@ -1,27 +1,59 @@
 /**
- * The messages of a call, which is an ordinary ask to a replica's actor. They are objects, so that
- * a `NotSerializableError` has a readable path, and so that a later release can add fields.
+ * The messages of a call, which is an ordinary ask to a replica's actor. The request is the list
+ * `[method, input, meta]`, to which a later release may append. The reply is the method's result
+ * itself, or else an envelope. Named fields would slow down each small call.
  */
+import { InvalidArgumentError, NotSerializableError } from '../../errors/actors.ts';
 import { ServiceError } from '../../errors/service.ts';
-import { fieldsOf } from '../../fields.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
 
 export interface CallRequest {
   readonly method: string;
   readonly input: unknown;
-  readonly meta?: object;
+  readonly meta: object;
 }
 
-export type CallReply =
-  { readonly reply: unknown } | { readonly error: Pick<ServiceError, 'code' | 'message' | 'data'> };
+/** The field that marks a reply as an envelope, which has either an `error` or a `result`. */
+const ENVELOPE = 'chartmesh.envelope';
 
-export function errorReply({ code, message, data }: ServiceError): CallReply {
-  return { error: { code, message, data } };
+/** @throws InvalidArgumentError */
+export function writeRequest(method: string, input: unknown, meta: unknown): readonly unknown[] {
+  if (meta === undefined) return [method, input];
+  if (isPlain(meta)) return [method, input, meta];
+  throw new InvalidArgumentError(`meta must be a plain object, got ${preview(meta)}`, 'meta');
+}
+
+/** Returns null for a message that is not a call. */
+export function readRequest(message: unknown): CallRequest | null {
+  if (!Array.isArray(message) || typeof message[0] !== 'string') return null;
+  return { method: message[0], input: message[1], meta: isPlain(message[2]) ? message[2] : {} };
+}
+
+/** Replaces the index in the path of a request's bad value by `input` or `meta`. */
+export function withArgumentName({ path, reason, hint }: NotSerializableError): Error {
+  const named = path.replace(/^\[1\]/, 'input').replace(/^\[2\]/, 'meta');
+  return new NotSerializableError(named, reason, hint);
+}
+
+/** A result that looks like an envelope is wrapped in one, so that data cannot pose as an error. */
+export function writeResult(result: unknown): unknown {
+  return isEnvelope(result) ? { [ENVELOPE]: true, result } : result;
+}
+
+export function writeError({ code, message, data }: ServiceError): unknown {
+  return { [ENVELOPE]: true, error: { code, message, data } };
 }
 
 /** Returns the result of the method. @throws ServiceError */
-export function resultOf(answer: unknown): unknown {
-  const { reply, error } = fieldsOf(answer);
-  if (error === undefined) return reply;
+export function readReply(reply: unknown): unknown {
+  if (!isEnvelope(reply)) return reply;
+  const { result, error } = fieldsOf(reply);
+  if (error === undefined) return result;
   const { code, message, data } = fieldsOf(error);
   throw new ServiceError(typeof code === 'number' ? code : String(code), String(message), data);
+}
+
+function isEnvelope(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && ENVELOPE in value;
 }

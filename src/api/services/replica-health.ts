@@ -4,7 +4,8 @@
  * new version. Bad requests fail on every replica, so two rules keep them from counting:
  *
  * - A failure is ignored if the method's last call has also failed on all other replicas.
- * - A replica is skipped only if another one has succeeded since the failures began.
+ * - A replica is skipped only if another one has succeeded since the failures began, or is idle and
+ *   has not failed its last call.
  */
 import type { RouteRules } from '../../actors/group-route.ts';
 import type { GroupTable } from '../../actors/names/registry.ts';
@@ -19,11 +20,16 @@ const FAULTS: readonly AskReason[] = ['failed', 'timeout', 'cancelled', 'not_ser
 
 const NONE: readonly Ref[] = [];
 
+/** Counts the successes in this process. It orders calls, and costs less than reading a clock. */
+let successCount = 0;
+
 /** The failures in a row of a replica, or of one of its methods. */
 class Streak {
-  succeededAt = Number.NEGATIVE_INFINITY;
+  /** The value of `successCount` after the last success. */
+  succeededAt = 0;
+  hasLastCallFailed = false;
   #failures = 0;
-  /** When the first of the failed calls began. */
+  /** The value of `successCount` when the first of the failed calls began. */
   #beganAt = 0;
   /** The time between two probes, or 0 while nothing is skipped. */
   #backoffMs = 0;
@@ -40,17 +46,19 @@ class Streak {
     return true;
   }
 
-  succeeded(now: number): void {
-    this.succeededAt = now;
+  succeeded(): void {
+    this.succeededAt = successCount;
+    this.hasLastCallFailed = false;
     this.#failures = 0;
     this.#backoffMs = 0;
   }
 
-  failed(beganAt: number, now: number, otherSucceededAt: number): void {
+  failed(beganAt: number, now: number, others: readonly MethodState[]): void {
     if (this.#failures === 0) this.#beganAt = beganAt;
     this.#failures += 1;
-    const isBroken = this.#failures >= SERVICES.maxFailures && otherSucceededAt > this.#beganAt;
-    if (isBroken && this.#backoffMs === 0) this.#backOff(now, SERVICES.firstProbeMs);
+    if (this.#failures < SERVICES.maxFailures || this.#backoffMs > 0) return;
+    if (others.some(({ replica }) => replica.worksSince(this.#beganAt)))
+      this.#backOff(now, SERVICES.firstProbeMs);
   }
 
   probeAgain(): void {
@@ -65,10 +73,13 @@ class Streak {
 
 class ReplicaState extends Streak {
   pending = 0;
+
+  worksSince(count: number): boolean {
+    return this.succeededAt > count || (this.pending === 0 && !this.hasLastCallFailed);
+  }
 }
 
 class MethodState extends Streak {
-  hasLastCallFailed = false;
   readonly replica: ReplicaState;
 
   constructor(replica: ReplicaState) {
@@ -128,25 +139,23 @@ export class ReplicaHealth implements RouteRules {
     const state = this.#stateOf(member);
     state.replica.pending += 1;
     const probesReplica = state.replica.calling(now);
-    return { state, beganAt: now, isProbe: state.calling(now) || probesReplica };
+    return { state, beganAt: successCount, isProbe: state.calling(now) || probesReplica };
   }
 
   succeeded({ state }: Attempt): void {
-    const now = this.#clock.now();
+    successCount += 1;
     state.replica.pending -= 1;
-    state.hasLastCallFailed = false;
-    state.succeeded(now);
-    state.replica.succeeded(now);
+    state.succeeded();
+    state.replica.succeeded();
   }
 
   failed({ state, beganAt, isProbe }: Attempt, error: unknown): void {
     state.replica.pending -= 1;
     const streaks = [state, state.replica];
     const others = isFault(error) ? this.#othersThan(state) : [];
-    state.hasLastCallFailed ||= isFault(error);
+    for (const streak of streaks) streak.hasLastCallFailed ||= isFault(error);
     if (others.some((other) => !other.hasLastCallFailed)) {
-      const otherSucceededAt = Math.max(...others.map(({ replica }) => replica.succeededAt));
-      for (const streak of streaks) streak.failed(beganAt, this.#clock.now(), otherSucceededAt);
+      for (const streak of streaks) streak.failed(beganAt, this.#clock.now(), others);
     } else if (isProbe) {
       // This probe has shown nothing about the replica, so the next call replaces it.
       for (const streak of streaks) streak.probeAgain();

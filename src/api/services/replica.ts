@@ -72,8 +72,7 @@ export async function serve(actors: Actors, name: string, given: unknown): Promi
     if (!present) actor.stop();
     throw new NameError(name, 'full');
   }
-  actor.methods = methods;
-  actor.counts.forgetStreaks();
+  actor.replace(methods);
   node.replicas.set(name, actor);
   const replica = new ServiceReplica(actor);
   // A deploy may stop the previous replica as soon as this one reports that it is ready.
@@ -86,7 +85,7 @@ async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
   node.replicas.delete(service);
   node.directory.setGroups(actor.number, []);
   const finished = announced(node).then(() => {
-    actor.methods = new Map();
+    actor.replace(new Map());
     return actor.settled();
   });
   await doneWithin(timeoutMs, finished, node.ports.clock);

@@ -6,14 +6,12 @@ import { onAbort } from '../../actors/association/on-abort.ts';
 import { checkChoice, GroupRoute, type MemberChoice } from '../../actors/group-route.ts';
 import { serviceGroup } from '../../actors/names/service-groups.ts';
 import type { Ref } from '../../actors/refs/ref.ts';
-import { InvalidArgumentError } from '../../errors/actors.ts';
 import { trackCall } from '../../errors/first-calls.ts';
-import { ClusterNotStartedError, preview } from '../../errors.ts';
-import { isPlain } from '../../fields.ts';
+import { ClusterNotStartedError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
 import { namedError, noReplicaError } from './call-errors.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
-import { type CallRequest, resultOf } from './protocol.ts';
+import { readReply, writeRequest } from './protocol.ts';
 import { ReplicaHealth } from './replica-health.ts';
 
 /** The options of a call. A method's own `ServiceCall` is such an object too. */
@@ -65,8 +63,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
    */
   ask<TName extends keyof TMethods & string>(
     method: TName,
-    ...rest: CallArguments<Parameters<TMethods[TName]>[0]>
-  ): Promise<Awaited<ReturnType<TMethods[TName]>>>;
+    ...rest: CallArguments<Parameters<NonNullable<TMethods[TName]>>[0]>
+  ): Promise<Awaited<ReturnType<NonNullable<TMethods[TName]>>>>;
   ask(method: string, input?: unknown, options?: ServiceAskOptions): Promise<unknown> {
     return trackCall(this.#ask(method, input, options ?? {}));
   }
@@ -76,7 +74,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     checkAskOptions(options, 'by', 'meta');
     const { by = 'roundRobin', meta, signal } = options;
     checkChoice(by);
-    const request = requestOf(method, input, meta);
+    const request = writeRequest(method, input, meta);
     let timeoutMs = timeLimitMs(options.timeoutMs);
     const run = this.#actors.openLife;
     if (!run) throw new ClusterNotStartedError();
@@ -98,7 +96,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       const attempt = health.begin(asked, deadline - timeoutMs);
       try {
         const answer = await asked.askUnmeasured(request, { timeoutMs, signal }, measured?.trace);
-        const result = resultOf(answer);
+        const result = readReply(answer);
         health.succeeded(attempt);
         measured?.end();
         return result;
@@ -154,10 +152,4 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     if (this.#groups.size < MAX_CACHED_GROUPS) this.#groups.set(method, group);
     return group;
   }
-}
-
-function requestOf(method: string, input: unknown, meta: unknown): CallRequest {
-  if (meta === undefined) return { method, input };
-  if (isPlain(meta)) return { method, input, meta };
-  throw new InvalidArgumentError(`meta must be a plain object, got ${preview(meta)}`, 'meta');
 }

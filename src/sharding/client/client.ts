@@ -1,4 +1,5 @@
 import type { Observable } from 'rxjs';
+import { isServiceCall } from '../../actors/association/deadlines.ts';
 import { eventsOf } from '../../actors/refs/observe.ts';
 import { trackCall } from '../../errors/first-calls.ts';
 import { KeyRequiredError } from '../../errors/handlers.ts';
@@ -245,7 +246,10 @@ function checkClientOptions(options: readonly ClientOption[]): void {
       const rule = 'a request option must be an object or a function';
       throw new InvalidShardingOptionError(rule, option);
     }
-    checkOptionNames(option, REQUEST_OPTIONS);
+    checkOptionNames(
+      option,
+      isServiceCall(option) ? [...REQUEST_OPTIONS, 'meta'] : REQUEST_OPTIONS,
+    );
   }
 }
 

@@ -76,6 +76,7 @@ export const COMMANDS = {
     scan: 'bench/finished/scan.mjs',
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
+    services: 'bench/services/run.mjs',
     topics: 'bench/topics/run.mjs',
     web: 'bench/web/run.mjs',
     workers: 'bench/workers/run.mjs',

@@ -1,6 +1,7 @@
 // Two chartmesh nodes. The receiver is a plain handler, a `fromTransition` actor, a state machine,
 // or one that changes its state and context with each event. With `asked: 'bytes'`, a plain handler
 // gets the data of keyed requests; with `asked: 'request'`, also the rest of a keyed request.
+// The target `method` is a method of a service, which returns a promise with `isAsync`.
 // `parts` names the build, if it is not today's.
 import { setImmediate as turn, setTimeout as wait } from 'node:timers/promises';
 import { assign, fromTransition, setup } from 'xstate';
@@ -73,12 +74,22 @@ await duel({
     for (const [name, logic] of Object.entries(behaviors(hit))) {
       actors.behaviors.register(name, logic);
     }
+    const { handler } = behaviors(hit);
+    if (options.target === 'method')
+      await cluster.actors.serve('echo', {
+        ask: options.isAsync ? async (input) => handler(input) : handler,
+      });
     return cluster.getLocalNodeId();
   },
 
   async connect(id, options) {
     const { cluster, actors } = await startNode('client', options, [id]);
     while (!cluster.isNodeConnected(id)) await wait(5);
+    if (options.target === 'method') {
+      const echo = cluster.actors.service('echo');
+      await echo.waitFor('ask');
+      return { ask: (value) => echo.ask('ask', value) };
+    }
     const ref = await actors.spawn(options.target, { on: id });
     const event =
       options.target === 'handler' ? (value) => value : (value) => ({ type: 'ask', value });

@@ -46,6 +46,8 @@ const earlier = { name: 'earlier', file: ours, target: 'handler' };
 const OURS = [
   { name: 'raw', file: file('../messaging/raw.mjs') },
   { name: 'chartmesh', file: ours, target: 'handler' },
+  { name: 'service', file: ours, target: 'method', phases: ['one', '64'] },
+  { name: 'async service', file: ours, target: 'method', isAsync: true, phases: ['one', '64'] },
   ...(values.beside === undefined
     ? ofRelease([earlier])
     : [{ ...earlier, parts: pathToFileURL(`${values.beside}/dist/parts.js`).href }]),
@@ -121,6 +123,10 @@ const goals = rows.flatMap((row) => {
   if (!isPeer || !JUDGED_PAYLOADS.includes(payload)) return [];
   return JUDGED.map((metric) => judge(row, metric, goalOf(payload, metric)));
 });
+for (const row of rowsOf(found, payloads, 'service')) {
+  if (row.variant !== 'moleculer' || row.payload !== 'small') continue;
+  goals.push({ ...judge(row, 'x64 asks/s', 5), metric: 'x64 calls of a service/s' });
+}
 for (const { peer, payload, metric, goal, measured, ok } of goals) {
   const says = `${payload}, ${metric}: ${measured.toFixed(2)} x ${peer}, goal ${goal} x`;
   console.log(`${ok ? 'ok' : 'MISSED'}: ${says}`);

@@ -1,28 +1,37 @@
-import { createServer } from 'node:http';
-import { Cluster } from 'chartmesh';
-import { startNode, waitFor } from './node.ts';
-import type { pricing } from './pricing.ts';
+import { createServer, type IncomingMessage } from 'node:http';
+import { Cluster, ClusterError, ServiceError } from 'chartmesh';
+import { startNode } from './node.ts';
+import type { methods } from './pricing.ts';
 
-async function answer(path: string): Promise<[status: number, body: unknown]> {
-  if (path === '/nodes') {
-    return [200, Cluster.getConnectedNodes().map(({ name, metadata }) => ({ name, ...metadata }))];
+const pricing = Cluster.actors.service<typeof methods>('pricing');
+
+async function route({ url = '', headers }: IncomingMessage) {
+  if (url === '/nodes') {
+    return Cluster.getConnectedNodes().map(({ name, metadata }) => ({ name, ...metadata }));
   }
-  const [, item] = /^\/quote\/(\w+)$/.exec(path) ?? [];
-  if (!item) return [404, { error: 'try /quote/tea or /nodes' }];
-  try {
-    return [200, await Cluster.actors.group<typeof pricing>('pricing').ask({ item })];
-  } catch (error) {
-    return [503, { error: String(error) }];
+  const [, item] = /^\/quote\/(\w+)$/.exec(url) ?? [];
+  if (!item) throw new ServiceError(404, 'try /quote/tea or /nodes');
+  const language = headers['accept-language']?.startsWith('de') ? 'de' : 'en';
+  return await pricing.ask('quote', { item }, { meta: { language } });
+}
+
+function failure(error: unknown) {
+  if (ServiceError.is(error)) {
+    const status = typeof error.code === 'number' ? error.code : 400;
+    return { status, body: { error: error.message, data: error.data } };
   }
+  console.error(error);
+  const status = ClusterError.is(error) && error.retryable ? 503 : 500;
+  return { status, body: { error: 'the request has failed' } };
 }
 
 Cluster.nodeUp$.subscribe(({ name, metadata }) => console.log(`up: ${name} v${metadata.version}`));
 Cluster.nodeDown$.subscribe(({ nodeId, reason }) => console.log(`down: ${nodeId} (${reason})`));
 await startNode('gateway');
-await waitFor('pricing');
+await pricing.waitFor('quote', { timeoutMs: 120_000 });
 
 createServer(async (request, response) => {
-  const [status, body] = await answer(request.url ?? '');
+  const { status, body } = await route(request).then((body) => ({ status: 200, body }), failure);
   response.writeHead(status, { 'content-type': 'application/json' });
   response.end(`${JSON.stringify(body)}\n`);
 }).listen(Number(process.env.HTTP_PORT), '127.0.0.1', () => console.log('ready'));

@@ -1,26 +1,18 @@
-import { Cluster, type ReplyTo, reply } from 'chartmesh';
-import { setup } from 'xstate';
+import { Cluster, ServiceError, validated } from 'chartmesh';
+import * as v from 'valibot';
 import { startNode } from './node.ts';
 
-export const inventory = setup({
-  types: {
-    input: {} as { stock: Record<string, number> },
-    context: {} as { stock: Map<string, number> },
-    events: {} as { type: 'count'; item: string; replyTo?: ReplyTo<number> },
-  },
-  actions: { replyWithCount: reply(({ context, event }) => context.stock.get(event.item) ?? 0) },
-}).createMachine({
-  id: 'inventory',
-  context: ({ input }) => ({ stock: new Map(Object.entries(input.stock)) }),
-  initial: 'open',
-  states: { open: { on: { count: { actions: 'replyWithCount' } } } },
-});
+const stock = new Map(Object.entries({ tea: 40, cups: 3 }));
 
-const { actors } = Cluster;
-actors.behaviors.register('inventory', inventory);
+export const methods = {
+  items: () => [...stock.keys()],
+  count: validated(v.object({ item: v.pipe(v.string(), v.maxLength(20)) }), ({ item }) => {
+    const count = stock.get(item);
+    if (count === undefined) throw new ServiceError(404, 'no such item', { item });
+    return count;
+  }),
+};
+
 await startNode('inventory');
-
-const input = { stock: { tea: 40, cups: 3 } };
-const replica = await actors.spawn<typeof inventory>('inventory', { input });
-await actors.group<typeof inventory>('inventory').join(replica);
+await Cluster.actors.serve('inventory', methods);
 console.log('ready');

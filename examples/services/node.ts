@@ -1,6 +1,5 @@
 import { createWebSocketInspector } from '@statelyai/inspect';
 import { Cluster } from 'chartmesh';
-import { filter, firstValueFrom } from 'rxjs';
 
 const { NODE_NAME, NODE_PORT, SEEDS, CHARTMESH_SECRET, VERSION, INSPECTOR_URL } = process.env;
 
@@ -15,12 +14,4 @@ export async function startNode(role: string): Promise<void> {
     stopOnSignals: true,
     inspect: INSPECTOR_URL ? createWebSocketInspector({ url: INSPECTOR_URL }).inspect : undefined,
   });
-}
-
-/** Resolves once the service has a replica. */
-export async function waitFor(service: string): Promise<void> {
-  const { members$ } = Cluster.actors.group(service);
-  const reminder = setInterval(() => console.log(`still waiting for ${service}`), 15_000);
-  await firstValueFrom(members$.pipe(filter((members) => members.length > 0)));
-  clearInterval(reminder);
 }

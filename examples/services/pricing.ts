@@ -1,20 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from 'chartmesh';
-import type { inventory } from './inventory.ts';
-import { startNode, waitFor } from './node.ts';
+import { Cluster, type ServiceCall } from 'chartmesh';
+import type { methods as inventoryMethods } from './inventory.ts';
+import { startNode } from './node.ts';
 
-const { actors } = Cluster;
+const inventory = Cluster.actors.service<typeof inventoryMethods>('inventory');
 
-export async function pricing({ item }: { item: string }) {
-  await sleep(50); // Stands for a query, so that a deploy finds asks in progress.
-  const stock = await actors.group<typeof inventory>('inventory').ask({ type: 'count', item });
-  return { item, stock, cents: stock < 10 ? 600 : 500, by: Cluster.getLocalNodeInfo().name };
-}
+export const methods = {
+  async quote({ item }: { item: string }, call: ServiceCall<{ language: string }>) {
+    await sleep(50); // Stands for a query, so that a deploy finds calls in progress.
+    const stock = await inventory.ask('count', { item }, call);
+    const price = (stock < 10 ? 6.5 : 5.5).toLocaleString(call.meta.language);
+    return { item, stock, price, by: Cluster.getLocalNodeInfo().name };
+  },
+};
 
-actors.behaviors.register('pricing', pricing);
 await startNode('pricing');
-await waitFor('inventory');
-
-const replica = await actors.spawn<typeof pricing>('pricing');
-await actors.group<typeof pricing>('pricing').join(replica);
+await inventory.waitFor('count', { timeoutMs: 120_000 });
+await Cluster.actors.serve('pricing', methods);
 console.log('ready');

@@ -66,6 +66,12 @@ test('a deploy of every service under load fails no request', { timeout: 480_000
   await expect.poll(nodesNow).toEqual(nodes);
   await expect.poll(async () => JSON.parse((await get('/quote/tea')).text)).toEqual(quote);
 
+  expect(await get('/quote/gold')).toEqual({
+    status: 404,
+    text: '{"error":"no such item","data":{"item":"gold"}}\n',
+  });
+  expect(await get(`/quote/${'x'.repeat(21)}`)).toMatchObject({ status: 400 });
+
   let [isLoaded, answered] = [true, 0];
   const failures: unknown[] = [];
   const callers = Array.from({ length: CALLERS }, async () => {
@@ -135,10 +141,10 @@ test('@statelyai/inspect receives one tree of actors for each node', {
   await expect
     .poll(() => labels(below(node?.sessionId)))
     .toEqual([
-      ...['inventory', 'peer:gateway-1', 'peer:inventory-2', 'peer:pricing-1', 'peer:pricing-2'],
+      ...['peer:gateway-1', 'peer:inventory-2', 'peer:pricing-1', 'peer:pricing-2'],
       ...['seed:', 'seed:', 'seed:', 'seed:'],
     ]);
-  // Five nodes, each with four peer actors and four seed actors, and two machines of the services.
+  // Five nodes, each with four peer actors and four seed actors.
   // The actors of connection attempts are not reported.
-  await expect.poll(() => actors.length).toBe(47);
+  await expect.poll(() => actors.length).toBe(45);
 });

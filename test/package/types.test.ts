@@ -51,6 +51,31 @@ test('each entry point exports the names that the page on installing lists for i
   expect(consumer.node('listed.mjs')).toMatchObject({ status: 0, stderr: '' });
 });
 
+function errorsOf(source: string): string {
+  const compilerOptions = {
+    module: 'nodenext',
+    types: ['node'],
+    strict: true,
+    declaration: true,
+    noEmit: true,
+  };
+  consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
+  consumer.write('main.ts', `import { Cluster } from 'chartmesh';\n${source}`);
+  return consumer.node(join(ROOT, 'node_modules/typescript/bin/tsc')).stdout;
+}
+
+test('a project that emits declarations can export the actors of a node without an annotation', () => {
+  const source =
+    'export const actors = [Cluster.actor, Cluster.peerActor(Cluster.getLocalNodeId())];';
+  expect(errorsOf(source)).toBe('');
+});
+
+test('the error for a `nodeName` that may be undefined does not ask for a store', () => {
+  const errors = errorsOf('void Cluster.start({ nodeName: process.env.NAME });');
+  expect(errors).toContain("'string | undefined' is not assignable to type 'string'");
+  expect(errors).not.toContain("'store'");
+});
+
 // TypeScript 5 ignores `exports` with `"module": "commonjs"`. TypeScript 7 has no such mode.
 test('a CommonJS project with TypeScript 5 finds the types of each entry', () => {
   const compiler = join(unpacked('typescript', '5.9.3'), 'bin/tsc');

@@ -100,8 +100,11 @@ export class InvalidClusterConfigError extends ClusterError {
   /** The invalid option, its value and the rule that it breaks. */
   readonly reason: string;
 
-  constructor(reason: string, options?: Cause) {
-    super(`Invalid cluster configuration: ${reason}`, options);
+  constructor(reason: string, options?: Cause & { readonly advice?: string | undefined }) {
+    super(
+      `Invalid cluster configuration: ${reason}${options?.advice ? `. ${options.advice}` : ''}`,
+      options,
+    );
     this.reason = reason;
   }
 }

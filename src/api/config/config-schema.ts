@@ -82,6 +82,17 @@ function seedsProblem(value: string): string | null {
   return null;
 }
 
+/** Says what to type instead of refused seeds, if they lack nothing but their ports. */
+export function portAdvice(refused: unknown): string | undefined {
+  if (typeof refused !== 'string') return undefined;
+  // A bare number is a port without a host.
+  const completed = splitSeeds(refused)
+    .map((seed) => (/(^|:)\d+$/.test(seed) ? seed : `${seed}:${CLUSTER_DEFAULTS.PORT}`))
+    .join(',');
+  if (seedsProblem(completed) !== null) return undefined;
+  return `For the default port, write ${JSON.stringify(completed)}`;
+}
+
 const seedLists = v.array(
   seedString,
   'must be an array of strings, name@host:port or host:port, or one string',

@@ -9,7 +9,7 @@ import type { NodeConfig } from '../../node/charts/node-config.ts';
 import type { ClusterStore, Logger } from '../../ports.ts';
 import type { TlsSettings } from '../../transport/tls-settings.ts';
 import { isOptionsObject, refuseUnknown } from './arguments.ts';
-import { CONFIG_SCHEMA, type Inspector } from './config-schema.ts';
+import { CONFIG_SCHEMA, type Inspector, portAdvice } from './config-schema.ts';
 import { parseTls, type TlsOptions } from './tls-config.ts';
 
 export type { Inspector } from './config-schema.ts';
@@ -419,7 +419,11 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   const isFreePort = values.port === 0 && options.allowPortZero === true;
   if (isFreePort) values.port = undefined;
   const parsed = v.safeParse(SCHEMA, values, { abortEarly: true });
-  if (!parsed.success) throw new InvalidClusterConfigError(reasonOf(parsed.issues[0]));
+  if (!parsed.success) {
+    const [issue] = parsed.issues;
+    const advice = issue.path?.[0].key === 'seeds' ? portAdvice(issue.input) : undefined;
+    throw new InvalidClusterConfigError(reasonOf(issue), { advice });
+  }
 
   const { clusterSecret, advertiseHost, advertisePort, logger, inspect, ...rest } = parsed.output;
   const tls = parseTls(Reflect.get(input, 'tls'));

@@ -37,7 +37,16 @@ export function warningsFor(config: ResolvedConfig, canCollect: boolean): Warnin
   return warnings;
 }
 
+/** Matches a variable in the syntax of a shell, Kubernetes, a template or Windows. */
+const VARIABLE = /^["']?(\$\{.+\}|\$\(.+\)|\$[A-Z_][A-Z\d_]*|\{\{.+\}\}|%[A-Z_][A-Z\d_]*%)["']?$/;
+
 export function weakSecrets(secrets: readonly Uint8Array[]): Warning[] {
+  if (secrets.some((secret) => VARIABLE.test(Buffer.from(secret).toString().trim()))) {
+    const message =
+      'a clusterSecret looks like a variable that was not expanded, and can be guessed. ' +
+      'Check the file or the template that sets it, and replace it with 32 random bytes on all nodes';
+    return [{ code: 'CHARTMESH_WEAK_SECRET', message }];
+  }
   if (secrets.every((secret) => secret.length >= FIXED.weakSecretBytes)) return [];
   const message = `a clusterSecret is shorter than ${FIXED.weakSecretBytes} bytes and can be guessed`;
   return [{ code: 'CHARTMESH_WEAK_SECRET', message }];

@@ -393,6 +393,18 @@ describe('the error for an invalid `clusterSecret`', () => {
   });
 });
 
+it.each([
+  [['web'], /For the default port, write "web:4369"$/],
+  ['a@h:1, b@[::1]', /write "a@h:1,b@\[::1\]:4369"$/],
+  ['4001', /got "4001"$/],
+  ['http://web', /got "http:..web"$/],
+])(
+  'the refusal of the seeds %j suggests a value only if a port is all that they lack',
+  (seeds, end) => {
+    expect(() => withOption({ seeds })).toThrow(end);
+  },
+);
+
 it('the message of a configuration error begins with "Invalid cluster configuration"', () => {
   expect(() => parseConfig({ nodeName: 'a', port: 99999 })).toThrow(
     'Invalid cluster configuration: port must be an integer from 1 to 65535, got 99999',

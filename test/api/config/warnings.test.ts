@@ -21,6 +21,12 @@ describe('warnings at start', () => {
   it.each([
     [{}, []],
     [{ host: '::1' }, []],
+    [{ clusterSecret: `\${CHARTMESH_SECRET}` }, ['CHARTMESH_WEAK_SECRET']],
+    [{ clusterSecret: '$(openssl rand -hex 32)' }, ['CHARTMESH_WEAK_SECRET']],
+    [{ clusterSecret: [GOOD_SECRET, '"$CHARTMESH_SECRET"'] }, ['CHARTMESH_WEAK_SECRET']],
+    [{ clusterSecret: '%CHARTMESH_SECRET%' }, ['CHARTMESH_WEAK_SECRET']],
+    [{ clusterSecret: '{{ .Values.secret }}' }, ['CHARTMESH_WEAK_SECRET']],
+    [{ clusterSecret: '$k7Qw2mZp9Lx4Vb8Tn' }, []],
     [{ host: '0.0.0.0' }, ['CHARTMESH_NO_SECRET']],
     [{ host: '0.0.0.0', clusterSecret: GOOD_SECRET }, []],
     [{ clusterSecret: 'fifteen bytes..' }, ['CHARTMESH_WEAK_SECRET']],

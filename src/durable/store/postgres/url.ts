@@ -4,6 +4,7 @@
  */
 import { MissingPackageError } from '../../../errors/sharding.ts';
 import { preview } from '../../../errors.ts';
+import { unwrapped } from '../typed-name.ts';
 
 /** The longest `connect_timeout`. It also stands for 0, with which libpq would wait forever. */
 const MAX_CONNECT_SECONDS = 600;
@@ -20,7 +21,7 @@ export interface PostgresUrl {
   readonly connectTimeoutMs: number | undefined;
   /** True for `channel_binding=require`, which `pg` ignores in a URL. */
   readonly bindsChannel: boolean;
-  /** A warning for each parameter of the URL that works differently here than in `psql`. */
+  /** A warning for each part of the URL that probably does not work as its author expects. */
   readonly warnings: readonly string[];
 }
 
@@ -28,6 +29,14 @@ const UNENFORCED_BINDING =
   "The URL's channel_binding=require is not enforced: `pg` 8.14 or later uses channel binding if " +
   'the server offers it, but also connects without. Set sslmode=verify-full, which authenticates ' +
   'the server by its certificate, and remove channel_binding to end this warning.';
+
+const SECOND_QUESTION_MARK =
+  'The URL has a second ?, so what follows it, such as an sslmode, is not read as a parameter. ' +
+  'Join parameters with &, and write a ? inside a value as %3F.';
+
+const TRAILING_SPACE =
+  'The URL ends with a space, which `pg` reads as part of the last value, whereas the commands ' +
+  'ignore it. Remove the space, or write it as %20.';
 
 export const SEVERAL_HOSTS = {
   problem: 'the URL has several hosts, which `pg` does not support',
@@ -42,6 +51,15 @@ export function hasSeveralHosts(text: string): boolean {
   return !isCut && authority.slice(authority.lastIndexOf('@') + 1).includes(',');
 }
 
+/**
+ * Removes the quotes and the whitespace that cannot belong to a URL. Other trailing spaces stay,
+ * because they may be part of a password or of the name of a database.
+ */
+export function connectionStringOf(typed: string): string {
+  const text = /^["'\s]/.test(typed) ? unwrapped(typed) : typed;
+  return text.replace(/([?&]sslmode=[\w-]+)\s+(?=&|$)/g, '$1');
+}
+
 /** Returns null if the value is not a PostgreSQL URL with at most one host. */
 export function parseUrl(text: unknown): PostgresUrl | null {
   if (typeof text !== 'string' || hasSeveralHosts(text)) return null;
@@ -50,7 +68,7 @@ export function parseUrl(text: unknown): PostgresUrl | null {
   const standard = text.replace(/^([^/]*\/\/[^/]*@)\//, '$1localhost/');
   const isUrl = /^postgres(ql)?:\/\//i.test(text) && !text.includes('#') && URL.canParse(standard);
   if (!isUrl) return null;
-  const { host, pathname, searchParams } = new URL(standard);
+  const { host, pathname, search, searchParams } = new URL(standard);
   // The last of a repeated parameter counts, as in libpq.
   const timeout = searchParams.getAll('connect_timeout').at(-1)?.trim();
   const connectTimeoutMs = timeout ? millisecondsOf(Number(timeout)) : undefined;
@@ -67,6 +85,8 @@ export function parseUrl(text: unknown): PostgresUrl | null {
           ]
         : []),
       ...(bindsChannel ? [UNENFORCED_BINDING] : []),
+      ...(/.\?\w+=/.test(search) ? [SECOND_QUESTION_MARK] : []),
+      ...(text.slice(text.trimEnd().length).includes(' ') ? [TRAILING_SPACE] : []),
     ],
   };
 }

@@ -1,8 +1,10 @@
 import { statSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { StoreSetupError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
+import { unwrapped } from '../typed-name.ts';
 
 const NAME = 'sqlite';
 
@@ -26,6 +28,37 @@ export function pathOf(file: unknown): string {
   if (file[5] === '/') return pathOfUrl(file, file);
   const [relative = ''] = file.slice(5).split(/[?#]/);
   return resolve(decodeURIComponent(relative));
+}
+
+/** The name of the file that the commands open for a value of `--store`. */
+export function nameInCommands(typed: string): string {
+  const name = unwrapped(typed).replace(/^sqlite3?:(\/\/)?/i, '');
+  // A shell leaves the tilde of `--store=~/shop.db` as it is.
+  return name.replace(/^~(?=\/)/, () => homedir());
+}
+
+/**
+ * Warns if the commands read `typed` as another file than `path`, which `sqliteStore` opens. The
+ * store cannot follow the commands, because a running application has its entities in `path`.
+ */
+export function warnOfOtherFile(typed: string, path: string): void {
+  const other = pathInCommands(typed);
+  // The URL of a database server may contain a password, which the warning would print.
+  if (other === path || /:[^/\\]*@|password=/i.test(typed)) return;
+  const reading =
+    other === null ? 'refuse the same value' : `read the same value as ${JSON.stringify(other)}`;
+  const message =
+    `sqliteStore takes its argument literally and opens ${JSON.stringify(path)}, but the commands ${reading}. ` +
+    'Pass a plain path. If the opened file already contains entities, first stop all nodes, and rename it together with its -wal and -shm files.';
+  process.emitWarning(message, { code: 'CHARTMESH_STORE_URL' });
+}
+
+function pathInCommands(typed: string): string | null {
+  try {
+    return pathOf(nameInCommands(typed));
+  } catch {
+    return null;
+  }
 }
 
 /** Checks that the folder of the database file exists. @throws StoreSetupError */

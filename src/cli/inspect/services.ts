@@ -1,4 +1,5 @@
 /** `ls services` and `ls groups`. */
+import { shortened } from '../../errors/short-text.ts';
 import { ClusterError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
 import { serviceFindingsIn, someNames } from '../../operations/diagnosis/service-findings.ts';
@@ -23,6 +24,9 @@ class UnlistedServicesError extends ClusterError {
   readonly code = 'SERVICES_NOT_LISTED';
   readonly hint = 'To list them, use `chartmesh ls services`.';
 }
+
+/** A bug without a location is shown by its error, which must fit in the same column. */
+const MAX_ERROR_LENGTH = 40;
 
 /** The fields of a row whose node has not answered. */
 const NOT_REPORTED = {
@@ -101,11 +105,23 @@ function printReplicas({ printer }: Call, services: readonly SurveyedService[]):
       calls: ({ calls }) => calls ?? '',
       running: ({ running }) => running ?? '',
       failed: ({ recentFailures }) => recentFailures ?? '',
-      'last bug': ({ lastBug }) => lastBug?.location ?? lastBug?.error ?? '',
+      'last bug': ({ lastBug }) =>
+        lastBug?.location
+          ? shortLocation(lastBug.location)
+          : shortened(lastBug?.error ?? '', MAX_ERROR_LENGTH),
     },
     // The line number is at the end of a location, so cutting it would lose the most useful part.
     ['service', 'node', 'last bug'],
   );
+}
+
+/** Reduces a stack frame to its last folder, its file and its line, so that it fits in a table. */
+function shortLocation(frame: string): string {
+  return frame
+    .split(/[\\/]/)
+    .slice(-2)
+    .join('/')
+    .replace(/:\d+\)?$/, '');
 }
 
 function printMethods({ printer }: Call, services: readonly SurveyedService[]): void {

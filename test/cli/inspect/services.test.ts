@@ -30,7 +30,7 @@ test('`ls services` lists each replica with its calls, and the location of its l
   const { code, lines, notes } = await run(web, 'ls services');
   expect(lines).toEqual([
     'service node status methods calls running failed last bug',
-    expect.stringMatching(`^users bad failing 2 5 0 5 .*${BUG_LOCATION.source}`),
+    'users bad failing 2 5 0 5 support/service-nodes.ts:6',
     'users good ok 1 0 0 0',
   ]);
   expect(notes[0]).toBe('chartmesh: service users: calls of find keep failing on bad');

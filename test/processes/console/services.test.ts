@@ -10,6 +10,7 @@ import { toNode } from '../../../src/web/index.ts';
 import { ADMIN } from '../../console/client.ts';
 import { describeBrowser, openBrowser } from '../../support/browser.ts';
 import { accessibilityFindings, textsOf } from '../../support/console-page.ts';
+import { freePort } from '../../support/free-port.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { Program } from '../../support/program.ts';
 import { callTimes, joinGroups } from '../../support/service-nodes.ts';
@@ -35,8 +36,9 @@ describeBrowser('services in the console', () => {
   test('the first view shows a broken replica and the line of its bug, and links to its service', async () => {
     const { cluster, id } = await LocalNode.start({ nodeName: 'web' });
     for (const name of ['broken', 'healthy']) {
-      const replica = new Program([REPLICA, name, id]);
+      const replica = new Program([REPLICA, name, id, String(await freePort())]);
       onTestFinished(() => replica.dispose());
+      await replica.until(/serving/);
     }
     const page = await open(cluster, 1_440);
     await expect.poll(() => textsOf(page, 'tbody tr')).toEqual(['users OK 2 2 0 0 0']);

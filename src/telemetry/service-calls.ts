@@ -16,7 +16,7 @@ import { OTHER, outcomeOf } from './outcomes.ts';
 import { contextOf, write } from './trace-context.ts';
 
 const SYSTEM = 'chartmesh';
-/** Each value of an attribute adds series, and a program may build names and codes from its data. */
+/** Each value of an attribute adds series, and a program may build names and codes from data. */
 const MAX_METHODS = 1_000;
 const MAX_CODES = 100;
 /** Unknown names and codes may be text of any length. */

@@ -10,7 +10,7 @@ import type { ServiceSurvey } from '../../operations/inventory/service-survey.ts
 import type { Problem } from '../protocol/views.ts';
 import { several } from './sentences.ts';
 
-/** Callers may build names from requests, and those must not push all other problems out of view. */
+/** Callers may build names from requests, which must not push other problems out of view. */
 const MAX_PROBLEMS = 10;
 const MAX_NAME_LENGTH = 60;
 

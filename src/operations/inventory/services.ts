@@ -36,7 +36,7 @@ export function membershipsOf({ actors }: Pick<ReadCluster, 'actors'>): Membersh
 export function surveyOf(known: Memberships, nodes: readonly Reports[]): ServiceSurvey {
   const missed = missedIn(nodes);
   const services = namesIn(known.services, missed.methods).map((name) =>
-    serviceOf(name, known.services.get(name), nodes, missed.methods.get(name)),
+    surveyService(name, known.services.get(name), nodes, missed.methods.get(name)),
   );
   // A caller that is cut off from the members of a group finds it empty too.
   const unreached = known.groups.filter(({ name }) => missed.groups.has(name));
@@ -56,7 +56,7 @@ export function sumOfMissed(all: readonly MissedCalls[]): MissedCalls {
   };
 }
 
-function serviceOf(
+function surveyService(
   name: string,
   known: KnownService | undefined,
   nodes: readonly Reports[],

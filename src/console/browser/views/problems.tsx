@@ -21,7 +21,7 @@ const SEVERE: readonly Problem['kind'][] = [
   'service',
 ];
 
-/** A problem stays the same when its count changes. For services and groups, digits are in names. */
+/** A problem stays the same when its count changes. For these kinds, digits are in names. */
 const withoutCount = (kind: Problem['kind'], title: string) =>
   kind === 'service' || kind === 'group' ? title : title.replace(/[\d,]+/, '');
 

@@ -21,7 +21,7 @@ export interface ServiceCall<TMeta extends object = Record<string, unknown>> {
   readonly timeoutMs: number;
 }
 
-/** A function of a service. It gets the caller's input, and returns the reply or a promise of it. */
+/** A function of a service. It gets the caller's input, and returns the reply or its promise. */
 export type ServiceMethod = {
   // TypeScript lets an implementation narrow the parameters of a method, but not of a function.
   method(input: unknown, call: ServiceCall): unknown;

@@ -37,8 +37,6 @@ test.each(['my shop.db', 'file:other.db', `"${URL}"`])(
 );
 
 test.each([
-  [`${URL}?sslmode=disable `, `${URL}?sslmode=disable`],
-  [`${URL}?sslmode=disable &schema=a`, `${URL}?sslmode=disable&schema=a`],
   [`"${URL}"\r`, URL],
   [` ${URL}`, URL],
 ])('postgresStore(%j) is the store of %s', (typed, plain) => {
@@ -48,6 +46,8 @@ test.each([
 
 test.each([
   ['?schema=a?sslmode=verify-full', 'has a second ?'],
+  ['?sslmode=disable ', 'has a space after its sslmode'],
+  ['?sslmode=disable &schema=a', 'has a space after its sslmode'],
   ['?password=sesame ', 'ends with a space'],
 ])('a URL with %j causes one warning that it %s, without its password', (query, text) => {
   const warnings = warningsOf(() => postgresStore(URL + query));

@@ -44,7 +44,7 @@ export function tlsRemedy(error: unknown): string | undefined {
           'absolute or relative to the working directory.';
   }
   if (message === 'The server does not support SSL connections') {
-    return 'Turn on TLS on the server or, on a trusted network, set sslmode=disable in the URL.';
+    return 'Turn on TLS on the server or, on a trusted network, set sslmode=disable in the URL, with no space after it.';
   }
   if (!NEEDS_TLS.test(String(message))) return undefined;
   return (

@@ -38,6 +38,10 @@ const TRAILING_SPACE =
   'The URL ends with a space, which `pg` reads as part of the last value, whereas the commands ' +
   'ignore it. Remove the space, or write it as %20.';
 
+const SPACE_IN_SSLMODE =
+  'The URL has a space after its sslmode, so `pg` does not recognize the mode, and requires TLS ' +
+  'with a verified certificate. Remove the space.';
+
 export const SEVERAL_HOSTS = {
   problem: 'the URL has several hosts, which `pg` does not support',
   hint: 'Name one address that always leads to the primary, such as a DNS name or a proxy.',
@@ -53,11 +57,11 @@ export function hasSeveralHosts(text: string): boolean {
 
 /**
  * Removes the quotes and the whitespace that cannot belong to a URL. Other trailing spaces stay,
- * because they may be part of a password or of the name of a database.
+ * because they may be part of a password or of the name of a database. Even `sslmode=disable `
+ * keeps its space: `pg` reads that value as a request for TLS, on which a program may depend.
  */
 export function connectionStringOf(typed: string): string {
-  const text = /^["'\s]/.test(typed) ? unwrapped(typed) : typed;
-  return text.replace(/([?&]sslmode=[\w-]+)\s+(?=&|$)/g, '$1');
+  return /^["'\s]/.test(typed) ? unwrapped(typed) : typed;
 }
 
 /** Returns null if the value is not a PostgreSQL URL with at most one host. */
@@ -86,9 +90,14 @@ export function parseUrl(text: unknown): PostgresUrl | null {
         : []),
       ...(bindsChannel ? [UNENFORCED_BINDING] : []),
       ...(/.\?\w+=/.test(search) ? [SECOND_QUESTION_MARK] : []),
-      ...(text.slice(text.trimEnd().length).includes(' ') ? [TRAILING_SPACE] : []),
+      ...spaceWarnings(text),
     ],
   };
+}
+
+function spaceWarnings(text: string): readonly string[] {
+  if (/[?&]sslmode=[\w-]+ /.test(text)) return [SPACE_IN_SSLMODE];
+  return text.slice(text.trimEnd().length).includes(' ') ? [TRAILING_SPACE] : [];
 }
 
 function millisecondsOf(seconds: number): number | undefined {

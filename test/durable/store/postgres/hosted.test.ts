@@ -107,6 +107,12 @@ describePostgres('a server that accepts only TLS, with a private CA', () => {
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(node.id) });
   });
 
+  test('with a space after sslmode=disable, a node connects with TLS, as in earlier releases', async () => {
+    spyOnWarnings();
+    const store = postgresStore(urlWith('sslrootcert=ca.pem&sslmode=disable ', '127.0.0.1'));
+    expect((await LocalNode.start({ store })).cluster.getStatus()).toBe('running');
+  });
+
   test('with channel_binding=require, a proxy with a certificate of its own is detected', async () => {
     spyOnWarnings();
     const { key, cert } = new CertificateAuthority('proxy').issue('proxy', 'IP:127.0.0.1');

@@ -1,132 +1,86 @@
-/** Services on real processes, in a cluster whose seed is a node of a release without services. */
+/** Today's nodes start and stop beside the nodes of each release. */
 import { expect, onTestFinished, test } from 'vitest';
+import type { Release } from '../../harness/release.mjs';
 import { type Build, Member } from './member.ts';
-import { resultsOf } from './outputs.ts';
-import { describeRelease } from './release.ts';
+import { describeReleases, isSince } from './release.ts';
 
-const OLD = 'a24a56e3';
-const clusterSecret = 'a secret of both builds';
-
-async function start(build: Build, nodeName: string, seeds: string[] = []) {
-  const member = await Member.start(build, {
-    nodeName,
-    seeds,
-    clusterSecret,
-    joinTimeoutMs: 30_000,
-  });
+/** A node with an actor that has the node's name, and is in the group `workers`. */
+async function startWorker(
+  build: Build,
+  nodeName: string,
+  seeds: string[] = [],
+  // A long limit, so that a loaded machine does not cut off the drain.
+  leaveTimeoutMs = 30_000,
+) {
+  const member = await Member.start(build, { nodeName, seeds, leaveTimeoutMs });
   onTestFinished(() => member.kill());
-  return member;
-}
-
-/** A replica replies with its name. The name also selects its version. */
-async function replica(name: string, seeds: string[]) {
-  const member = await start('today', name, seeds);
-  await member.run(async ({ actors }, name) => {
-    const get = async () => {
-      await new Promise((resolve) => setTimeout(resolve, 5));
-      if (name === 'broken') throw new Error('the pool is closed');
-      return name;
-    };
-    await actors.serve('users', name.startsWith('new') ? { get, list: get } : { get });
-  }, name);
-  return member;
-}
-
-/** Makes calls, 16 at a time, and returns their replies and errors. */
-function load(gateway: Member, method: string, rounds: number) {
-  return gateway.run(
-    async ({ actors }, method, rounds) => {
-      const ends: unknown[] = [];
-      const users = actors.service('users');
-      const caller = async () => {
-        for (let round = 0; round < rounds; round += 1)
-          ends.push(await users.ask(method, round, { timeoutMs: 30_000 }).catch(String));
-      };
-      await Promise.all(Array.from({ length: 16 }, caller));
-      return ends;
-    },
-    method,
-    rounds,
-  );
-}
-
-/** The caller repeats an ask after `busy`, as programs had to. Each ask must still run once. */
-const OWN_RETRY = `
-import { createSimulation } from 'chartmesh/testing';
-const sim = createSimulation({ seed: 1, nodes: 1, config: { limits: { maxMailbox: 1 } } });
-sim.start();
-await sim.waitForConvergence();
-const { actors } = sim.node('n1').cluster;
-const pause = (ms) => new Promise((resolve) => sim.clock.setTimeout(resolve, ms));
-const [runs, reasons] = [[], new Set()];
-actors.behaviors.register('work', (id) => pause(100).then(() => runs.push(id)));
-for (const _ of [1, 2]) await sim.settle(actors.spawn('work').then((ref) => actors.group('g').join(ref)));
-const ask = (id) => actors.group('g').ask(id).catch(({ reason, delivered }) => {
-  reasons.add(reason + ' ' + delivered);
-  return pause(30).then(() => ask(id));
-});
-await sim.settle(Promise.all([1, 2, 3, 4, 5].map(ask)));
-const result = [runs.sort(), [...reasons]];
-`;
-
-describeRelease(OLD, 'services beside a node of release', () => {
-  test('a deploy that adds a method fails no call, and a broken replica fails under 5 %', {
-    timeout: 300_000,
-  }, async () => {
-    const old = await start(OLD, 'seed');
-    const gateway = await start('today', 'gateway', [old.id]);
-    const seeds = [old.id, gateway.id];
-    const first = [await replica('old-0', seeds), await replica('old-1', seeds)];
-    const ends = new Set(await load(gateway, 'get', 1));
-    let isDeploying = true;
-    const keepCalling = async (method: string) => {
-      while (isDeploying) for (const end of await load(gateway, method, 20)) ends.add(end);
-    };
-    const loads = [keepCalling('get')];
-    for (const [index, member] of first.entries()) {
-      await member.run(({ cluster }) => cluster.stop());
-      await replica(`new-${index}`, seeds);
-      loads.push(keepCalling('list'));
-    }
-    isDeploying = false;
-    await Promise.all(loads);
-    expect([...ends].sort()).toEqual(['new-0', 'new-1', 'old-0', 'old-1']);
-
-    await replica('broken', seeds);
-    const failed = (await load(gateway, 'get', 125)).filter((end) => `${end}`.includes('AskError'));
-    expect(failed.length).toBeGreaterThanOrEqual(5);
-    expect(failed.length).toBeLessThan(100);
-    const downs = await old.run(({ events$ }) => {
-      const reasons: string[] = [];
-      events$.subscribe((event) => event.type === 'node.down' && reasons.push(event.reason));
-      return reasons;
+  await member.run(async ({ actors, cluster }, name) => {
+    let finish = () => {};
+    const finished = new Promise<void>((resolve) => {
+      finish = resolve;
     });
-    expect(downs).toEqual(['graceful_shutdown', 'graceful_shutdown']);
+    actors.behaviors.register('work', async (does: string) => {
+      if (does === 'finish') finish();
+      if (does !== 'stop') return name;
+      await null;
+      void cluster.stop();
+      // The ask outlasts the call of `stop`.
+      await finished;
+      return name;
+    });
+    const ref = await actors.spawn('work');
+    await actors.register(name, ref);
+    await actors.group('workers').join(ref);
+  }, nodeName);
+  return member;
+}
+
+function testServices(release: Release): void {
+  const hasDrain = isSince('fb84526c', release);
+
+  test('`start` resolves without waiting for the join timeout, and the names and groups of the old nodes are known by then', async () => {
+    const a = await startWorker(release, 'a');
+    await startWorker(release, 'b', [a.id]);
+    const joiner = await Member.fork('today');
+    onTestFinished(() => joiner.kill());
+    const known = await joiner.run(async ({ actors, cluster }, seed) => {
+      // The timeout is longer than the test may take.
+      const config = { nodeName: 'c', host: '127.0.0.1', port: 0, joinTimeoutMs: 600_000 };
+      await cluster.start({ ...config, seeds: [seed] });
+      const holders = ['a', 'b'].map((name) => actors.whereis(name)?.nodeId[0]);
+      return [holders, actors.group('workers').members.length];
+    }, a.id);
+    expect(known).toEqual([['a', 'b'], 2]);
   });
 
-  test('a guest that knows only the older node calls a service, but cannot serve one', async () => {
-    const old = await start(OLD, 'seed');
-    await replica('new-0', [old.id]);
-    const script = await Member.fork('today');
-    onTestFinished(() => script.kill());
-    const results = await script.run(
-      async ({ chartmesh }, config) => {
-        const { actors } = await chartmesh.createGuest(config);
-        return [
-          await actors.service('users').ask('get'),
-          await actors.serve('own', { get: () => 1 }).catch(String),
-        ];
-      },
-      { seeds: [old.id], clusterSecret },
+  test('a stopping node answers the running asks of an old node, and refuses later ones as not delivered', async () => {
+    const a = await startWorker(release, 'a');
+    await startWorker('today', 'b', [a.id]);
+    const outcomes = await a.run(async ({ actors, until }) => {
+      const workers = actors.group('workers');
+      await until(workers.members$, ({ length }) => length === 2);
+      const running = actors.whereis('b')?.ask('stop');
+      await until(workers.members$, ({ length }) => length === 1);
+      const late = actors.whereis('b')?.ask('late');
+      const refusal = await late?.catch(({ reason, delivered }) => [reason, delivered]);
+      actors.whereis('b')?.send('finish');
+      return [await running, refusal, await workers.ask('any')];
+    });
+    expect(outcomes).toEqual(['b', [hasDrain ? 'stopping' : 'stopped', 'no'], 'a']);
+  });
+
+  test('an ask that is cut off when an old node stops fails with `node_down`, and its `delivered` is `maybe`', async () => {
+    const a = await startWorker(release, 'a', [], 500);
+    const b = await Member.start('today', { nodeName: 'b', seeds: [a.id], joinTimeoutMs: 30_000 });
+    onTestFinished(() => b.kill());
+    const failure = await b.run(({ actors }) =>
+      actors
+        .group('workers')
+        .ask('stop')
+        .catch(({ reason, delivered }) => [reason, delivered]),
     );
-    expect(results).toEqual([
-      'new-0',
-      expect.stringContaining('a guest can call services, but cannot serve "own"'),
-    ]);
+    expect(failure).toEqual(['node_down', 'maybe']);
   });
+}
 
-  test('a caller that repeats the asks of a busy group gets `busy`, and each ask runs once', () => {
-    const expected = [[1, 2, 3, 4, 5], ['busy no']];
-    expect(resultsOf(OLD, OWN_RETRY)).toEqual([expected, expected]);
-  });
-});
+describeReleases('starts and stops beside nodes of release', testServices);

@@ -296,19 +296,20 @@ export interface ClusterConfig {
   /**
    * Stops the node on SIGTERM and SIGINT. Default false. Running HTTP requests get up to 4 s to
    * finish first. Unless the signal has another listener, the process exits after the stop. A
-   * second signal ends the process within 350 ms.
+   * second signal ends the process within 850 ms.
    *
    * At the signal, peers remove the node from `availableNodes$`. It waits up to 250 ms for them to
    * confirm that, and 100 ms for requests in transit, before it closes a server.
    *
    * The process exits with code 0, and its HTTP servers close first. A server that gets its first
-   * request during the stop is closed afterwards, and that request gets the rest of the 4 s. The
+   * connection during the stop is closed afterwards, and its requests get the rest of the 4 s. The
    * warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal during
    * `start` rejects it with a `ClusterStartError` whose reason is `stopped`. The exception is a
    * start with `waitForNodes` above 1, which stays pending if the signal ends the process.
    *
-   * The node does not wait for the streams of `chartmesh/web`, for responses that have been given
-   * the content type `text/event-stream` with `setHeader`, or for requests of `node:http2`.
+   * The node waits up to 500 ms for connections that were just opened or used, and for HTTP/2
+   * responses that have begun without a length. It does not wait for WebSockets, for the streams of
+   * `chartmesh/web`, or for responses that `setHeader` has marked as `text/event-stream`.
    *
    * If the application or a library such as `signal-exit` also listens for the signal, the node
    * still waits for the requests and stops, but closes no server and does not exit. If the process

@@ -10,7 +10,12 @@ const machine = createMachine({
 });
 
 const { CLUSTER_PORT } = process.env;
-await Cluster.start({ store: memoryStore(), ...(CLUSTER_PORT && { port: Number(CLUSTER_PORT) }) });
+await Cluster.start({
+  store: memoryStore(),
+  // On SIGTERM or SIGINT, this finishes the running requests, closes the server and stops the node.
+  stopOnSignals: true,
+  ...(CLUSTER_PORT && { port: Number(CLUSTER_PORT) }),
+});
 const counters = entities(Cluster, defineKind({ name: 'counters', machine, requireNames: true }));
 
 export const api = web({
@@ -28,12 +33,3 @@ export const api = web({
 });
 
 export const port = Number(process.env.PORT ?? 3000);
-
-/** At SIGTERM, ends the streams, then the server, then the node. */
-export function onStop(closeServer) {
-  process.once('SIGTERM', async () => {
-    api.close();
-    await closeServer();
-    await Cluster.stop();
-  });
-}

@@ -1,7 +1,7 @@
 import compress from '@fastify/compress';
 import { toNode } from 'chartmesh/web';
 import fastify from 'fastify';
-import { api, onStop, port } from './api.mjs';
+import { api, port } from './api.mjs';
 
 const app = fastify();
 const listener = toNode(api);
@@ -11,5 +11,3 @@ app.all('/api/*', (request, reply) => {
   return listener(Object.assign(request.raw, { body: request.body }), reply.raw);
 });
 await app.listen({ host: '127.0.0.1', port });
-
-onStop(() => app.close());

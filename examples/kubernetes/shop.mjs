@@ -50,6 +50,8 @@ const http = createServer((request, response) =>
 ).listen(8080);
 
 process.once('SIGTERM', async () => {
+  // Kubernetes moves only new connections to other pods, so ask clients to reconnect.
+  http.prependListener('request', (_, response) => response.setHeader('connection', 'close'));
   await setTimeout(DRAIN_MS);
   // Waits for the last answers.
   await new Promise((closed) => http.close(closed));

@@ -27,7 +27,7 @@ async function get(port: number, path = '/'): Promise<string> {
 
 describePostgres('the guide', () => {
   test(
-    'for NestJS has code that compiles, finishes a running charge on SIGTERM, and passes its Jest test',
+    'for NestJS has code that compiles, finishes a running charge on SIGTERM despite an open page, and passes its Jest test',
     LONG,
     async () => {
       const app = await frameworkProject(tarball.path, 'commonjs');
@@ -58,11 +58,29 @@ describePostgres('the guide', () => {
       }`,
       );
       app.write(
+        'src/api.ts',
+        `import { expose, web } from 'chartmesh/web';
+      import type { Orders } from './orders.module';
+      export let api: { close(): void };
+      export function serve({ all }: Orders) {
+        const orders = expose(all, { read: () => true, view: () => ({}) });
+        return (api = web({ caller: () => ({ id: 'ann' }), kinds: { orders } }));
+      }`,
+      );
+      app.write(
         'src/main.ts',
-        `import { NestFactory } from '@nestjs/core';
+        `import { Module } from '@nestjs/common';
+      import { NestFactory } from '@nestjs/core';
+      import { toNode } from 'chartmesh/web';
+      import { serve } from './api';
+      import { HttpShutdown } from './http-shutdown';
       import { Orders, OrdersModule } from './orders.module';
-      void NestFactory.create(OrdersModule, { logger: false }).then(async (app) => {
+      @Module({ imports: [OrdersModule], providers: [HttpShutdown] })
+      class AppModule {}
+      void NestFactory.create(AppModule, { logger: false }).then(async (app) => {
+        app.use('/api', toNode(serve(app.get(Orders))));
         await app.enableShutdownHooks().listen(0, '127.0.0.1');
+        console.log(await app.getUrl());
         const order = await app.get(Orders).all.create('o-17', { cents: 900 });
         console.log('state', (await order.snapshot())?.value);
       });`,
@@ -70,8 +88,14 @@ describePostgres('the guide', () => {
       await app.run('node_modules/typescript/bin/tsc');
       const first = app.start(['dist/main.js']);
       await Promise.all([first.until(/charging 900/), first.until(/state charging/)]);
+      const page = await fetch(`${(await first.until(/http:\S+/))[0]}/api/watch`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ entities: [{ kind: 'orders', key: 'o-17' }] }),
+      });
+      expect(page.status).toBe(200);
       first.child.kill('SIGTERM');
-      await first.exit();
+      await Promise.all([first.exit(), page.text()]);
       const second = app.start(['dist/main.js']);
       expect((await second.until(/state (\w+)/))[1]).toBe('paid');
       second.dispose();
@@ -142,6 +166,7 @@ describePostgres('the guide', () => {
     await pm2(...start);
     return {
       port,
+      pm2,
       async reload(request: () => Promise<void>) {
         const before = await pids();
         let isReloading = true;
@@ -189,6 +214,24 @@ describePostgres('the guide', () => {
     const { port, reload } = await startPm2(blockOf('docs/guides/pm2.md', 'postgresStore'));
     let count = 0;
     await reload(async () => expect(await get(port)).toBe(`${++count}`));
+  });
+
+  test.for([
+    ['spares a child process with `treekill: false`', 'treekill: false,', 'finished'],
+    ['signals a child process without `treekill: false`', '', 'SIGINT'],
+  ] as const)('for pm2 %s', LONG, async ([, setting, outcome]) => {
+    const server = `${blockOf('docs/guides/pm2.md', 'postgresStore').split('createServer(')[0]}
+      import { spawn } from 'node:child_process';
+      const server = createServer((_, response) => {
+        const child = spawn('cat').on('exit', (_, signal) => response.end(signal ?? 'finished'));
+        setInterval(() => server.listening || child.stdin.destroy(), 20);
+        response.flushHeaders();
+      }).listen(process.env.PORT, '127.0.0.1', () => process.send('ready'));`;
+    const config = blockOf('docs/guides/pm2.md', 'exec_mode').replace('treekill: false,', setting);
+    const { port, pm2 } = await startPm2(server, config);
+    const response = await fetch(`http://127.0.0.1:${port}`);
+    await pm2('stop', 'shop');
+    expect(await response.text()).toBe(outcome);
   });
 
   describeBrowser('for Vue and Svelte', () => {

@@ -8,6 +8,7 @@ import { createTestCluster } from '../../src/testing/index.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { Program } from '../support/program.ts';
+import { ACCEPTED_REQUESTS } from '../support/stopping-server.ts';
 import { type Consumer, installConsumer, packedTarball, ROOT, type Tarball } from './packed.ts';
 import { expectNodesMeet } from './two-nodes.ts';
 
@@ -131,6 +132,18 @@ for (const { name, command, flags } of RUNTIMES) {
         expect([await program.exit(), program.stdout], program.log).toEqual([0, count]);
       }
     });
+
+    // Bun publishes no requests on the diagnostics channels.
+    test.for(Object.entries(ACCEPTED_REQUESTS))(
+      `SIGTERM stops the node ${name === 'Bun' ? 'without waiting for' : 'after'} %s`,
+      async ([, source]) => {
+        consumer.write('stopping.mjs', source);
+        const program = run('stopping.mjs');
+        expect(await program.exit(), program.log).toBe(0);
+        const expected = name === 'Bun' ? ['stopped', 0] : ['running', 'stopped', 0];
+        expect(JSON.parse(program.stdout)).toEqual(expected);
+      },
+    );
 
     test('`start` refuses `tls: true` with an error that names the runtime', async () => {
       expect(await nodeThere({ tls: true, clusterSecret })).toMatch(refusal('tls(: true)?'));

@@ -4,6 +4,8 @@ import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { spawn } from '../../harness/child-process.mjs';
 import { createTestCluster } from '../../src/testing/index.ts';
+import { Program } from '../support/program.ts';
+import { ACCEPTED_REQUESTS, stoppingServer } from '../support/stopping-server.ts';
 
 const PROGRAM = `
 import { createServer } from 'node:http';
@@ -248,4 +250,78 @@ test('the nodes of a process share one signal listener, which is removed when th
   expect(process.listenerCount('SIGTERM')).toBe(before + 1);
   await Promise.all(clusters.map((cluster) => cluster.stop()));
   expect(process.listenerCount('SIGTERM')).toBe(before);
+});
+
+async function outcomeOf(source: string) {
+  const program = new Program(['--input-type=module', '-e', source]);
+  onTestFinished(() => program.dispose());
+  await program.exit();
+  return { result: JSON.parse(program.stdout), stderr: program.stderr };
+}
+
+test.for(Object.entries(ACCEPTED_REQUESTS))(
+  'after SIGTERM, the node keeps running for %s',
+  { tags: 'slow' },
+  async ([, source]) => {
+    expect((await outcomeOf(source)).result).toEqual(['running', 'stopped', 0]);
+  },
+);
+
+test('an HTTP/2 download without a length that the exit cuts off is reported', {
+  tags: 'slow',
+}, async () => {
+  const code = `http.connect(url).request();
+    (await once(server, 'stream'))[0].write('first');
+    signal();`;
+  const { result, stderr } = await outcomeOf(stoppingServer(code, 'http2'));
+  expect(result).toEqual(['CHARTMESH_REQUESTS_CUT_OFF', 'stopped', 0]);
+  expect(stderr).toMatch(/1 HTTP requests will be cut off.*Set `content-length`/);
+});
+
+test('a doubled signal that ends the process names npm, and counts the requests that it cuts off', {
+  tags: 'slow',
+}, async () => {
+  const code = `await request(dial());
+    process.emit('SIGINT', 'SIGINT');
+    process.emit('SIGINT', 'SIGINT');`;
+  const { result, stderr } = await outcomeOf(stoppingServer(code));
+  expect(result).toEqual(['running', 130]);
+  expect(stderr).toMatch(/cuts off 1 HTTP requests.*\n.*npm may have repeated/);
+});
+
+test('if another listener keeps the server open, `/readyz` fails from the signal on, but `/livez` and `ready()` do not', {
+  tags: 'slow',
+}, async () => {
+  const code = `await request(dial());
+    server.on('request', healthHandler(cluster));
+    const probe = async (path) => result.push((await fetch(url + path)).status);
+    await probe('/readyz');
+    await Promise.all([once(process, 'SIGTERM'), signal()]);
+    await probe('/readyz');
+    await probe('/livez');
+    result.push(cluster.ready().isReady);
+    process.exit();`;
+  const { result } = await outcomeOf(stoppingServer(code));
+  expect(result).toEqual([200, 503, 200, true, 'running', 0]);
+});
+
+test('`stopOnSignals` keeps no closed connection in memory, even one with a pipelined request', {
+  tags: 'slow',
+}, async () => {
+  const code = `async function abandon() {
+      const client = dial();
+      const { socket } = await request(client);
+      await request(client);
+      client.destroy();
+      return new WeakRef(socket);
+    }
+    const sockets = [];
+    for (let count = 0; count < 20; count += 1) sockets.push(await abandon());
+    setInterval(() => {
+      gc();
+      console.log('kept ' + sockets.filter((socket) => socket.deref()).length);
+    }, 50);`;
+  const program = new Program(['--expose-gc', '--input-type=module', '-e', stoppingServer(code)]);
+  onTestFinished(() => program.dispose());
+  await expect.poll(() => program.stdout).toContain('kept 0');
 });

@@ -1,0 +1,52 @@
+/** The programs for 1.0.0 that are most likely to be broken by today's stop after a signal. */
+import { expect, test } from 'vitest';
+import { ACCEPTED_REQUESTS, stoppingServer } from '../support/stopping-server.ts';
+import { outputsOf } from './outputs.ts';
+import { describeRelease } from './release.ts';
+
+const OLD = 'a24a56e3';
+
+const WORKING = {
+  'a wrapper of `server.close` is called once': stoppingServer(`
+    const { close } = server;
+    server.close = () => (result.push(true), close());
+    (await request(dial())).end();
+    signal();`),
+  'a running request finds `ready()` unchanged': stoppingServer(`
+    const response = await request(dial());
+    signal();
+    await closed;
+    result.push(cluster.ready().isReady);
+    response.end();`),
+  'a doubled signal lets the node stop beside a keep-alive connection': stoppingServer(`
+    await once((await request(dial())).end(), 'close');
+    process.emit('SIGINT', 'SIGINT');
+    result.push(process.emit('SIGINT', 'SIGINT'));`),
+  'an upgraded connection stays open while the node stops': stoppingServer(`
+    http.get(url, { headers: { connection: 'upgrade', upgrade: 'chat' } }).on('upgrade', () => {});
+    const [, socket] = await once(server, 'upgrade');
+    socket.write('HTTP/1.1 101 OK\\r\\nConnection: upgrade\\r\\nUpgrade: chat\\r\\n\\r\\n');
+    cluster.status$.subscribe((status) => status === 'stopped' && result.push(socket.writable));
+    signal();`),
+  'an endless gRPC stream causes no warning': stoppingServer(
+    `const headers = { 'content-type': 'application/grpc' };
+    http.connect(url).request({ ':method': 'POST', ...headers });
+    (await once(server, 'stream'))[0].respond(headers);
+    result.push(signal());`,
+    'http2',
+  ),
+};
+
+describeRelease(OLD, 'a stop on a signal', () => {
+  test.for(Object.entries(WORKING))('on both releases, %s', ([, program]) => {
+    const expected = [true, 'stopped', 0];
+    expect(outputsOf(OLD, program)).toEqual([expected, expected]);
+  });
+
+  test.for(Object.entries(ACCEPTED_REQUESTS))('only today’s build answers %s', ([, program]) => {
+    expect(outputsOf(OLD, program)).toEqual([
+      ['stopped', 0],
+      ['running', 'stopped', 0],
+    ]);
+  });
+});

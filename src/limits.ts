@@ -180,6 +180,11 @@ export const FIXED = {
    * `httpDrainMs`. It covers a slow round trip, and leaves most of the 1.6 s that pm2 allows.
    */
   briefWaitMs: 500,
+  /**
+   * How long `stopOnSignals` looks for a moment without new connections and requests, in which to
+   * close the servers. An overloaded server never has one. This time is a part of `httpDrainMs`.
+   */
+  acceptQueueMs: 250,
   /** A second signal within this time may come from npm, which forwards the first one. */
   repeatedSignalMs: 1_000,
   /** How long a process may outlive its node after a signal, until `stopOnSignals` warns. */

@@ -39,7 +39,7 @@ function shutdown() {
   });
   let drained: Promise<number> | undefined;
   const drain = () => (drained ??= requests.drain({ closesServers: true }));
-  /** Drains at this time, and resolves to 'waits', or to the number of requests that are cut off. */
+  /** Drains at this time. Resolves to 'waits', or to the number of requests that are cut off. */
   const at = (ms: number) => {
     nowMs = ms;
     const paused = new Promise((resolve) => {
@@ -47,7 +47,10 @@ function shutdown() {
     });
     return Promise.race([paused, drain()]);
   };
-  return { requests, at, drain };
+  const advance = (ms: number) => {
+    nowMs += ms;
+  };
+  return { requests, at, drain, advance };
 }
 
 async function listen(server: net.Server): Promise<number> {
@@ -168,6 +171,35 @@ test('an idle connection is closed after 500 ms although another request still r
   await once(server, 'request');
   expect([await at(0), await at(500)]).toEqual(['waits', 'waits']);
   await expect.poll(() => idle.closed).toBe(true);
+});
+
+test('connections that are queued when the stop begins are accepted and answered', async () => {
+  const [{ drain }, server] = [shutdown(), http.createServer((_, response) => response.end())];
+  const port = await listen(server);
+  const answers = Array.from({ length: 20 }, () => plain(port).end(GET).toArray().then(String));
+  await once(server, 'connection');
+  expect(await Promise.all([drain(), ...answers])).toEqual([
+    0,
+    ...Array(20).fill(expect.stringContaining('200 OK')),
+  ]);
+});
+
+test('an old connection of a pool can still be used after the recent one has closed', async () => {
+  const { at, advance, drain } = shutdown();
+  const server = http.createServer((_, response) => response.end());
+  const port = await listen(server);
+  const [old, recent] = [plain(port), plain(port)];
+  const call = (client: net.Socket) => {
+    client.write(GET);
+    return once(client, 'data').then(String);
+  };
+  await call(old);
+  advance(2_000);
+  await call(recent);
+  expect(await at(2_000)).toBe('waits');
+  await Promise.all([call(recent), once(recent, 'close')]);
+  expect(await at(2_499)).toBe('waits');
+  expect([await call(old), await drain()]).toEqual([expect.stringContaining('200 OK'), 0]);
 });
 
 test('a connection in its TLS handshake gets 500 ms', async () => {

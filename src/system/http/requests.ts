@@ -46,9 +46,12 @@ export class HttpRequests {
    * requests that still run when `FIXED.httpDrainMs` have been spent waiting.
    */
   async drain({ closesServers }: { readonly closesServers: boolean }): Promise<number> {
-    const beganAt = this.#clock.now();
-    const deadline = beganAt + this.#remainingMs;
-    if (closesServers) await this.#awaitArrivals(Math.min(deadline, beganAt + FIXED.briefWaitMs));
+    const deadline = this.#clock.now() + this.#remainingMs;
+    const after = (ms: number) => Math.min(deadline, this.#clock.now() + ms);
+    if (closesServers) {
+      await this.#stopListening(after(FIXED.acceptQueueMs));
+      await this.#awaitArrivals(after(FIXED.briefWaitMs));
+    }
     for (;;) {
       if (closesServers) this.#closeServers();
       const briefUntil = this.#briefWaitsEnd();
@@ -72,29 +75,39 @@ export class HttpRequests {
   }
 
   /**
-   * Closes the servers, and waits for the requests that may be on their way over connections that
-   * were just opened or used. Then closes the connections that have stayed idle.
+   * Closes the servers once they have accepted the connections in the operating system's queue,
+   * which would otherwise be reset. Node.js accepts only one in each iteration of its event loop.
+   */
+  async #stopListening(limit: number): Promise<void> {
+    const traffic = this.#traffic;
+    for (let seen = 0; seen < traffic.arrivals && this.#clock.now() < limit; ) {
+      seen = traffic.arrivals;
+      await this.#readSockets();
+    }
+    this.#closeServers();
+  }
+
+  /**
+   * Waits for the requests that may be on their way, and then closes the connections that have
+   * stayed idle. If one connection was just used, a request is expected on all of them, because a
+   * client with a pool turns to its older connections as the recent ones close.
    */
   async #awaitArrivals(limit: number): Promise<void> {
-    const { connections } = this.#traffic;
-    this.#closeServers();
-    if (connections.size > 0) await this.#readSockets();
+    const { connections, handshakes } = this.#traffic;
+    let usedAt = Number.NEGATIVE_INFINITY;
     for (;;) {
-      const briefUntil = Math.max(this.#arrivalsEnd(), this.#briefWaitsEnd());
-      // A running response may have promised to keep its connection alive.
-      const until = this.finiteCount > 0 ? limit : Math.min(limit, briefUntil);
+      const idle = [...connections.values()].filter(({ state }) => state === 'idle');
+      const times = [...handshakes.values(), ...idle.map((connection) => connection.usedAt)];
+      const isBusy = this.finiteCount > 0;
+      usedAt = isBusy ? this.#clock.now() : Math.max(usedAt, latestOf(times));
+      const expectedUntil = this.#briefWaitAfter(times.length > 0 ? [usedAt] : []);
+      const briefUntil = Math.max(expectedUntil, this.#briefWaitsEnd());
+      const until = isBusy ? limit : Math.min(limit, briefUntil);
       if (until <= this.#clock.now()) break;
       await this.#pause(until);
       this.#closeServers();
     }
     for (const connection of connections.values()) connection.closeIfIdle();
-  }
-
-  /** Until when a request is expected on a connection that has none now. */
-  #arrivalsEnd(): number {
-    const { connections, handshakes } = this.#traffic;
-    const idle = [...connections.values()].filter(({ state }) => state === 'idle');
-    return this.#briefWaitAfter([...handshakes.values(), ...idle.map(({ usedAt }) => usedAt)]);
   }
 
   /** Until when to wait for the requests that may be endless. Starts the wait for each new one. */
@@ -108,8 +121,7 @@ export class HttpRequests {
   }
 
   #briefWaitAfter(times: readonly number[]): number {
-    const latest = times.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY);
-    const until = latest + FIXED.briefWaitMs;
+    const until = latestOf(times) + FIXED.briefWaitMs;
     this.hasWaitedBriefly ||= until > this.#clock.now();
     return until;
   }
@@ -146,4 +158,8 @@ export class HttpRequests {
   #readSockets(): Promise<void> {
     return new Promise((resolve) => this.#clock.afterPoll(resolve));
   }
+}
+
+function latestOf(times: readonly number[]): number {
+  return times.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY);
 }

@@ -30,6 +30,8 @@ export class HttpTraffic {
   readonly sessions = new Set<Http2Session>();
   /** The running HTTP/2 requests, with their headers. */
   readonly streams = new Map<ServerHttp2Stream, IncomingHttpHeaders>();
+  /** How many connections and HTTP/1 requests have arrived so far. */
+  arrivals = 0;
   readonly #http1Servers = new Set<HttpServer>();
   readonly #clock: Clock;
   #refusesReuse = false;
@@ -63,6 +65,7 @@ export class HttpTraffic {
     const { socket } = message as { readonly socket: Socket };
     const server = httpServerOf(socket);
     if (!server || socket.destroyed) return;
+    this.arrivals += 1;
     this.#addServer(server);
     if ('setSecureContext' in server || 'updateSettings' in server) this.#addHandshake(socket);
     else this.#connectionOf(socket);
@@ -76,6 +79,7 @@ export class HttpTraffic {
 
   readonly #onRequest = (message: unknown): void => {
     const { response, socket, server } = message as RequestStart;
+    this.arrivals += 1;
     this.#addServer(server);
     this.#http1Servers.add(server);
     const connection = this.#connectionOf(socket);

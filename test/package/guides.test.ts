@@ -220,8 +220,12 @@ describePostgres('the guide', () => {
     ['spares a child process with `treekill: false`', 'treekill: false,', 'finished'],
     ['signals a child process without `treekill: false`', '', 'SIGINT'],
   ] as const)('for pm2 %s', LONG, async ([, setting, outcome]) => {
-    const server = `${blockOf('docs/guides/pm2.md', 'postgresStore').split('createServer(')[0]}
+    const server = `// server.js
       import { spawn } from 'node:child_process';
+      import { createServer } from 'node:http';
+      import { Cluster } from 'chartmesh';
+      import { memoryStore } from 'chartmesh/durable';
+      await Cluster.start({ store: memoryStore(), stopOnSignals: true });
       const server = createServer((_, response) => {
         const child = spawn('cat').on('exit', (_, signal) => response.end(signal ?? 'finished'));
         setInterval(() => server.listening || child.stdin.destroy(), 20);

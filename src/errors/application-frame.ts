@@ -3,8 +3,9 @@ import { fieldsOf } from '../fields.ts';
 
 const FRAME = /^\s+at (.*:\d+:\d+\)?)$/;
 const FOREIGN = /[\\/]node_modules[\\/]|(?:^|[ (])node:/;
-/** Matches the folder of chartmesh's modules in the path of this file. */
-const OWN_FOLDER = /([^ (]*[\\/])errors[\\/]application-frame\./;
+/** Matches the folder of chartmesh's modules in the path of this file, or of its built chunk. */
+const OWN_FOLDER =
+  /([^ (]*[\\/])(?:errors[\\/]application-frame\.|(?<=dist[\\/]chunks[\\/])chunk-)/;
 
 /**
  * A linked or vendored copy of chartmesh is not in `node_modules`. The folder is read from a stack,

@@ -48,6 +48,8 @@ const MAX_KEYS = 256;
  * log.
  */
 const MAX_VARIANTS = 8;
+/** After this many suppressed reports, one in as many is examined. A prime avoids cycles. */
+const FLOOD = 101;
 
 interface Seen {
   readonly at: number;
@@ -88,6 +90,18 @@ export class ReportLimiter {
     }
     this.#seen.set(key, { at: now, variants: new Set([variant]), suppressed: 0 });
     return seen?.suppressed ?? 0;
+  }
+
+  /**
+   * Suppresses most reports of a key that is flooding, and returns whether this is one of them.
+   * Call it before `admit` if the variant is slow to compute.
+   */
+  sheds(key: string): boolean {
+    const seen = this.#seen.get(key);
+    if (!seen || seen.suppressed < FLOOD || seen.suppressed % FLOOD === 0) return false;
+    if (this.#clock.now() - seen.at >= this.#intervalMs) return false;
+    seen.suppressed += 1;
+    return true;
   }
 
   /** Returns the counts of suppressed reports by key, and resets them. */
@@ -176,7 +190,7 @@ export class Reporter {
 
   /** Ignores the ordinary errors of asks, which their callers receive and may well expect. */
   actorThrew(behavior: string, number: number, { error, message, isSent }: ActorException): void {
-    if (!isSent && !isBug(error)) return;
+    if ((!isSent && !isBug(error)) || this.#exceptions.sheds(`actor ${behavior}`)) return;
     const location = thrownLocationOf(error);
     const suppressed = this.#exceptions.admit(`actor ${behavior}`, location);
     if (suppressed === null) return;

@@ -10,6 +10,8 @@ export const SERVICES = {
   announceMs: 1_000,
   /** After this many failures in a row, a replica or one of its methods counts as broken. */
   maxFailures: 5,
+  /** A replica counts a cancelled call as failed after this time, or after half of its timeout. */
+  earlyCancellationMs: 1_000,
   /** The delay before a skipped replica gets a call again. It is short, in case the fault was. */
   firstProbeMs: 250,
   /** The delay doubles up to this limit, which is thus how late a recovery may be noticed. */

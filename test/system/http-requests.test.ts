@@ -6,6 +6,7 @@ import * as https from 'node:https';
 import * as net from 'node:net';
 import * as tls from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { spawn } from '../../harness/child-process.mjs';
 import type { Clock } from '../../src/ports.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { HttpRequests } from '../../src/system/http/requests.ts';
@@ -270,6 +271,12 @@ describe.for([
     expect(await at(0)).toBe(0);
   });
 
+  test('a requested event stream that has sent nothing gets 500 ms, and is not reported', async () => {
+    const { at, requests } = shutdown();
+    await requested({ accept: 'text/event-stream' });
+    expect([await at(0), await at(500), requests.uncertainCount]).toEqual(['waits', 0, 0]);
+  });
+
   test('an unanswered gRPC call gets 500 ms, and is then reported', async () => {
     const { at, requests } = shutdown();
     await requested({ ':method': 'POST', 'content-type': 'application/grpc' });
@@ -289,4 +296,25 @@ describe.for([
     server.close();
     await expect.poll(sizes).toEqual([0, 0, 0, 0]);
   });
+});
+
+test('connections that were sent to a child process are forgotten', { tags: 'slow' }, async () => {
+  const traffic = new HttpTraffic(systemClock);
+  const program = "process.on('message', (_, socket) => socket.destroy())";
+  const child = spawn(process.execPath, ['-e', program], {
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+  onTestFinished(() => {
+    traffic.close();
+    child.kill();
+  });
+  const port = await listen(
+    http.createServer().on('upgrade', ({ socket }) => child.send('take', socket)),
+  );
+  for (let count = 0; count < 5; count += 1) {
+    const client = plain(port).resume();
+    client.write('GET / HTTP/1.1\r\nHost: shop\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n');
+    await once(client, 'close');
+  }
+  expect(traffic.connections.size).toBe(1);
 });

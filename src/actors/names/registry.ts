@@ -2,6 +2,7 @@
 import type { NodeId } from '../../membership/node-id.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
 import { keyOf, type NameEntry } from './entry.ts';
+import { parseServiceGroup } from './service-groups.ts';
 
 /** A run of a node, with the entries of its actors. The entries end with this run. */
 export interface Owner {
@@ -168,7 +169,10 @@ export class GroupTable {
    * Creates a group. Round-robin starts at random, or all nodes would begin with the same member.
    */
   #create(group: string): Members {
-    const turn = Math.floor(this.#random() * Number.MAX_SAFE_INTEGER);
+    // The large factor always gives an odd number. Plain groups keep it, so that a seeded
+    // simulation chooses the same members as in earlier releases.
+    const turns = parseServiceGroup(group) ? 2 ** 30 : Number.MAX_SAFE_INTEGER;
+    const turn = Math.floor(this.#random() * turns);
     const members: Members = { byId: new Map(), sorted: null, turn };
     this.#groups.set(group, members);
     return members;

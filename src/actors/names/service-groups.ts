@@ -4,7 +4,11 @@
  * names are exchanged between nodes, so their form must never change.
  */
 import type { Ref } from '../refs/ref.ts';
-import type { GroupTable } from './registry.ts';
+
+interface Groups {
+  names(): readonly string[];
+  members(group: string): readonly Ref[];
+}
 
 /** A NUL cannot be typed, or come from an environment variable, so no ordinary name has one. */
 const PREFIX = '\0chartmesh.service\0';
@@ -28,7 +32,7 @@ export interface KnownService {
 }
 
 /** All services that have a replica, sorted by name. */
-export function servicesIn(groups: GroupTable): ReadonlyMap<string, KnownService> {
+export function servicesIn(groups: Groups): ReadonlyMap<string, KnownService> {
   const services = new Map<string, KnownService>();
   // The group of a service sorts before those of its methods.
   for (const group of groups.names()) {
@@ -42,6 +46,6 @@ export function servicesIn(groups: GroupTable): ReadonlyMap<string, KnownService
 }
 
 /** The names of the application's own groups that have a member, sorted. */
-export function plainGroupsIn(groups: GroupTable): readonly string[] {
+export function plainGroupsIn(groups: Groups): readonly string[] {
   return groups.names().filter((group) => !group.startsWith(PREFIX));
 }

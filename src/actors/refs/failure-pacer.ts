@@ -11,8 +11,8 @@ const DELAY_MS = 100;
 
 export class FailurePacer {
   readonly #clock: Clock;
-  /** How many attempts have failed one after another since the event loop last polled for I/O. */
-  #failures = 0;
+  /** For each actor, how many attempts have failed in a row since the last poll for I/O. */
+  readonly #failures = new Map<string, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -22,17 +22,14 @@ export class FailurePacer {
    * Begins an attempt, and returns the function through which to report its failure. Concurrent
    * attempts count as one, because none of them is a retry of another.
    */
-  attempt(): (fail: () => void) => void {
-    const earlier = this.#failures;
+  attempt(actor: string): (fail: () => void) => void {
+    const earlier = this.#failures.get(actor) ?? 0;
     return (fail) => {
-      const failures = Math.min(earlier, this.#failures) + 1;
+      const latest = this.#failures.get(actor) ?? 0;
+      const failures = Math.min(earlier, latest) + 1;
       if (failures > MAX_IMMEDIATE_FAILURES) return void this.#clock.setTimeout(fail, DELAY_MS);
-      if (this.#failures === 0) {
-        this.#clock.afterPoll(() => {
-          this.#failures = 0;
-        });
-      }
-      this.#failures = Math.max(this.#failures, failures);
+      if (this.#failures.size === 0) this.#clock.afterPoll(() => this.#failures.clear());
+      this.#failures.set(actor, Math.max(latest, failures));
       fail();
     };
   }

@@ -49,7 +49,7 @@ export class StateSubscriptions implements ServicePart {
     const token = this.#lastToken;
     const subscription = { token, association, number, sink, isGranted: false };
     this.#subscriptions.set(token, subscription);
-    const paced = this.#pacer.attempt();
+    const paced = this.#pacer.attempt(`${association.uid}/${number}`);
     this.#ask(subscription).catch((error: unknown) => {
       if (subscription.isGranted || !this.#subscriptions.has(token)) return;
       // A node that is only paused still counts as up, so ask again. If it never answers, it is

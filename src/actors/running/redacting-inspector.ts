@@ -5,12 +5,12 @@
  */
 import type { ActorRefLike, AnyActorRef, AnyEventObject, InspectionEvent } from 'xstate';
 import { fieldsOf, isPlain } from '../../fields.ts';
-import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
-import { HIDDEN, type IsSecret, secretsIn, shown } from '../../inventory/redaction.ts';
+import { HIDDEN, type IsSecret, shown } from '../../inventory/redaction.ts';
 import { logicOf, parentOf, setParent } from '../../xstate/actors.ts';
 import { edgesIn } from '../../xstate/inspection.ts';
 import { ActorRefBase } from '../association/actor-ref-base.ts';
 import type { Inspect } from './launch.ts';
+import { RecentSecrets } from './recent-secrets.ts';
 
 /** The fields of a machine's config that may hold application data, and so are redacted. */
 const DATA_FIELDS = ['context', 'input', 'output', 'params', 'event'];
@@ -21,8 +21,6 @@ const DATA_FIELDS = ['context', 'input', 'output', 'params', 'event'];
 const NAMED_FIELDS = ['states', 'on', 'after'];
 /** Matches the types of the internal events that carry an error in their field `data`. */
 const FAILURE = /^xstate\..*\.(reject|failed|error)$/;
-/** How many secrets are remembered after they have left an entity's state. */
-const MAX_FORMER_SECRETS = 100;
 
 export function redactingInspector(inspect: Inspect, isSecret: IsSecret): Inspect {
   const redactors = new WeakMap<ActorRefLike, Redactor>();
@@ -46,12 +44,10 @@ function rootOf(actor: ActorRefLike): ActorRefLike {
 class Redactor {
   readonly #isSecret: IsSecret;
   readonly #actors = new WeakMap<ActorRefLike, ActorRefLike>();
-  readonly #root: ActorRefLike;
-  /** The secret values that the entity's errors may quote, with the latest first. */
-  #secrets: readonly string[] = [];
+  readonly #secrets: RecentSecrets;
 
   constructor(root: ActorRefLike, isSecret: IsSecret) {
-    this.#root = root;
+    this.#secrets = new RecentSecrets(root, isSecret);
     this.#isSecret = isSecret;
   }
 
@@ -61,7 +57,7 @@ class Redactor {
    */
   inspectionEvent(original: InspectionEvent): InspectionEvent {
     const { type, rootId, actorRef } = original;
-    this.#collectSecrets(original);
+    this.#secrets.note(original);
     const copy = {
       type,
       rootId,
@@ -86,22 +82,6 @@ class Redactor {
     return copy as InspectionEvent;
   }
 
-  /** Keeps former secrets too, since an error may outlast the event or the step that it quotes. */
-  #collectSecrets(original?: InspectionEvent): void {
-    const { event, snapshot } = fieldsOf(original);
-    try {
-      const current = new Set([
-        ...secretsIn(event, this.#isSecret),
-        ...secretsOfActor(snapshot, this.#isSecret),
-        ...secretsOfActor(this.#root.getSnapshot(), this.#isSecret),
-      ]);
-      const former = this.#secrets.filter((secret) => !current.has(secret));
-      this.#secrets = [...current, ...former.slice(0, MAX_FORMER_SECRETS)];
-    } catch {
-      // An actor that is being created has no snapshot yet, and a getter of a value may throw.
-    }
-  }
-
   #actor(actor: ActorRefLike): ActorRefLike {
     if (actor instanceof ActorRefBase) return actor;
     const known = this.#actors.get(actor);
@@ -118,10 +98,7 @@ class Redactor {
       get logic() {
         return { config: definition() };
       },
-      getSnapshot: () => {
-        this.#collectSecrets();
-        return this.#snapshot(real.getSnapshot());
-      },
+      getSnapshot: () => this.#snapshot(real.getSnapshot()),
       send: () => {
         throw new TypeError('an inspector cannot send to an entity: use its reference');
       },
@@ -177,7 +154,7 @@ class Redactor {
    */
   #value(value: unknown): unknown {
     try {
-      return shown(value, this.#isSecret, this.#secrets);
+      return shown(value, this.#isSecret, this.#secrets.find);
     } catch {
       return HIDDEN;
     }

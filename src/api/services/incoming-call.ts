@@ -1,18 +1,20 @@
 /** Runs one call on a replica, sends its reply, and reports its outcome exactly once. */
 import type { ActorNode } from '../../actors/actor-node.ts';
-import { ThrownText } from '../../actors/association/message-writing.ts';
 import type { ReplyTo } from '../../actors/association/reply-to.ts';
 import { isThenable } from '../../codec/realm.ts';
 import { OverloadedError } from '../../errors/actors.ts';
 import { ServiceError } from '../../errors/service.ts';
-import { isError, namedText } from '../../errors/short-text.ts';
+import { namedText } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
 import { thrownLocationOf } from '../../inspect/bug-location.ts';
 import { isSecretName, redactedError } from '../../inventory/redaction.ts';
+import { SERVICES } from '../../limits/services.ts';
 import type { MeasuredCall } from '../../ports.ts';
 import { callArgument } from './call-argument.ts';
 import type { ServiceMethod } from './methods.ts';
 import { type CallRequest, writeError, writeResult } from './protocol.ts';
 import type { ReplicaCounts } from './replica-counts.ts';
+import { sentError } from './sent-error.ts';
 
 export interface CallHost {
   readonly node: ActorNode;
@@ -67,9 +69,7 @@ export class IncomingCall {
 
   #await(result: PromiseLike<unknown>): void {
     this.#host.waiting(this, true);
-    this.#replyTo.hold(() =>
-      this.#end('cancelled', 'the caller gave up before the method returned'),
-    );
+    this.#replyTo.hold(() => this.#abandoned());
     Promise.resolve(result).then(
       (reply) => {
         this.#reply(writeResult(reply));
@@ -101,31 +101,51 @@ export class IncomingCall {
 
   #threw(error: unknown): void {
     if (ServiceError.is(error)) return this.#reply(writeError(error), error);
-    if (this.#isOver) return this.#log(error);
+    if (this.#isOver) return isCancellation(error) ? undefined : this.#log(error);
     this.#isOver = true;
-    // A thrown plain object would be sent with all its fields, which may hold credentials.
-    this.#replyTo.fail('failed', 'yes', isError(error) ? error : new ThrownText(error));
+    this.#replyTo.fail(
+      'failed',
+      'yes',
+      sentError(error, (text) => this.#redacted(text)),
+    );
     this.#reportBug('failed', error);
   }
 
-  #end(reason: string, text: string): void {
+  /** A caller that cancels early, as a search field does at each key, shows no fault. */
+  #abandoned(): void {
+    if (this.#isOver) return;
+    const { heldUntil, timeoutMs } = this.#replyTo;
+    const tookMs = this.#host.node.ports.clock.now() - (heldUntil - timeoutMs);
+    const isLate = tookMs >= Math.min(timeoutMs / 2, SERVICES.earlyCancellationMs);
+    this.#end('cancelled', isLate ? 'the caller gave up before the method returned' : null);
+  }
+
+  #end(reason: string, failure: string | null): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#host.counts.failed(this.request.method, text);
+    if (failure !== null) this.#host.counts.failed(this.request.method, failure);
     this.#measured?.end(reason);
   }
 
   #reportBug(reason: string, error: unknown): void {
-    const { counts, node } = this.#host;
-    const isSecret = node.inventory?.isSecret ?? isSecretName;
-    const text = namedText(error, (whole) => redactedError(whole, this.request, isSecret));
-    counts.threw(this.request.method, text, thrownLocationOf(error) ?? null);
+    const text = namedText(error, (whole) => this.#redacted(whole));
+    this.#host.counts.threw(this.request.method, text, thrownLocationOf(error) ?? null);
     this.#log(error);
     this.#measured?.end(reason);
+  }
+
+  #redacted(text: string): string {
+    return redactedError(text, this.request, this.#host.node.inventory?.isSecret ?? isSecretName);
   }
 
   #log(error: unknown): void {
     const { method, input, meta } = this.request;
     this.#host.node.reporter.serviceThrew(this.#host.service, method, error, { input, meta });
   }
+}
+
+/** Whether the method has merely obeyed the aborted signal of its call. */
+function isCancellation(error: unknown): boolean {
+  const { name, reason } = fieldsOf(error);
+  return name === 'AbortError' || reason === 'cancelled';
 }

@@ -15,7 +15,10 @@ export interface ServiceCall<TMeta extends object = Record<string, unknown>> {
    * may omit it, so all its fields are optional.
    */
   readonly meta: Partial<TMeta>;
-  /** Aborted when the caller gives up or is lost, and when the call fails or is cut off. */
+  /**
+   * Aborted when the caller gives up or is lost, when a stop cuts off the call, and when the method
+   * throws anything but a `ServiceError`.
+   */
   readonly signal: AbortSignal;
   /** The time that remains of the caller's timeout when you read this field. It is at least 1. */
   readonly timeoutMs: number;

@@ -12,6 +12,7 @@ import type { GroupTable } from '../../actors/names/registry.ts';
 import { serviceGroup } from '../../actors/names/service-groups.ts';
 import type { Ref } from '../../actors/refs/ref.ts';
 import { AskError, type AskReason } from '../../errors/actors.ts';
+import { ServiceError } from '../../errors/service.ts';
 import { SERVICES } from '../../limits/services.ts';
 import type { Clock } from '../../ports.ts';
 
@@ -149,11 +150,15 @@ export class ReplicaHealth implements RouteRules {
     state.replica.succeeded();
   }
 
-  failed({ state, beganAt, isProbe }: Attempt, error: unknown): void {
+  /** A call with a key is not counted, because no other replica gets its bad requests. */
+  failed({ state, beganAt, isProbe }: Attempt, error: unknown, hasKey: boolean): void {
     state.replica.pending -= 1;
     const streaks = [state, state.replica];
-    const others = isFault(error) ? this.#othersThan(state) : [];
-    for (const streak of streaks) streak.hasLastCallFailed ||= isFault(error);
+    const isCounted = !hasKey && isFault(error);
+    const others = isCounted ? this.#othersThan(state) : [];
+    if (isCounted || ServiceError.is(error)) {
+      for (const streak of streaks) streak.hasLastCallFailed = isCounted;
+    }
     if (others.some((other) => !other.hasLastCallFailed)) {
       for (const streak of streaks) streak.failed(beganAt, this.#clock.now(), others);
     } else if (isProbe) {

@@ -101,7 +101,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         measured?.end();
         return result;
       } catch (error) {
-        health.failed(attempt, error);
+        health.failed(attempt, error, typeof by === 'object');
         timeoutMs = deadline - clock.now();
         replica = timeoutMs > 0 ? route.chooseAfter(asked, error) : undefined;
         if (replica) continue;

@@ -35,6 +35,8 @@ export class HttpTraffic {
   readonly #http1Servers = new Set<HttpServer>();
   readonly #clock: Clock;
   #refusesReuse = false;
+  /** The size of `connections` at the next sweep, which thus costs little for each connection. */
+  #sweepAt = 1;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -112,9 +114,17 @@ export class HttpTraffic {
     if (known) return known;
     const connection = new Connection(socket, this.#clock);
     if (socket.destroyed) return connection;
+    if (this.connections.size >= this.#sweepAt) this.#sweep();
     this.connections.set(socket, connection);
     socket.on('close', () => this.connections.delete(socket));
     return connection;
+  }
+
+  /** A socket that was sent to a child process emits no `close`, but becomes `pending`. */
+  #sweep(): void {
+    for (const socket of this.connections.keys())
+      if (socket.pending) this.connections.delete(socket);
+    this.#sweepAt = 2 * this.connections.size + 1;
   }
 
   #addServer(server: HttpServer): void {

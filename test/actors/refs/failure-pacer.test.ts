@@ -32,3 +32,14 @@ test('100 concurrent subscribers all fail without an advance of the clock', asyn
   const outcomes = Array.from({ length: 100 }, () => outcomeOf(firstValueFrom(snapshots$)));
   expect(await Promise.all(outcomes)).toEqual(Array(100).fill('node_down, no'));
 });
+
+test('subscriptions to 20 different lost actors fail in a row without an advance of the clock', async () => {
+  const { sim, actorsOf } = await services({ nodes: 2 });
+  actorsOf('n2').behaviors.register('idle', () => {});
+  const spawn = () => actorsOf('n1').spawn('idle', { on: sim.node('n2').id });
+  const refs = await sim.settle(Promise.all(Array.from({ length: 20 }, spawn)));
+  await sim.settle(sim.node('n2').cluster.stop());
+  await sim.advance(100);
+  for (const ref of refs)
+    expect(await outcomeOf(firstValueFrom(ref.snapshots$))).toBe('node_down, no');
+});

@@ -129,6 +129,27 @@ describe("a node's diagnosis", () => {
     expect((await diagnose()).replicas).toMatchObject([{ recentFailures: 0, isFailing: false }]);
   });
 
+  test.each([
+    [100, 0],
+    [1_500, 1],
+  ])(
+    'counts a call that is cancelled after %i ms as %i failures, and logs no bug',
+    async (afterMs, recentFailures) => {
+      const { diagnose, eventsOn, on, outcome, pause, sim, users } = await diagnosed();
+      const reports = eventsOn(1, 'service.threw');
+      await outcome(
+        on(1).serve('users', {
+          get: (_, { signal }) => pause(2_000).then(() => signal.throwIfAborted()),
+        }),
+      );
+      const controller = new AbortController();
+      sim.clock.setTimeout(() => controller.abort(), afterMs);
+      await outcome(users.ask('get', 0, { signal: controller.signal }));
+      await sim.advance(2_000);
+      expect([(await diagnose()).replicas, reports]).toMatchObject([[{ recentFailures }], []]);
+    },
+  );
+
   test('has the asked methods and groups while they have no member, but at most 100', async () => {
     const { diagnose, on, outcome, tally, users } = await diagnosed();
     await tally(2, () => users.ask('get'));

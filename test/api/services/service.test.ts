@@ -21,6 +21,13 @@ describe('routing', () => {
     expect(await tally(6, () => users.ask('list'))).toEqual({ new: 6 });
   });
 
+  test('the first calls of different methods do not all go to one replica', async () => {
+    const { on, outcome, tally, users } = await simulated(2);
+    for (const n of [1, 2])
+      await outcome(on(n).serve('users', { ...Array(16).fill(() => n) } as object));
+    expect(Object.keys(await tally(16, (index) => users.ask(`${index}`), 0))).toEqual(['1', '2']);
+  });
+
   test('a key chooses the same replica for all methods, also after a reload', async () => {
     const { on, outcome, users } = await simulated(3);
     const serve = (n: number) => outcome(on(n).serve('users', { get: () => n, list: () => n }));
@@ -150,6 +157,20 @@ describe('errors', () => {
     );
     const { cause } = await outcome(users.ask('get'));
     expect([cause.message, cause.token]).toEqual(['no', undefined]);
+  });
+
+  test('the cause that the caller gets keeps its name and code, but hides the secrets of the request', async () => {
+    const { on, outcome, users } = await simulated(1);
+    const error = new RangeError('fig-0815-lime is bad', {
+      cause: { message: 'plum-4711', key: 'k' },
+    });
+    await outcome(
+      on(1).serve('users', { get: () => Promise.reject(Object.assign(error, { code: 'E1' })) }),
+    );
+    const meta = { authorization: 'Bearer fig-0815-lime' };
+    const { cause } = await outcome(users.ask('get', { password: 'plum-4711' }, { meta }));
+    expect(cause).toMatchObject({ name: 'RangeError', code: 'E1', message: '[hidden] is bad' });
+    expect([cause.cause.message, cause.cause.key]).toEqual(['[hidden]', undefined]);
   });
 
   test('a result that has the form of an encoded error arrives as data', async () => {

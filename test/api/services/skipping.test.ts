@@ -3,6 +3,7 @@ import { ServiceError } from '../../../src/index.ts';
 import { fail, hang, simulated } from './simulated.ts';
 
 const good = () => 'good';
+const refuse = () => Promise.reject(new ServiceError(400, 'refused'));
 
 test('a replica that throws gets five calls and then only probes, until it has recovered', async () => {
   const { on, outcome, sim, tally, users } = await simulated(3);
@@ -30,7 +31,6 @@ test('a replica with one broken method keeps its share of the other methods', as
 
 test('failures of different methods add up, and a `ServiceError` between them does not reset the count', async () => {
   const { on, outcome, tally, users } = await simulated(3);
-  const refuse = () => Promise.reject(new ServiceError(400, 'refused'));
   const methodsOf = (run: () => string) => ({
     refuse,
     ...Object.fromEntries([...'01234567'].map((name) => [name, run])),
@@ -90,4 +90,32 @@ test('a key stays with its broken replica', async () => {
   const call = () => users.ask('get', 0, { by: { key: 'ann' } });
   broken = await outcome(call());
   expect(await tally(12, call)).toEqual({ failed: 12 });
+});
+
+test('bad requests with one key do not get its replica skipped', async () => {
+  const { on, outcome, tally, users } = await simulated(3);
+  for (const n of [2, 3])
+    await outcome(on(n).serve('users', { get: (isBad) => (isBad ? fail() : n) }));
+  await tally(6, () => users.ask('get', true, { by: { key: 'ann' } }));
+  expect(await tally(4, () => users.ask('get'), 0)).toEqual({ 2: 2, 3: 2 });
+});
+
+test('a broken replica is skipped although the other has thrown once, and then only refuses', async () => {
+  const { on, outcome, tally, users } = await simulated(3);
+  let calls = 0;
+  await outcome(on(2).serve('users', { get: () => (calls++ === 0 ? fail() : refuse()) }));
+  await outcome(on(3).serve('users', { get: fail }));
+  await tally(16, () => users.ask('get'), 10);
+  expect(await tally(4, () => users.ask('get'), 0)).toEqual({ 400: 4 });
+});
+
+test('a probe that gets a `ServiceError` is followed by another at once', async () => {
+  const { on, outcome, sim, tally, users } = await simulated(3);
+  let get: () => unknown = fail;
+  await outcome(on(2).serve('users', { get: good }));
+  await outcome(on(3).serve('users', { get: () => get() }));
+  await tally(10, () => users.ask('get'));
+  get = refuse;
+  await sim.advance(300);
+  expect(await tally(6, () => users.ask('get'))).toEqual({ good: 3, 400: 3 });
 });

@@ -4,10 +4,14 @@ export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return hasFields ? (value as Readonly<Record<string, unknown>>) : {};
 }
 
-/** Whether the prototype belongs to plain objects, of this realm or of another such as Jest's. */
+/**
+ * Whether the prototype belongs to plain objects, of this realm or of another such as Jest's. An
+ * empty prototype counts too, since nothing is inherited from it. Fastify's `params` have one.
+ */
 export function isPlainPrototype(prototype: object | null): boolean {
   if (prototype === Object.prototype || prototype === null) return true;
-  return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, 'isPrototypeOf');
+  if (Object.getPrototypeOf(prototype) !== null) return false;
+  return Object.hasOwn(prototype, 'isPrototypeOf') || Reflect.ownKeys(prototype).length === 0;
 }
 
 /**

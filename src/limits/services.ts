@@ -6,6 +6,8 @@ export const SERVICES = {
   maxIssues: 100,
   /** The default timeout of `waitFor`, which allows for the start of another process. */
   waitMs: 30_000,
+  /** After this time `waitFor` warns, since a process that waits in silence looks stuck. */
+  longWaitMs: 15_000,
   /** How long `serve` and `stop` wait for a peer's confirmation, since the peer may be frozen. */
   announceMs: 1_000,
   /** After this many failures in a row, a replica or one of its methods counts as broken. */

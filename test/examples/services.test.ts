@@ -20,7 +20,13 @@ async function startServices(env: Record<string, string> = {}) {
   const main = JSON.parse(read('package.json')).scripts[script].replace('tsx ', '');
   const child = spawn(process.execPath, ['--import', 'tsx', main], {
     cwd: root,
-    env: { ...process.env, ...env, PORTS: ports.join() },
+    // On a busy computer, the services may wait long enough for each other to cause this warning.
+    env: {
+      ...process.env,
+      NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --disable-warning=CHARTMESH_NO_REPLICA`,
+      ...env,
+      PORTS: ports.join(),
+    },
     stdio: 'pipe',
   });
   const closed = once(child, 'close');

@@ -126,13 +126,13 @@ it('`letter.dead` is emitted once per interval for each reason and sending node,
   expect(events.at(-1)).toMatchObject({ suppressed: 999 });
 });
 
-test('in a flood of exceptions, few stacks are read, but all exceptions are counted', () => {
+it('in a flood of exceptions, few stacks are read, but all exceptions are counted', () => {
   let [nowMs, reads] = [0, 0];
   const events: unknown[] = [];
   const reporter = new Reporter({ now: () => nowMs } as never, 1_000, (event) =>
     events.push(event),
   );
-  const error = Object.defineProperty({}, 'stack', { get: () => `${(reads += 1)}` });
+  const error = Object.defineProperty({}, 'stack', { get: () => `${reads++}` });
   const report = () => reporter.actorThrew('mailer', 1, { error, message: 1, isSent: true });
   for (let count = 0; count < 1_000; count += 1) report();
   expect(reads).toBe(111);

@@ -296,7 +296,7 @@ export interface ClusterConfig {
   /**
    * Stops the node on SIGTERM and SIGINT. Default false. Running HTTP requests get up to 4 s to
    * finish first. Unless the signal has another listener, the process exits after the stop. A
-   * second signal ends the process within 850 ms.
+   * second signal during the stop ends the process within 850 ms.
    *
    * At the signal, peers remove the node from `availableNodes$`. It waits up to 250 ms for them to
    * confirm that, and 100 ms for requests in transit, before it closes a server.

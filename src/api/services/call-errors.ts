@@ -26,7 +26,7 @@ const HINTS: Partial<Record<AskReason, string>> = {
   busy: `That replica has too many running calls, ${NO_OTHER}`,
   stopped: `The replica stopped before the method returned. ${MAY_HAVE_RUN}`,
   not_serializable:
-    'The method has run, but its reply cannot be sent: see `cause`, and return plain data.',
+    'The method has run, but its reply cannot be sent: see `cause`. A reply must be plain data, and fit in one message.',
 };
 
 /** Adds the name of the call and the caller's stack to an error that an ask has just created. */
@@ -36,7 +36,8 @@ export function namedError(given: unknown, name: string, replica: Ref): unknown 
   const start = `The call of ${name} on ${replica.nodeId} failed`;
   if (error instanceof AskError) {
     const hint = HINTS[error.reason] ?? error.hint;
-    Object.assign(error, { hint, message: `${start} (${error.reason}): ${hint}` });
+    const reason = error.reason === 'failed' ? '' : ` (${error.reason})`;
+    Object.assign(error, { hint, message: `${start}${reason}: ${hint}` });
   } else error.message = `${start}: ${error.message}`;
   // The error was created when the reply arrived, so its stack lacks the caller.
   Error.captureStackTrace(error, namedError);

@@ -1,4 +1,5 @@
 /** The caller's side of a service. */
+import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Actors } from '../../actors/actors.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
@@ -113,7 +114,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
 
   /**
    * Resolves once this node knows a replica that has the method. The default timeout is 30,000 ms.
-   * If `signal` is aborted, the promise rejects with the signal's reason.
+   * If `signal` is aborted, the promise rejects with the signal's reason. A wait of 15 seconds
+   * causes the warning `CHARTMESH_NO_REPLICA`.
    *
    * @throws EmptyGroupError (the timeout has expired), InvalidArgumentError,
    * ClusterNotStartedError (the node is not running, or has stopped during the wait)
@@ -135,6 +137,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       const timer = clock.setTimeout(giveUp, timeoutMs);
       cleanups.push(() => clock.clearTimeout(timer), node.stops.add(giveUp));
       cleanups.push(actors.directoryWatch.onGroup(group, () => isServed() && resolve(true)));
+      const reminder = clock.setTimeout(() => this.#warnOfWait(node, method), SERVICES.longWaitMs);
+      cleanups.push(() => clock.clearTimeout(reminder));
       if (signal) cleanups.push(onAbort(signal, giveUp));
     });
     for (const cleanup of cleanups) cleanup();
@@ -142,6 +146,12 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     if (signal?.aborted) throw signal.reason;
     if (node.isOver) throw new ClusterNotStartedError();
     throw noReplicaError(node.directory.groups, this.name, method, timeoutMs);
+  }
+
+  #warnOfWait(node: ActorNode, method: string): void {
+    const error = noReplicaError(node.directory.groups, this.name, method, SERVICES.longWaitMs);
+    const message = `\`waitFor\` is still waiting. ${error.message}`;
+    node.host.warn?.([{ code: 'CHARTMESH_NO_REPLICA', message }]);
   }
 
   #groupOf(method: string): string {

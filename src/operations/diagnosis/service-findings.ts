@@ -32,7 +32,7 @@ interface EmptyGroup extends MissedCalls {
 export type ServiceFinding = FailingReplica | MissingReplica | EmptyGroup;
 
 export const SERVICE_REMEDIES = {
-  failing_replica: 'Read the log of that node, then fix the cause or roll back',
+  failing_replica: 'Check that node and what its methods call, then fix the cause or roll back',
   no_replica: 'Start a node that serves it, or correct the name in the caller',
   no_method: 'Deploy a replica with that method, or correct the name in the caller',
   empty_group: 'Start a node whose actor joins it, or correct the name in the caller',

@@ -102,6 +102,18 @@ describe('`stop` of a replica', () => {
   });
 });
 
+test('a node that stops before a call has ended names its service', async () => {
+  const { eventsOn, on, outcome, sim, users } = await simulated(2);
+  const warnings = eventsOn(2, 'warning');
+  for (const name of ['users', 'idle']) await outcome(on(2).serve(name, { hang }));
+  users.ask('hang').catch(() => {});
+  await sim.advance(100);
+  await outcome(sim.node('n2').cluster.stop());
+  expect(warnings).toMatchObject([
+    { message: expect.stringContaining('services with running calls: users)') },
+  ]);
+});
+
 describe("a node's diagnosis", () => {
   async function diagnosed() {
     const world = await simulated(1);

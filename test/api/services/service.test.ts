@@ -112,6 +112,14 @@ describe('the argument `call`', () => {
   });
 });
 
+test("Fastify's `params` and `query` can be an input", { tags: 'slow' }, async () => {
+  const { on, outcome, users } = await simulated(1);
+  await outcome(on(1).serve('users', { echo: (input) => input }));
+  const app = (await import('fastify')).fastify();
+  app.get('/:id', ({ params, query }) => outcome(users.ask('echo', [params, query])));
+  expect((await app.inject('/u1?page=2')).json()).toEqual([{ id: 'u1' }, { page: '2' }]);
+});
+
 describe('errors', () => {
   test('a `ServiceError` keeps its code, message and data through a nested call, and is not reported', async () => {
     const { eventsOn, on, outcome, users } = await simulated(2);
@@ -235,6 +243,17 @@ describe('`waitFor`', () => {
     expect(await outcome(Promise.all(waits))).toEqual([
       undefined,
       'EmptyGroupError: No replica of the service "users" has the method "list" after 700 ms',
+    ]);
+  });
+
+  test('warns once after 15 seconds, unless the replica has appeared', async () => {
+    const { eventsOn, on, outcome, users } = await simulated(1);
+    const warnings = eventsOn(1, 'warning');
+    const waits = Promise.allSettled([users.waitFor('get'), users.waitFor('list')]);
+    await outcome(on(1).serve('users', { get: () => 1 }));
+    await outcome(waits);
+    expect(warnings).toMatchObject([
+      { code: 'CHARTMESH_NO_REPLICA', message: expect.stringContaining('"list" after 15000 ms') },
     ]);
   });
 

@@ -8,6 +8,9 @@ import { openPageStreams } from './page-streams.ts';
 import { printToStderr } from './stderr.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
+const NPM_ADVICE =
+  'npm may have repeated the first one. To avoid that, start the program with `node`, ' +
+  'and not through `npm` or `npx`.';
 /**
  * The key of the shared listener. It is global, because with two copies of the package, each would
  * see the other's listener and leave it to that one to exit the process.
@@ -35,9 +38,16 @@ export function isShuttingDown(): boolean {
   return shutdown?.beganAt !== undefined;
 }
 
+/** Whether the process will exit as soon as its nodes have stopped. */
+export function isExiting(): boolean {
+  const shutdown: Shutdown | undefined = Reflect.get(globalThis, SHARED);
+  return shutdown?.endsProcess === true;
+}
+
 class Shutdown {
   /** The time of the first signal. */
   beganAt: number | undefined;
+  endsProcess = false;
   readonly #stops = new Map<Stop, Announce | undefined>();
   readonly #requests = new HttpRequests(systemClock, openPageStreams);
   readonly #listener = (signal: Signal): void => void this.#run(signal);
@@ -61,6 +71,7 @@ class Shutdown {
     if (this.beganAt !== undefined) return this.#exitEarly(signal, this.beganAt);
     this.beganAt = systemClock.now();
     const endsProcess = process.listenerCount(signal) === 1;
+    this.endsProcess = endsProcess;
     const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
     if (endsProcess) await this.#awaitPeers(announced);
     const isDrained = await this.#drainRequests(endsProcess);
@@ -91,7 +102,10 @@ class Shutdown {
     const mayBeRepeat = systemClock.now() - beganAt < FIXED.repeatedSignalMs;
     // npm forwards a Ctrl-C, so the process gets it twice. The waits for peers and for connections
     // delay the stop, so they must equally delay the exit that this second signal causes.
-    if (this.#isAwaitingPeers || (mayBeRepeat && requests.hasWaitedBriefly)) {
+    // A download or an HTTP/2 request may outlast that delay, and must not cost the node its stop.
+    requests.isHurried ||= mayBeRepeat;
+    const wasDelayed = requests.hasWaitedBriefly || requests.awaitedCount < requests.finiteCount;
+    if (this.#isAwaitingPeers || (mayBeRepeat && wasDelayed)) {
       await sleep(FIXED.leavingNoticeMs + FIXED.routedRequestsMs);
       if (requests.hasWaitedBriefly) await sleep(FIXED.briefWaitMs);
     }
@@ -101,8 +115,7 @@ class Shutdown {
     if (mayBeRepeat) {
       printToStderr(
         `chartmesh: a second signal (${signal}) ends the process before its stop has finished. ` +
-          'npm may have repeated the first one. To avoid that, start the program with `node`, ' +
-          'and not through `npm` or `npx`.',
+          NPM_ADVICE,
       );
     }
     // Raising the signal again would not work for PID 1 of a container.
@@ -122,9 +135,10 @@ class Shutdown {
     const count = await this.#requests.drain({ closesServers: endsProcess });
     if (count === 0) return true;
     const outcome = endsProcess ? 'will be cut off' : 'will find the node stopped';
-    const message =
-      `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and ${outcome}. ` +
-      'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
+    const message = this.#requests.isHurried
+      ? `${count} HTTP requests ${outcome}, because of a second signal. ${NPM_ADVICE}`
+      : `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and ${outcome}. ` +
+        'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
     await warnOfCutOff(message);
     return false;
   }

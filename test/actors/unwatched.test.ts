@@ -64,6 +64,7 @@ test('a function that throws on a sent message has its error logged', async () =
   ref.send({ type: 'x' });
   await world.advance(5);
   expect(lines).toEqual([
+    expect.stringMatching(/threw Error: broken\. Thrown at .*unwatched\.test\.ts:8:/),
     `chartmesh a message ("x") from a@10.0.0.1:4369 to ${ref.id} failed (threw): Error: broken`,
   ]);
 });

@@ -22,12 +22,23 @@ const WORKING = {
     await once((await request(dial())).end(), 'close');
     process.emit('SIGINT', 'SIGINT');
     result.push(process.emit('SIGINT', 'SIGINT'));`),
-  'an upgraded connection stays open while the node stops': stoppingServer(`
+  'an upgraded connection and its server stay open while the node stops': stoppingServer(`
     http.get(url, { headers: { connection: 'upgrade', upgrade: 'chat' } }).on('upgrade', () => {});
     const [, socket] = await once(server, 'upgrade');
     socket.write('HTTP/1.1 101 OK\\r\\nConnection: upgrade\\r\\nUpgrade: chat\\r\\n\\r\\n');
-    cluster.status$.subscribe((status) => status === 'stopped' && result.push(socket.writable));
+    cluster.status$.subscribe((status) => status === 'stopped' && result.push(socket.writable && server.listening));
     signal();`),
+  'an HTTP/2 server without a session keeps listening while the node stops': stoppingServer(
+    `const session = http.connect(url);
+    session.request().resume().on('end', () => session.close());
+    const [stream] = await once(server, 'stream');
+    const ended = once(stream.session, 'close');
+    stream.respond({}, { endStream: true });
+    await ended;
+    cluster.status$.subscribe((status) => status === 'stopped' && result.push(server.listening));
+    signal();`,
+    'http2',
+  ),
   'an endless gRPC stream causes no warning': stoppingServer(
     `const headers = { 'content-type': 'application/grpc' };
     http.connect(url).request({ ':method': 'POST', ...headers });
@@ -41,6 +52,21 @@ describeRelease(OLD, 'a stop on a signal', () => {
   test.for(Object.entries(WORKING))('on both releases, %s', ([, program]) => {
     const expected = [true, 'stopped', 0];
     expect(outputsOf(OLD, program)).toEqual([expected, expected]);
+  });
+
+  test('on both releases, a doubled signal lets the node stop beside a long HTTP/2 request', () => {
+    const program = stoppingServer(
+      `http.connect(url).request();
+      await once(server, 'stream');
+      process.emit('SIGINT', 'SIGINT');
+      process.emit('SIGINT', 'SIGINT');`,
+      'http2',
+    );
+    const ends = outputsOf(OLD, program).map((output) => (output as unknown[]).slice(-2));
+    expect(ends).toEqual([
+      ['stopped', 0],
+      ['stopped', 0],
+    ]);
   });
 
   test.for(Object.entries(ACCEPTED_REQUESTS))('only today’s build answers %s', ([, program]) => {

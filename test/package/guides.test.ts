@@ -221,7 +221,7 @@ describePostgres('the guide', () => {
     ['signals a child process without `treekill: false`', '', 'SIGINT'],
   ] as const)('for pm2 %s', LONG, async ([, setting, outcome]) => {
     const server = `// server.js
-      import { spawn } from 'node:child_process';
+      import { spawn } from '${new URL('../../harness/child-process.mjs', import.meta.url)}';
       import { createServer } from 'node:http';
       import { Cluster } from 'chartmesh';
       import { memoryStore } from 'chartmesh/durable';

@@ -325,3 +325,8 @@ test('`stopOnSignals` keeps no closed connection in memory, even one with a pipe
   onTestFinished(() => program.dispose());
   await expect.poll(() => program.stdout).toContain('kept 0');
 });
+
+test('a signal during `waitFor` ends the process with code 0', { tags: 'slow' }, async () => {
+  const source = stoppingServer("signal(); await cluster.actors.service('users').waitFor('get');");
+  expect((await outcomeOf(source)).result).toEqual(['stopped', 0]);
+});

@@ -37,7 +37,7 @@ export function namedError(given: unknown, name: string, replica: Ref): unknown 
   if (error instanceof AskError) {
     const hint = HINTS[error.reason] ?? error.hint;
     const reason = error.reason === 'failed' ? '' : ` (${error.reason})`;
-    Object.assign(error, { hint, message: `${start}${reason}: ${hint}` });
+    Object.assign(error, { hint, message: `${start}${reason}: ${hint.replace(/\.$/, '')}` });
   } else error.message = `${start}: ${error.message}`;
   // The error was created when the reply arrived, so its stack lacks the caller.
   Error.captureStackTrace(error, namedError);

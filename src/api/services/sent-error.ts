@@ -1,4 +1,4 @@
-import { isError, redactedTextOf, shortened } from '../../errors/short-text.ts';
+import { isError, redactedTextOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 
 /** Bounds the walk along `cause`, which may form a cycle. */
@@ -10,15 +10,16 @@ const MAX_CAUSES = 8;
  */
 export function sentError(thrown: unknown, hide: (text: string) => string, depth = 0): Error {
   try {
-    if (isError(thrown)) {
-      const { name, message, code, cause } = fieldsOf(thrown);
-      const hasCause = cause !== undefined && depth < MAX_CAUSES;
-      const options = hasCause ? { cause: sentError(cause, hide, depth + 1) } : undefined;
-      const copy = new Error(shortened(hide(String(message))), options);
-      return Object.assign(copy, { name }, code !== undefined && { code });
-    }
+    const { name, message, code, cause, errors } = fieldsOf(thrown);
+    // Node.js throws an `AggregateError` without a message when all addresses of a host fail.
+    const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
+    const options =
+      inner != null && depth < MAX_CAUSES ? { cause: sentError(inner, hide, depth + 1) } : {};
+    const copy = new Error(redactedTextOf(isError(thrown) ? message : thrown, hide), options);
+    const hasCode = typeof code === 'string' || typeof code === 'number';
+    return Object.assign(copy, isError(thrown) && { name }, hasCode && { code });
   } catch {
     // A getter of the application's error has thrown, so only its text is sent.
+    return new Error(redactedTextOf(thrown, hide));
   }
-  return new Error(redactedTextOf(thrown, hide));
 }

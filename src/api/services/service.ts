@@ -10,6 +10,7 @@ import type { Ref } from '../../actors/refs/ref.ts';
 import { trackCall } from '../../errors/first-calls.ts';
 import { ClusterNotStartedError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
+import { isExiting } from '../../system/signals.ts';
 import { namedError, noReplicaError } from './call-errors.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
 import { readReply, writeRequest } from './protocol.ts';
@@ -115,7 +116,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   /**
    * Resolves once this node knows a replica that has the method. The default timeout is 30,000 ms.
    * If `signal` is aborted, the promise rejects with the signal's reason. A wait of 15 seconds
-   * causes the warning `CHARTMESH_NO_REPLICA`.
+   * causes the warning `CHARTMESH_NO_REPLICA`. If `stopOnSignals` ends the process meanwhile, the
+   * promise stays pending.
    *
    * @throws EmptyGroupError (the timeout has expired), InvalidArgumentError,
    * ClusterNotStartedError (the node is not running, or has stopped during the wait)
@@ -144,6 +146,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     for (const cleanup of cleanups) cleanup();
     if (isFound) return;
     if (signal?.aborted) throw signal.reason;
+    // A rejection would usually be unhandled, and make the stop on a signal look like a crash.
+    if (node.isOver && isExiting()) await new Promise(() => {});
     if (node.isOver) throw new ClusterNotStartedError();
     throw noReplicaError(node.directory.groups, this.name, method, timeoutMs);
   }

@@ -1,4 +1,5 @@
 /** Lets the HTTP requests of this process finish in a shutdown. */
+import type { ServerResponse } from 'node:http';
 import { FIXED } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { countFinite, type Duration, durationOf } from './responses.ts';
@@ -10,6 +11,8 @@ const POLL_MS = 20;
 export class HttpRequests {
   /** Whether `drain` has waited for a request that might never arrive, or might never end. */
   hasWaitedBriefly = false;
+  /** Once this is set, `drain` waits only for HTTP/1 requests whose handlers have not answered. */
+  isHurried = false;
   readonly #clock: Clock;
   readonly #openPageStreams: () => number;
   readonly #traffic: HttpTraffic;
@@ -32,8 +35,18 @@ export class HttpRequests {
 
   /** The number of running requests that will end by themselves. */
   get finiteCount(): number {
-    const responses = [...this.#traffic.connections.values()].flatMap((each) => each.responses);
-    return countFinite(responses, this.#openPageStreams()) + this.#streams('finite').length;
+    return countFinite(this.#responses, this.#openPageStreams()) + this.#streams('finite').length;
+  }
+
+  /** The number of those requests for which `drain` waits. */
+  get awaitedCount(): number {
+    if (!this.isHurried) return this.finiteCount;
+    const unanswered = this.#responses.filter(({ writableEnded }) => !writableEnded);
+    return countFinite(unanswered, this.#openPageStreams());
+  }
+
+  get #responses(): ServerResponse[] {
+    return [...this.#traffic.connections.values()].flatMap((each) => each.responses);
   }
 
   /** The number of running requests of which nothing shows whether they will end. */
@@ -55,7 +68,7 @@ export class HttpRequests {
     for (;;) {
       if (closesServers) this.#closeServers();
       const briefUntil = this.#briefWaitsEnd();
-      const until = this.finiteCount > 0 ? deadline : Math.min(deadline, briefUntil);
+      const until = this.awaitedCount > 0 ? deadline : Math.min(deadline, briefUntil);
       if (until <= this.#clock.now()) break;
       await this.#pause(until);
     }
@@ -98,7 +111,7 @@ export class HttpRequests {
     for (;;) {
       const idle = [...connections.values()].filter(({ state }) => state === 'idle');
       const times = [...handshakes.values(), ...idle.map((connection) => connection.usedAt)];
-      const isBusy = this.finiteCount > 0;
+      const isBusy = this.awaitedCount > 0;
       usedAt = isBusy ? this.#clock.now() : Math.max(usedAt, latestOf(times));
       const expectedUntil = this.#briefWaitAfter(times.length > 0 ? [usedAt] : []);
       const briefUntil = Math.max(expectedUntil, this.#briefWaitsEnd());
@@ -141,6 +154,8 @@ export class HttpRequests {
   #closeServers(): void {
     for (const server of this.#traffic.servers.keys()) {
       if (!server.listening || this.#closed.has(server)) continue;
+      // The node's remaining work may still need another server, such as one for WebSockets.
+      if (!this.#traffic.servesRequests(server)) continue;
       this.#closed.set(server, spareIdleConnections(server));
       // Call the server's own method, because the application may have wrapped it.
       server.close();

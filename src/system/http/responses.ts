@@ -33,7 +33,8 @@ export function durationOf(stream: ServerHttp2Stream, request: IncomingHttpHeade
   if (request[':method'] === 'CONNECT') return 'endless';
   if (stream.writableEnded) return 'finite';
   // `setHeader` leaves no trace on the stream, so only the request reveals a silent event stream.
-  if (!stream.headersSent && EVENTS.test(request.accept ?? '')) return 'streaming';
+  const isEventSource = request[':method'] === 'GET' && request.accept === 'text/event-stream';
+  if (!stream.headersSent && isEventSource) return 'streaming';
   // A streaming call sends its headers only with its first message, which may never come.
   if (!stream.headersSent) return RPC.test(request['content-type'] ?? '') ? 'uncertain' : 'finite';
   if (sentHeader(stream, 'content-length') !== undefined) return 'finite';

@@ -49,6 +49,15 @@ export class HttpTraffic {
     return this.#http1Servers.size > 0 || this.sessions.size > 0;
   }
 
+  /** Like `isServing` for one server, but a connection before its first request counts too. */
+  servesRequests(server: HttpServer): boolean {
+    if (this.#http1Servers.has(server)) return true;
+    if ('updateSettings' in server && this.sessions.size > 0) return true;
+    return [...this.connections].some(
+      ([socket, { state }]) => state !== 'retired' && httpServerOf(socket) === server,
+    );
+  }
+
   /** Asks all clients to send their further requests over new connections. */
   refuseReuse(): void {
     this.#refusesReuse = true;

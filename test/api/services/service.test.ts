@@ -158,13 +158,15 @@ describe('errors', () => {
     ]);
   });
 
-  test('only the message of a thrown plain object reaches the caller', async () => {
+  test('only the message and the code of a thrown plain object reach the caller', async () => {
     const { on, outcome, users } = await simulated(1);
     await outcome(
-      on(1).serve('users', { get: () => Promise.reject({ message: 'no', token: 't' }) }),
+      on(1).serve('users', {
+        get: () => Promise.reject({ message: 'no', code: '23505', token: 't' }),
+      }),
     );
     const { cause } = await outcome(users.ask('get'));
-    expect([cause.message, cause.token]).toEqual(['no', undefined]);
+    expect([cause.message, cause.code, cause.token]).toEqual(['no', '23505', undefined]);
   });
 
   test('the cause that the caller gets keeps its name and code, but hides the secrets of the request', async () => {

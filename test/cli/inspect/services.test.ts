@@ -135,6 +135,7 @@ test('an empty group that is asked is reported, but never changes an exit code',
   await expect(web.cluster.actors.group('pricing').ask(1)).rejects.toThrow();
   const { code, lines } = await run(web, 'doctor --strict');
   expect(code).toBe(0);
+  expect(lines.at(-1)).toMatch(/^no problem found/);
   expect(lines.slice(0, 2)).toEqual([
     'group pricing: asks find no member',
     ' 1 failed, the last 0 s ago, from web',

@@ -47,7 +47,7 @@ describeWithDocuments('every fragment of TypeScript in the documents', () => {
     expect(fragments).toHaveLength(57);
     for (const fragment of fragments) project.write(fileOf(fragment), moduleOf(fragment));
 
-    const noName = /^czech-160.*TS2345: .* 'ClusterConfig \| StoreClusterConfig'/;
+    const noName = /^czech-160.*TS2345: .* 'ClusterConfig \| StoreClusterConfig \| /;
     const starterCodeWithoutReturn = /^tutorial-743.*TS2355/;
     expect(project.compile()).toEqual([
       expect.stringMatching(noName),

@@ -1,11 +1,12 @@
 /** The default node of a process, and the creation of further nodes. */
+import { Actors } from '../actors/actors.ts';
 import { createBehaviors } from '../actors/running/behaviors.ts';
 import { idleCopyProblem, noteDefaultNode, ONE_COPY } from '../errors/copies.ts';
 import { InvalidClusterConfigError } from '../errors.ts';
 import { createRetryPolicy } from '../membership/retry-policy.ts';
 import { systemRandom } from '../system/random.ts';
 import { LocalCluster } from './cluster.ts';
-import { type ClusterPorts, systemPorts } from './config/cluster-ports.ts';
+import { systemPorts } from './config/cluster-ports.ts';
 
 /**
  * The behaviors of the default node: the same object as `Cluster.actors.behaviors`.
@@ -71,13 +72,9 @@ class DefaultCluster extends LocalCluster {
  * });
  * ```
  */
-export const Cluster: LocalCluster = new DefaultCluster(defaultPorts());
-
-function defaultPorts(): ClusterPorts {
-  const ports = systemPorts(BehaviorRegistry);
-  ports.actors.isDefault = true;
-  return ports;
-}
+export const Cluster: LocalCluster = new DefaultCluster(
+  systemPorts(new Actors(BehaviorRegistry, { isDefault: true })),
+);
 
 /**
  * Creates an additional node in this process, with its own behavior registry.

@@ -1,5 +1,4 @@
 import { Actors } from '../../actors/actors.ts';
-import type { Behaviors } from '../../actors/running/behaviors.ts';
 import { InvalidClusterConfigError } from '../../errors.ts';
 import type { Advertise } from '../../node/node.ts';
 import type { Clock, ClusterStore, Network, Ports } from '../../ports.ts';
@@ -108,12 +107,12 @@ function secureNetwork(tls: TlsSettings): SecureNetwork {
   return contextFree(tlsNetwork(tls));
 }
 
-/** The ports of a real node. Without `behaviors`, the node gets a new behavior registry. */
-export function systemPorts(behaviors?: Behaviors): ClusterPorts {
+/** The ports of a real node. Without `actors`, the node gets a new behavior registry. */
+export function systemPorts(actors: Actors = new Actors()): ClusterPorts {
   // Bun 1.3 takes the option `onread`, but does not fill the buffer.
   const network = contextFree(tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' }));
   return {
-    actors: new Actors(behaviors),
+    actors,
     clock,
     random: systemRandom,
     keys: systemKeys,

@@ -5,7 +5,7 @@
  * start at the same moment, at least one sees the other. A guest only reads, and only while it has
  * no link. An entry authenticates nothing: it only leads to a dial, and never closes a link.
  */
-import type { StoreMembership } from '../../actors/actors.ts';
+import type { StoreMembership } from '../../actors/node-state.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { ClusterError, ConnectError, type ConnectReason, mostInformative } from '../../errors.ts';
 import { LISTING } from '../../limits.ts';

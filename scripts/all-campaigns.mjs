@@ -1,5 +1,5 @@
-// `npm run campaign -- all`: runs each campaign of docs/internals/reliability.md in turn, with the
-// command that its row shows, and fails if one of them has failed.
+// `npm run campaign -- all`: runs each campaign of scripts/reliability/guarantees.ts in turn,
+// and fails if one of them has failed.
 //
 // With `--record` it skips the results that were recorded for this version, so an interrupted run
 // can be resumed, and then writes the page. A failure is repeated only after a change of `src/`.
@@ -12,7 +12,9 @@ import { flag, readOptions } from '../harness/options.mjs';
 import { isClean, provenance } from '../harness/provenance.mjs';
 import { circumstances, save } from '../harness/report.mjs';
 import {
+  CAMPAIGNS,
   crashed,
+  dueCampaigns,
   hasFailed,
   outdated,
   PAGE_PATH,
@@ -23,7 +25,7 @@ import {
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { record, list } = readOptions({ record: flag, list: flag });
 
-const due = record ? outdated(recordedFigures(), provenance()) : recordedFigures();
+const due = record ? dueCampaigns(recordedFigures(), provenance()) : CAMPAIGNS;
 if (list) {
   for (const { command } of due) console.log(command);
   process.exit();
@@ -36,7 +38,8 @@ process.on('SIGINT', () => {
 });
 
 const failed = new Set();
-for (const [index, { name, command }] of due.entries()) {
+for (const [index, campaign] of due.entries()) {
+  const { command } = campaign;
   if (record && !isClean(provenance())) {
     console.error('Results of uncommitted code do not count: commit your changes, and run again.');
     process.exit(2);
@@ -46,7 +49,7 @@ for (const [index, { name, command }] of due.entries()) {
   const status = await run(command);
   if (isInterrupted) process.exit(130);
   if (status !== 0) failed.add(command);
-  if (status !== 0 && record) recordFailure(name, status);
+  if (status !== 0 && record) recordFailure(campaign, status);
   const seconds = Math.round((performance.now() - startedMs) / 1_000);
   console.log(
     `[${index + 1} of ${due.length}] ${status === 0 ? 'passed' : 'FAILED'}, ${seconds} s`,
@@ -58,7 +61,7 @@ if (record) {
   const recorded = recordedFigures();
   writeFileSync(PAGE_PATH, reliabilityPage(recorded));
   const stale = outdated(recorded, provenance());
-  missing.push(...stale.map(({ command }) => command));
+  missing.push(...dueCampaigns(recorded, provenance()).map(({ command }) => command));
   // A recorded failure stays a failure when the run is resumed.
   for (const each of recorded)
     if (!stale.includes(each) && hasFailed(each)) failed.add(each.command);
@@ -69,10 +72,10 @@ if (failed.size + missing.length > 0) process.exitCode = 1;
 else console.log('\nAll campaigns have passed.');
 
 /** Without this, a resumed run would repeat a campaign that has crashed, or count it as passed. */
-function recordFailure(name, status) {
-  const result = recordedFigures().find((each) => each.name === name);
-  if (hasFailed(result) && outdated([result], provenance()).length === 0) return;
-  save({ ...crashed(result, status), ...circumstances(), ...provenance() });
+function recordFailure(campaign, status) {
+  const result = recordedFigures().find(({ command }) => command === campaign.command);
+  if (result && hasFailed(result) && outdated([result], provenance()).length === 0) return;
+  save({ ...crashed(campaign, status), ...circumstances(), ...provenance() });
 }
 
 async function run(command) {

@@ -1,9 +1,12 @@
 // The text of docs/internals/reliability.md: the guarantees, and the campaigns that test them.
+// A release runs exactly these campaigns.
 
 /** A result to show: its label on the page, and part of the name under which it is recorded. */
 export type Shown = readonly [label: string, recorded: string];
 
 export interface Summary {
+  /** The arguments of `npm run`. Default: `campaign -- NAME`. */
+  readonly run?: string;
   /** What the campaign does. */
   readonly about: string;
   /** The row always shows how many checks have passed. */
@@ -40,14 +43,31 @@ export const GUARANTEES: readonly Guarantee[] = [
 under load while faults are injected. Afterwards the stored state is compared with what the callers
 were told. A wrong event is one that was lost, duplicated or applied out of order.`,
     campaigns: {
-      'entities-kill': { about: 'Nodes are killed', shown: [EVENTS, waitAfter('kill')] },
+      'entities-kill': {
+        run: 'campaign -- entities --faults kill',
+        about: 'Nodes are killed',
+        shown: [EVENTS, waitAfter('kill')],
+      },
       'entities-kill-links': {
+        run: 'campaign -- entities --faults kill --links auto',
         about: 'Nodes that share only PostgreSQL are killed',
         shown: [EVENTS, waitAfter('kill')],
       },
-      'entities-freeze': { about: 'Nodes are paused', shown: [EVENTS, waitAfter('freeze')] },
-      'entities-cut': { about: 'Connections between nodes are reset', shown: [EVENTS] },
-      'entities-sqlite': { about: 'Kills, pauses and resets, on SQLite', shown: [EVENTS] },
+      'entities-freeze': {
+        run: 'campaign -- entities --faults freeze',
+        about: 'Nodes are paused',
+        shown: [EVENTS, waitAfter('freeze')],
+      },
+      'entities-cut': {
+        run: 'campaign -- entities --faults cut',
+        about: 'Connections between nodes are reset',
+        shown: [EVENTS],
+      },
+      'entities-sqlite': {
+        run: 'campaign -- entities --store sqlite --faults kill,freeze,cut',
+        about: 'Kills, pauses and resets, on SQLite',
+        shown: [EVENTS],
+      },
       'entities-frozen': {
         about: 'A node is paused between a write and its effects',
         shown: [['effects that it runs after a takeover', 'after it had been replaced']],
@@ -62,9 +82,13 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
           ['duration', 'to the end of all work'],
         ],
       },
-      model: { about: 'Simulated: generated machines and faults, checked by a reference model' },
+      model: {
+        run: 'campaign -- model --seeds 1..60',
+        about: 'Simulated: generated machines and faults, checked by a reference model',
+      },
       'model-mutants': { about: 'Planted bugs, which that model or a test must find' },
       swarm: {
+        run: 'campaign -- swarm --seeds 1..1000',
         about:
           'Simulated: random applications with jobs, limits, rooms, pages and topics, through faults',
         shown: [
@@ -73,6 +97,9 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
         ],
       },
       'swarm-mutants': { about: 'Planted bugs, which those applications must find' },
+      explore: {
+        about: 'Simulated: the two engines of `explore` must agree on generated scenarios',
+      },
     },
   },
   {
@@ -81,20 +108,43 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
 returns. Nothing that the database has kept is lost. A restore or an asynchronous failover loses
 commits, and entities then continue from their older state.`,
     campaigns: {
-      'entities-store': { about: 'PostgreSQL crashes', shown: [EVENTS] },
+      'entities-store': {
+        run: 'campaign -- entities --faults store',
+        about: 'PostgreSQL crashes',
+        shown: [EVENTS],
+      },
       'entities-store-links': {
+        run: 'campaign -- entities --faults store --links auto',
         about: 'PostgreSQL crashes while it carries all links',
         shown: [EVENTS],
       },
-      'entities-failover': { about: 'A synchronous standby takes over', shown: [EVENTS] },
+      'entities-failover': {
+        run: 'campaign -- entities-database --fault failover',
+        about: 'A synchronous standby takes over',
+        shown: [EVENTS],
+      },
       'entities-failover-links': {
+        run: 'campaign -- entities-database --fault failover --links auto',
         about: 'A synchronous standby takes over while PostgreSQL carries all links',
         shown: [EVENTS],
       },
-      'entities-loss': { about: 'Responses of PostgreSQL are lost', shown: [EVENTS] },
-      'entities-full': { about: 'The disk is full for a while', shown: [EVENTS] },
-      'entities-dump': { about: 'A snapshot stays open, as during `pg_dump`', shown: [EVENTS] },
+      'entities-loss': {
+        run: 'campaign -- entities --faults loss',
+        about: 'Responses of PostgreSQL are lost',
+        shown: [EVENTS],
+      },
+      'entities-full': {
+        run: 'campaign -- entities-database --fault full',
+        about: 'The disk is full for a while',
+        shown: [EVENTS],
+      },
+      'entities-dump': {
+        run: 'campaign -- entities-database --fault dump',
+        about: 'A snapshot stays open, as during `pg_dump`',
+        shown: [EVENTS],
+      },
       'entities-restore': {
+        run: 'campaign -- entities-database --fault restore',
         about: 'A backup is restored under running nodes',
         shown: [['entities that do not continue', 'keys that do not go on from the backup']],
       },
@@ -114,6 +164,7 @@ commits, and entities then continue from their older state.`,
         shown: ROLLING,
       },
       'entities-rolling-links': {
+        run: 'campaign -- entities-rolling --links auto',
         about: 'The same, with nodes that share only PostgreSQL',
         shown: ROLLING,
       },
@@ -198,11 +249,19 @@ needs CPU time to start and join, which determines how long 50 take on two share
 start at once and saturate its cores, live nodes may be reported as down and then up again.`,
     campaigns: {
       simulation: {
+        run: 'sim',
         about: '3 to 9 simulated nodes with random crashes, pauses, partitions and clock jumps',
         shown: [SEEDS],
       },
-      'simulation-large': { about: 'The same with 20 nodes', shown: [SEEDS] },
-      'simulation-mutants': { about: 'Planted bugs, which the simulation or a test must find' },
+      'simulation-large': {
+        run: 'sim -- large',
+        about: 'The same with 20 nodes',
+        shown: [SEEDS],
+      },
+      'simulation-mutants': {
+        run: 'sim -- mutants',
+        about: 'Planted bugs, which the simulation or a test must find',
+      },
       topics: {
         about: 'Simulated: topics deliver in order or report a gap, and planted bugs are found',
         shown: [['broken rules', 'broken rules']],
@@ -220,6 +279,12 @@ start at once and saturate its cores, live nodes may be reported as down and the
       'networks-loss': {
         about: 'Five hosts with 5 % packet loss, 2 % duplicates and 40 to 60 ms latency',
         shown: [['false reports', 'nodeDown of the living']],
+      },
+      flap: {
+        about: 'After kills, restarts and goodbyes, no node goes up or down for two minutes',
+      },
+      timing: {
+        about: 'Real processes react to joins, failures and stops within their time limits',
       },
       'tls-join': {
         about: 'A node joins 200 times: median time (p99; CPU time)',

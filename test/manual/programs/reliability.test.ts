@@ -5,7 +5,9 @@ import { COMMANDS } from '../../../harness/commands.mjs';
 import { section, tableRows } from '../../../harness/manual/markdown.ts';
 import { provenance, releaseOf } from '../../../harness/provenance.mjs';
 import {
+  CAMPAIGNS,
   crashed,
+  dueCampaigns,
   hasFailed,
   notOfRelease,
   outdated,
@@ -41,6 +43,20 @@ test('in a release commit, every recorded campaign result has passed and was mea
     advice,
   ).toEqual([]);
   expect(results.filter(hasFailed).map(({ name }) => name)).toEqual([]);
+  expect(releaseOf() === null ? [] : dueCampaigns(recorded, provenance()), advice).toEqual([]);
+});
+
+test('a release runs every campaign that `npm run campaign` knows', () => {
+  const run = CAMPAIGNS.flatMap(({ command }) => /campaign -- (\S+)/.exec(command)?.[1] ?? []);
+  expect(new Set([...run, 'all'])).toEqual(new Set(Object.keys(COMMANDS.campaign ?? {})));
+});
+
+test('a campaign is due if it has no result, or only that of a shorter run', () => {
+  const due = (results: typeof races) => dueCampaigns(results, MEASURED).map(({ name }) => name);
+  expect(due(races)).toContain('rolling');
+  expect(due(races)).not.toContain('races');
+  const shorter = races.map((each) => ({ ...each, command: `${each.command} --count 5` }));
+  expect(due(shorter)).toContain('races');
 });
 
 test.each([

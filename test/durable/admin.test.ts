@@ -15,7 +15,7 @@ async function jobsThat(work: (signal: AbortSignal) => Promise<void>) {
     ({ name }) => (name === 'n1' ? [{ name: 'jobs', machine }] : []),
     2,
   );
-  site.get('jobs', 'a').send({ type: 'begin' });
+  site.begin('jobs', 'a');
   await site.sim.advance(100);
   return { site, jobs: site.of('jobs', 'n2') };
 }

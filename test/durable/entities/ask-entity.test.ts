@@ -199,7 +199,7 @@ test('a reply whose transition kills the process halts the caller', { tags: 'slo
     invoke: { src: 'count', input: { key: 'd' }, onDone: { guard: dies } },
   });
   const { site } = await startClerk(() => clerk);
-  site.get('clerks', 'c').send({ type: 'begin' });
+  site.begin('clerks', 'c');
   for (let left = 10; left > 0; left -= 1) {
     await site.sim.until(() => isDying, { withinMs: 5_000 }).catch(() => {});
     if (!isDying) break;

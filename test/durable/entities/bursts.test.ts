@@ -110,7 +110,7 @@ test('600 overdue delays, each with an action, all fire in order', {
     },
   });
   const site = await Site.start(() => [{ name: 'plans', machine }]);
-  site.get('plans', 'p').send({ type: 'begin' });
+  site.begin('plans', 'p');
   await site.sim.advance(100);
   site.sim.kill('n1', { power: false });
   await site.sim.advance(20_000);
@@ -183,7 +183,7 @@ async function startReminders(count: number, options = {}) {
     });
     return [{ name: 'reminders', machine, ...options }];
   });
-  for (const n of upTo(count)) site.get('reminders', `${n}`).send({ type: 'begin' });
+  for (const n of upTo(count)) site.begin('reminders', `${n}`);
   await site.sim.advance(5_000);
   site.sim.kill('n1', { power: false });
   await site.sim.advance(60_000);
@@ -215,7 +215,10 @@ test("sends beyond a node's limit of 100,000 pending ones immediately become dea
 });
 
 const never = fromPromise(() => new Promise(() => {}));
-const endless = setup({ actors: { never } }).createMachine({ invoke: { src: 'never' } });
+const endless = setup({ actors: { never } }).createMachine({
+  invoke: { src: 'never' },
+  on: { begin: {} },
+});
 
 test.each([
   ['wait for a place', { maxAwake: 2 }],
@@ -237,7 +240,7 @@ test.each([
     for (const to of upTo(2_500)) {
       site.get('senders', 's').send({ type: 'tell', to: `${to}`, events: [{ type: 'begin' }] });
     }
-    site.get('clocks', 'c').send({ type: 'begin' });
+    site.begin('clocks', 'c');
     await site.sim.advance(65_000);
     expect(rang.length).toBeGreaterThan(125);
     expect(Math.max(...rang.slice(1).map((at, n) => at - (rang[n] ?? 0)))).toBeLessThan(520);
@@ -246,7 +249,7 @@ test.each([
 
 test('an entity whose caller has given up frees its slot for one that is waiting', async () => {
   const machine = createMachine({
-    on: { look: {}, keep: { actions: assign(({ event }) => ({ event })) } },
+    on: { look: {}, keep: { actions: assign(({ event }) => ({ asker: event.replyTo })) } },
   });
   const site = await Site.start(() => [{ name: 'desks', machine, maxAwake: 1, idleMs: 3_600_000 }]);
   const kept = site

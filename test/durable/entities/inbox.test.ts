@@ -7,7 +7,7 @@ import { assign, createMachine, sendTo } from 'xstate';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
-import { adds, bug, type Life, list, Site, sender, upTo } from './site.ts';
+import { adds, bug, deprecated, type Life, list, Site, sender, upTo } from './site.ts';
 
 const kinds = (life: Life) => [
   { name: 'lists', machine: list },
@@ -239,28 +239,30 @@ test('a forwarded request is answered by its receiver, or fails with the actual 
 });
 
 test('a request that is nested in messages stays open for days until one receiver answers, although another receiver ignores it', async () => {
-  const site = await Site.start(({ to }) => {
-    const wrapped = ({ event }: { event: object }) => ({ type: 'note', request: event });
-    const desk = createMachine({
-      on: {
-        apply: {
-          actions: [sendTo(to('audits', 'a'), wrapped), sendTo(to('bosses', 'b'), wrapped)],
+  const site = await Site.start(
+    deprecated(({ to }) => {
+      const wrapped = ({ event }: { event: object }) => ({ type: 'note', request: event });
+      const desk = createMachine({
+        on: {
+          apply: {
+            actions: [sendTo(to('audits', 'a'), wrapped), sendTo(to('bosses', 'b'), wrapped)],
+          },
         },
-      },
-    });
-    const boss = createMachine({
-      context: { asker: null },
-      on: {
-        note: { actions: assign({ asker: ({ event }) => event.request.replyTo }) },
-        sign: { actions: sendTo(({ context }) => context.asker ?? '', { type: 'signed' }) },
-      },
-    });
-    return [
-      { name: 'desks', machine: desk },
-      { name: 'audits', machine: createMachine({ on: { note: {} } }) },
-      { name: 'bosses', machine: boss },
-    ];
-  });
+      });
+      const boss = createMachine({
+        context: { asker: null },
+        on: {
+          note: { actions: assign({ asker: ({ event }) => event.request.replyTo }) },
+          sign: { actions: sendTo(({ context }) => context.asker ?? '', { type: 'signed' }) },
+        },
+      });
+      return [
+        { name: 'desks', machine: desk },
+        { name: 'audits', machine: createMachine({ on: { note: {} } }) },
+        { name: 'bosses', machine: boss },
+      ];
+    }),
+  );
   const apply = () =>
     site.outcome(site.get('desks', 'd').ask({ type: 'apply' }, { once: 'first' }));
   expect(await apply()).toMatchObject({ reason: 'timeout', delivered: 'yes', retryable: true });
@@ -271,7 +273,7 @@ test('a request that is nested in messages stays open for days until one receive
 });
 
 test('messages for a finished entity are dead letters, and an ask gets its output', async () => {
-  const site = await Site.start(kinds);
+  const site = await Site.start(deprecated(kinds));
   await site.outcome(site.get('lists', 'a').ask({ type: 'close' }));
   expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toBeUndefined();
   site.get('lists', 'a').send({ type: 'bad' });
@@ -314,10 +316,12 @@ test('a first message that only a later state handles creates the entity, and be
     initial: 'new',
     states: { new: { on: { open: 'open' } }, open: { on: { credit: 'open' } } },
   });
-  const site = await Site.start((life) => [
-    { name: 'senders', machine: sender(life, 'accounts') },
-    { name: 'accounts', machine: account },
-  ]);
+  const site = await Site.start(
+    deprecated((life) => [
+      { name: 'senders', machine: sender(life, 'accounts') },
+      { name: 'accounts', machine: account },
+    ]),
+  );
   site.get('senders', 's').send({ type: 'tell', to: 'a', events: [{ type: 'credit' }] });
   await site.sim.advance(100);
   site.get('accounts', 'b').send({ type: 'credit' });

@@ -46,7 +46,7 @@ async function run(call: Call, isLate: boolean, options: StepOptions, keys = 'a'
   await site.sim.settle(
     entities(nodeOf(site).cluster, defineKind({ name: 'lists', machine: list })).create('l'),
   );
-  for (const key of keys) await site.sim.settle(site.get('jobs', key).post(EVENT));
+  for (const key of keys) site.begin('jobs', key);
   await site.sim.advance(5_000);
   return {
     ...((await site.sim.settle(site.get('jobs', 'a').snapshot())) as object),

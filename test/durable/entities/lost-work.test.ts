@@ -12,7 +12,7 @@ import {
 import { fieldsOf } from '../../../src/fields.ts';
 import { reply } from '../../../src/index.ts';
 import { askEntity, entity } from '../../../src/machine.ts';
-import { Site } from './site.ts';
+import { deprecated, Site } from './site.ts';
 
 const actors = { mail: createMachine({}), ask: askEntity('middle', 'price') };
 const machineOf = (config: object) => createMachine(config, { actors });
@@ -100,7 +100,9 @@ test.each([
   ['go', 0],
   ['begin', 0],
 ])('a first event %s creates its entity, and is reported %i times', async (type, count) => {
-  const site = await Site.start(() => [{ name: 'desks', machine: machineOf(onGo(() => {})) }]);
+  const site = await Site.start(
+    deprecated(() => [{ name: 'desks', machine: machineOf(onGo(() => {})) }]),
+  );
   site.get('desks', 'a').send({ type });
   await site.sim.advance(1_000);
   expect(await site.context('desks', 'a')).toEqual({});
@@ -109,7 +111,9 @@ test.each([
 });
 
 test('a first event of an unknown type is a dead letter if it has fields', async () => {
-  const site = await Site.start(() => [{ name: 'desks', machine: machineOf(onGo(() => {})) }]);
+  const site = await Site.start(
+    deprecated(() => [{ name: 'desks', machine: machineOf(onGo(() => {})) }]),
+  );
   site.get('desks', 'a').send({ type: 'payout', cents: 500 });
   await site.sim.advance(1_000);
   expect(await site.context('desks', 'a')).toEqual({});
@@ -131,7 +135,7 @@ describe('when a machine finishes as soon as it starts, the event that creates i
     ['send', { type: 'begin' }, []],
     ['ask', { type: 'look' }, []],
   ] as const)('sent by %s as %j leaves the dead letters %j', async (call, event, letters) => {
-    const site = await Site.start(() => [{ name: 'desks', machine }]);
+    const site = await Site.start(deprecated(() => [{ name: 'desks', machine }]));
     void site.get('desks', 'a')[call](event);
     await site.sim.advance(1_000);
     expect(await site.sim.settle(site.get('desks', 'a').snapshot())).toMatchObject({
@@ -152,9 +156,9 @@ describe('when a machine finishes as soon as it starts, the event that creates i
         },
         output: 'closed',
       });
-      const site = await Site.start(() => [
-        { name: 'desks', machine: counting, forgetAfterMs: 1_000 },
-      ]);
+      const site = await Site.start(
+        deprecated(() => [{ name: 'desks', machine: counting, forgetAfterMs: 1_000 }]),
+      );
       const desk = site.get('desks', 'a');
       expect(await site.outcome(desk.ask(event, { once: 'p-1' }))).toBe('closed');
       await site.sim.advance(60_000);
@@ -174,7 +178,10 @@ describe('when a machine finishes as soon as it starts, the event that creates i
     'asked with the options %j (output: %s) becomes a dead letter, even if the node dies after the write',
     async (options, output) => {
       const desks = { name: 'desks', machine: machineOf({ ...machine.config, output }) };
-      const site = await Site.start(({ name }) => (name === 'n2' ? [desks] : []), 2);
+      const site = await Site.start(
+        deprecated(({ name }) => (name === 'n2' ? [desks] : [])),
+        2,
+      );
       site.sim.store.loseReply('n2');
       const asked = site.get('desks', 'a').ask({ type: 'pay' }, { ...options, timeoutMs: 60_000 });
       await site.sim.advance(300);

@@ -1,7 +1,7 @@
 /** Asks, sends, `retry` and `forget` share one queue, and a failure affects only one event. */
 import { afterEach, expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
-import { bug, fail, list, Site } from './site.ts';
+import { bug, deprecated, fail, list, Site } from './site.ts';
 
 const lists = () => [{ name: 'lists', machine: list }];
 
@@ -65,7 +65,7 @@ test.each([
 
 test('a machine that finishes at its start gives each ask its output', async () => {
   const machine = createMachine({ initial: 'a', states: { a: { type: 'final' } }, output: 7 });
-  const site = await Site.start(() => [{ name: 'brief', machine }]);
+  const site = await Site.start(deprecated(() => [{ name: 'brief', machine }]));
   const ask = () => site.outcome(site.get('brief', 'a').ask({ type: 'look' }));
   expect([await ask(), await ask()]).toEqual([7, 7]);
 });
@@ -138,7 +138,7 @@ test('events that throw neither restart nor starve a running promise', async () 
     return [{ name: 'orders', machine }];
   });
   const order = site.get('orders', 'o');
-  order.send({ type: 'begin' });
+  site.begin('orders', 'o');
   for (let left = 15; left > 0; left -= 1) {
     await site.sim.advance(100);
     expect(await site.outcome(order.ask({ type: 'bad' }))).toMatchObject({ reason: 'threw' });
@@ -236,7 +236,7 @@ test('a halt whose error has invalid characters is stored, is reported once acro
   });
   const machine = setup({ actors: { charge } }).createMachine({ invoke: { src: 'charge' } });
   const site = await Site.start(() => [{ name: 'orders', machine }]);
-  site.get('orders', 'o').send({ type: 'begin' });
+  site.begin('orders', 'o');
   await site.sim.advance(3_000);
   await site.crash();
   const order = site.get('orders', 'o');
@@ -298,7 +298,10 @@ test('an ask whose event is stored but never answered is not retryable, and its 
   const machine = createMachine({
     on: { submit: { actions: assign(({ event }) => ({ form: event })) } },
   });
-  const site = await Site.start(() => [{ name: 'forms', machine }], 2);
+  const site = await Site.start(
+    deprecated(() => [{ name: 'forms', machine }]),
+    2,
+  );
   expect(await site.outcome(site.get('forms', 'f').ask({ type: 'submit' }))).toMatchObject({
     reason: 'timeout',
     delivered: 'yes',

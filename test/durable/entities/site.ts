@@ -3,12 +3,14 @@ import { onTestFinished } from 'vitest';
 import { type AnyActorLogic, assign, createMachine, enqueueActions } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import {
+  defineKind,
   type Entities,
   type EntityOptions,
   type EntityRef,
   entities,
 } from '../../../src/durable/index.ts';
 import { createSimulation, type Simulation } from '../../../src/testing/index.ts';
+import { DEFAULT_FORM, type EntityForm } from '../../support/entity-form.ts';
 
 /** Tests here use events that no type declares. */
 type Ref = Omit<EntityRef<{ type: string; [field: string]: unknown }>, 'ask'> & {
@@ -22,6 +24,9 @@ export interface Life {
   to(kind: string, key: string): EntityRef;
 }
 
+/** The kinds that a node serves. The first event for a key creates its entity. */
+type Kinds = (life: Life) => readonly (EntityOptions & { readonly form?: EntityForm })[];
+
 export class Site {
   readonly sim: Simulation;
   /** The reported dead letters, each as `target type reason`. */
@@ -32,7 +37,7 @@ export class Site {
    */
   readonly told: string[] = [];
 
-  private constructor(nodes: number, kinds: (life: Life) => readonly EntityOptions[]) {
+  private constructor(nodes: number, kinds: Kinds) {
     this.sim = createSimulation({
       seed: 1,
       nodes,
@@ -41,7 +46,9 @@ export class Site {
         // Registers a kind by name, so that a node that serves no kind can still ask entities.
         entities(cluster, { name: 'any' });
         for (const kind of kinds({ name, lives, to })) {
-          entities(cluster, { store: this.sim.store, ...kind });
+          const { form = DEFAULT_FORM, store = this.sim.store, ...options } = kind;
+          if (form === 'deprecated' || !options.machine) entities(cluster, { store, ...options });
+          else entities(cluster, defineKind({ input: (key) => ({ key }), ...options }), { store });
         }
         cluster.actors.deadLetters$.subscribe(({ target, message, error }) => {
           this.letters.push(`${target} ${message} ${Reflect.get(error ?? {}, 'reason')}`);
@@ -55,7 +62,7 @@ export class Site {
     });
   }
 
-  static async start(kinds: (life: Life) => readonly EntityOptions[], nodes = 1): Promise<Site> {
+  static async start(kinds: Kinds, nodes = 1): Promise<Site> {
     const site = new Site(nodes, kinds);
     onTestFinished(() => site.sim.dispose());
     site.sim.start();
@@ -70,6 +77,12 @@ export class Site {
 
   get(name: string, key: string, node = 'n1'): Ref {
     return this.of(name, node).get(key) as Ref;
+  }
+
+  /** Creates an entity without an event that its machine handles, and does not wait for that. */
+  begin(name: string, key: string, node = 'n1'): void {
+    if (DEFAULT_FORM === 'deprecated') this.get(name, key, node).send({ type: 'begin' });
+    else void this.of(name, node).create(key, { key });
   }
 
   /** The value or the error of the promise. */
@@ -97,6 +110,11 @@ export class Site {
     const rows = await this.sim.settle(session.deadLetters(kind, 100));
     return rows.map(({ key, reason, error }) => `${key} ${reason} ${error}`);
   }
+}
+
+/** Defines the kinds without `defineKind`, for a test of behaviour that only this form has. */
+export function deprecated(kinds: Kinds): Kinds {
+  return (life) => kinds(life).map((kind) => ({ ...kind, form: 'deprecated' }));
 }
 
 export function fail(): never {

@@ -88,7 +88,8 @@ test('the backoff doubles up to its limit, and onError gets the last error', {
     within(3_000, 4_000),
   ]);
   expect(Math.min(...pauses.slice(2))).toBeLessThan(3_950);
-  expect(await state()).toEqual({
+  const { status, value, context } = await state();
+  expect({ status, value, context }).toEqual({
     status: 'active',
     value: 'idle',
     context: { key: 'a', result: { message: '503 no. 5' } },

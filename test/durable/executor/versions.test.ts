@@ -1,9 +1,11 @@
 /** Records that are incompatible with a machine. */
+
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromPromise, type StateValue, setup } from 'xstate';
 import type { Migrations } from '../../../src/durable/executor/migration/migration.ts';
 import { migratedState, stagesOf } from '../../../src/durable/executor/migration/migrations.ts';
 import type { StoredActor } from '../../../src/durable/record/entity-record.ts';
+import { DEFAULT_FORM } from '../../support/entity-form.ts';
 import { MemoryStore, openShop } from './process.ts';
 import { tick, VirtualClock } from './world.ts';
 
@@ -66,6 +68,7 @@ test.each([
       states: { new: { after: { patience: 'late' } }, late: {} },
     }),
     'late',
+    DEFAULT_FORM,
   ],
   [
     'ends with the state that a migration leaves',
@@ -75,13 +78,15 @@ test.each([
       states: { new: {}, old: { after: { patience: 'late' } }, late: {} },
     }),
     'new',
+    'deprecated',
   ],
   [
     'ends when the machine has none there any more',
     patient.createMachine({ initial: 'new', states: { new: {}, late: {} } }),
     'new',
+    'deprecated',
   ],
-])('after a migration, a running delay %s', async (_, machine, value) => {
+] as const)('after a migration, a running delay %s', async (_, machine, value, form) => {
   const memory = new MemoryStore();
   const before = patient.createMachine({
     initial: 'old',
@@ -90,6 +95,7 @@ test.each([
   await openShop(before, memory).clock.advance(40);
   const migrations = into('new');
   const { clock, snapshot } = openShop(machine, memory, {
+    form,
     migrations,
     clock: new VirtualClock(1_040),
   });

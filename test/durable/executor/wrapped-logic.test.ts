@@ -15,7 +15,6 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import { Admissions } from '../../../src/durable/executor/logic/admission.ts';
 import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
 import { HaltWatch } from '../../../src/durable/executor/logic/halt-watch.ts';
@@ -25,6 +24,7 @@ import { Tracing } from '../../../src/durable/executor/tracing.ts';
 import { NodePermits } from '../../../src/durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
+import { policiesOf } from '../../support/entity-form.ts';
 import { VirtualClock } from './world.ts';
 
 const GO = { type: 'go' };
@@ -64,7 +64,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     forward: () => {},
     children: { started: () => {} },
     tracing: new Tracing({}, 'things'),
-    policies: LEGACY_POLICIES,
+    policies: policiesOf(),
     watchesContext,
     transition: 0,
     nextKey: note('nextKey'),

@@ -99,7 +99,7 @@ async function startReport() {
   const site = await Site.start(() => [{ name: 'reports', machine: report }]);
   const skipTo = (date: string) => site.sim.skip(Date.parse(date) - site.sim.clock.wallNow());
   await skipTo('2026-01-01T01:59:57Z');
-  site.get('reports', 'r').send({ type: 'begin' });
+  site.begin('reports', 'r');
   await site.sim.advance(1_000);
   const nights = async () => Reflect.get((await site.context('reports', 'r')) ?? {}, 'nights');
   return { site, skipTo, nights };
@@ -148,7 +148,7 @@ test('a `cron` time does not fire twice if its state is re-entered after a resta
     states: { waiting: { after: { night: 'sent' } }, sent: { on: { again: 'waiting' } } },
   });
   const site = await Site.start(() => [{ name: 'reports', machine }]);
-  site.get('reports', 'r').send({ type: 'begin' });
+  site.begin('reports', 'r');
   await site.sim.skip(Date.parse('2026-01-01T02:00:01Z') - site.sim.clock.wallNow());
   restart(site);
   await site.sim.settle(site.get('reports', 'r').ask({ type: 'again' }));

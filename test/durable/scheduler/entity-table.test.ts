@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { systemPorts } from '../../../src/api/config/cluster-ports.ts';
-import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import { CrashIsolation } from '../../../src/durable/entity/host/crash-isolation.ts';
 import { IdleCache } from '../../../src/durable/entity/host/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind/kind.ts';
@@ -18,6 +17,7 @@ import { EnvelopeCodec, NOTHING_FOREIGN } from '../../../src/durable/record/enve
 import { EntityTable } from '../../../src/durable/scheduler/entity-table.ts';
 import { memoryStore } from '../../../src/durable/store/memory/memory-store.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';
+import { policiesOf } from '../../support/entity-form.ts';
 
 const KEY = 'o-17';
 const SHARD = shardOf(KEY);
@@ -37,7 +37,7 @@ const kind: EntityKind = {
   schema: null,
   keepHistoryMs: null,
   feeds: [],
-  policies: LEGACY_POLICIES,
+  policies: policiesOf(),
   index: new Map(),
   sorts: new Map(),
   idleMs: 60_000,

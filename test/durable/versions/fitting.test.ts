@@ -13,11 +13,11 @@ import {
   raise,
   sendTo,
 } from 'xstate';
-import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { reconcileRecord } from '../../../src/durable/executor/migration/reconcile.ts';
 import type { Migrations } from '../../../src/durable/index.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
+import { policiesOf } from '../../support/entity-form.ts';
 import { Deploy, kindOf, linesOf } from './deploy.ts';
 
 /** Builds a machine. With `isFirst`, as before the deploy, only the actor `quick` ever finishes. */
@@ -129,7 +129,7 @@ test('a spawned child of format 1 does not become a new invocation of its actor'
     spilledUntil: 0,
     messages: [],
   };
-  const kind = { name: 'k', machine, version: 1, migrations: {}, policies: LEGACY_POLICIES };
+  const kind = { name: 'k', machine, version: 1, migrations: {}, policies: policiesOf() };
   const fit = reconcileRecord(record, 1, kind);
   expect(Object.keys(fit.record.root.children ?? {})).toEqual(['w1']);
   expect(fit.incompatibilities).toMatchObject([{ reason: 'not_started', name: 'deaf' }]);

@@ -2,9 +2,11 @@
  * Encodes values as MessagePack, in one pass that validates, converts and writes directly into the
  * record to be sealed. With msgpackr, the same work would take twice as long.
  */
+
 import { isError } from '../errors/short-text.ts';
 import { FIXED } from '../limits.ts';
 import { ERROR_FIELDS, errorFields, storedErrorParts } from './error-fields.ts';
+import { fieldAt } from './field-at.ts';
 import { EXT, type Foreign } from './foreign.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { RecordMemory } from './record-memory.ts';
@@ -222,7 +224,7 @@ export class Writer extends RecordMemory {
       this.#count(2);
       if (keys === 0x10) this.#widen(header);
       this.#text(key);
-      this.#value(record[key], depth + 1);
+      this.#value(fieldAt(record, key), depth + 1);
     }
     const at = this.start + header;
     if (keys < 0x10) this.bytes[at] = 0x80 | keys;

@@ -152,7 +152,7 @@ export function entityOf(
 
   function update(change: Partial<Parts>): void {
     const last = parts;
-    parts = { ...last, ...change, state: reusing(last.state, change.state ?? last.state) };
+    parts = { ...last, ...change };
     const differs = ([name, part]: [string, unknown]) => part !== fieldsOf(last)[name];
     if (Object.entries(parts).some(differs)) publish(snapshotOf(parts));
   }
@@ -164,7 +164,9 @@ export function entityOf(
     return isComparable && state.life === shown.life ? state.revision - shown.revision : Number.NaN;
   }
 
-  function take(state: State): void {
+  function take(given: State): void {
+    // The base of the next patch shares its objects with the snapshot, so `reusing` can skip them.
+    const state = reusing(parts.state, given);
     frames += 1;
     streamed = state;
     if (state.status === 'unavailable' && parts.state.life) return markStale();
@@ -184,9 +186,9 @@ export function entityOf(
    */
   function awaitStream(): void {
     server.clock.clearTimeout(confirming);
-    const contentOf = (state: State) => JSON.stringify({ ...state, revision: 0 });
-    if (!isAhead || !connection.watches(entity) || contentOf(streamed) === contentOf(parts.state))
-      return;
+    if (!isAhead || !connection.watches(entity)) return;
+    const shown = { ...parts.state, revision: 0 };
+    if (reusing(shown, { ...streamed, revision: 0 }) === shown) return;
     confirming = server.clock.setTimeout(() => isAhead && connection.refresh(), CLIENT.confirmMs);
   }
 
@@ -273,7 +275,10 @@ export function entityOf(
       const sent = { ...body, event, has: [...bases.keys()] };
       const outcome = await deliver(server, login, [action, sent], signal, endsAt);
       const { caller, answer, tag, since, patch } = outcome;
-      const state = since ? changed(bases.get(since), patch, outcome.state) : outcome.state;
+      const state = reusing(
+        parts.state,
+        since ? changed(bases.get(since), patch, outcome.state) : outcome.state,
+      );
       bases.delete(since);
       if (tag) bases.set(tag, state);
       if (login === server.login) answered = new Map([...bases].slice(-CLIENT.maxAnswers));
@@ -330,7 +335,11 @@ export function entityOf(
     drop() {
       answered.clear();
       isAhead = false;
-      update({ state: LOADING, stale: true, failure: withoutIssues(parts.failure) });
+      update({
+        state: reusing(parts.state, LOADING),
+        stale: true,
+        failure: withoutIssues(parts.failure),
+      });
     },
     actor: {
       ...readable,

@@ -68,4 +68,6 @@ export const CLIENT = {
    * needs one for each server process behind the proxy.
    */
   maxAnswers: 8,
+  /** The most searches for items that have moved within one array, since each scans the array. */
+  maxSearches: 256,
 } as const;

@@ -1,7 +1,8 @@
 /** The snapshot of an entity in a page. */
 import type { SnapshotFrom, StateValue, StateValueFrom, TagsFrom } from 'xstate';
-import { fieldsOf } from '../fields.ts';
+import { fieldsOf, isPlain } from '../fields.ts';
 import type { AskError } from './ask-error.ts';
+import { CLIENT } from './limits.ts';
 import type { State, Visible } from './protocol.ts';
 import type { AsJson, ProgressOf, Shape } from './shape.ts';
 
@@ -113,20 +114,47 @@ function matches(wanted: StateValue | undefined, value: StateValue | undefined):
  * re-render. The result is frozen, since some bindings mutate what they receive.
  */
 export function reusing<T>(last: unknown, next: T): T {
-  if (typeof next !== 'object' || next === null) return next;
+  if (last === next || typeof next !== 'object' || next === null) return next;
+  const copy = Array.isArray(next) ? reusingItems(last, next) : reusingFields(last, next);
+  if (hasSameParts(copy, last)) return last as T;
+  // A frozen value comes from an earlier snapshot, and keeps its identity if it has only moved.
+  return Object.isFrozen(next) && hasSameParts(copy, next) ? next : (Object.freeze(copy) as T);
+}
+
+/** Follows items that have shifted, so that a sliding window is not compared item by item. */
+function reusingItems(last: unknown, next: readonly unknown[]): unknown[] {
+  // Both arrays are spread, because the methods of a frozen array are slow.
+  const before = Array.isArray(last) ? [...last] : [];
+  let shift = 0;
+  let searches = 0;
+  return [...next].map((item, at) => {
+    if (item === before[at + shift] || typeof item !== 'object' || item === null) return item;
+    const mayHaveMoved = Object.isFrozen(item) && searches++ < CLIENT.maxSearches;
+    const from = mayHaveMoved ? before.indexOf(item) : -1;
+    if (from >= 0) shift = from - at;
+    return reusing(before[at + shift], item);
+  });
+}
+
+function reusingFields(last: unknown, next: object): object {
   const before = fieldsOf(last);
-  const entries = Object.entries(next).map(([name, part]): [string, unknown] => [
-    name,
-    reusing(Object.hasOwn(before, name) ? before[name] : undefined, part),
-  ]);
-  const names = Object.keys(before);
-  const isEqual =
-    before === last &&
-    Array.isArray(last) === Array.isArray(next) &&
-    names.length === entries.length &&
-    // Key order counts too, since a page that lists an object's keys shows it.
-    entries.every(([name, part], at) => name === names[at] && part === before[name]);
-  if (isEqual) return last as T;
-  const copy = Array.isArray(next) ? entries.map(([, part]) => part) : Object.fromEntries(entries);
-  return Object.freeze(copy) as T;
+  return Object.fromEntries(
+    Object.entries(next).map(([name, part]) => [
+      name,
+      reusing(Object.hasOwn(before, name) ? before[name] : undefined, part),
+    ]),
+  );
+}
+
+function hasSameParts(some: object, other: unknown): boolean {
+  if (Array.isArray(some)) {
+    const isAlike = Array.isArray(other) && some.length === other.length;
+    return isAlike && some.every((item, at) => item === other[at]);
+  }
+  // Key order counts too, since a page that lists an object's keys shows it.
+  return (
+    isPlain(other) &&
+    hasSameParts(Object.keys(some), Object.keys(other)) &&
+    hasSameParts(Object.values(some), Object.values(other))
+  );
 }

@@ -11,7 +11,7 @@ import { fieldsOf, isPlain } from '../fields.ts';
  * - A string is appended to the previous string.
  * - An array with one item holds the whole new value.
  * - An array with four items splices the fields of an object or the items of an array, and then
- *   applies the patch `then`. Only patches of the views of `chartmesh/web` use this form, because
+ *   applies the patch `then`. Only patches of views and of rooms' contexts use this form, because
  *   release 0.6.0 would misread it in a progress report.
  * - An object has a patch for each changed or appended field of an object, or item of an array.
  */
@@ -46,18 +46,22 @@ export function patchOf(before: unknown, after: unknown): Patch | undefined {
 /** Applies a `Patch`. The result shares the unchanged parts of `before`, which stays as it is. */
 export function patched(before: unknown, patch: unknown): unknown {
   if (typeof patch === 'string') return typeof before === 'string' ? before + patch : patch;
-  const old = fieldsOf(before);
-  if (Array.isArray(patch)) {
-    if (patch.length < 4) return patch[0];
-    const [at, removed, added, then] = patch;
-    const parts = Array.isArray(before) ? before : Object.entries(old);
-    const rest = parts.slice(0, at).concat(added, parts.slice(at + removed));
-    return patched(Array.isArray(before) ? rest : Object.fromEntries(rest), then);
+  let rest = patch;
+  // Spread the array, because its methods are slow if it is frozen, as it is in a browser.
+  let next: unknown[] | object = Array.isArray(before) ? [...before] : fieldsOf(before);
+  while (Array.isArray(rest)) {
+    if (rest.length < 4) return rest[0];
+    const [at, removed, added, then] = rest;
+    const parts = Array.isArray(next) ? next : Object.entries(next);
+    const spliced = parts.slice(0, at).concat(added, parts.slice(at + removed));
+    next = Array.isArray(next) ? spliced : Object.fromEntries(spliced);
+    rest = then;
   }
-  const changes = Object.entries(fieldsOf(patch)).map(([name, part]) => [
-    name,
-    patched(old[name], part),
-  ]);
-  const next = { ...old, ...Object.fromEntries(changes) };
-  return Array.isArray(before) ? Object.values(next) : next;
+  const changes = Object.entries(fieldsOf(rest)).map(
+    ([name, part]) => [name, patched(fieldsOf(next)[name], part)] as const,
+  );
+  if (!Array.isArray(next)) return { ...next, ...Object.fromEntries(changes) };
+  // Any unknown index appends, so that a patch cannot create a huge sparse array.
+  for (const [name, item] of changes) next[(+name) in next ? +name : next.length] = item;
+  return next;
 }

@@ -18,9 +18,11 @@ function bundled() {
   return { code: outputFiles[0]?.text ?? '', inputs: Object.keys(metafile.inputs) };
 }
 
-test('the client is at most 7 kB gzipped, and includes no other package', { tags: 'slow' }, () => {
+test('the client is at most 7.5 kB gzipped, and includes no other package', {
+  tags: 'slow',
+}, () => {
   const { code, inputs } = bundled();
-  expect(gzipSync(code).length).toBeLessThanOrEqual(7_000);
+  expect(gzipSync(code).length).toBeLessThanOrEqual(7_500);
   expect(inputs.filter((path) => path.includes('node_modules'))).toEqual([]);
 });
 

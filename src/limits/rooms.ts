@@ -98,3 +98,36 @@ export const ROOMS = {
    */
   maxPolls: 100,
 } as const;
+
+/** Limits of the patches that a room's owner sends. Beyond any of them, it sends whole values. */
+export const ROOM_PATCHES = {
+  /** A smaller context is sent whole, which is as quick as computing a patch. */
+  minContextBytes: 2_000,
+  /**
+   * A context above this share of the limits of a message is sent whole. If it outgrows them, it
+   * then fails for all subscribers alike, and not only for new ones.
+   */
+  messageShare: 0.9,
+  /** The recent patches that a room keeps, for receivers that have skipped some states. */
+  maxPatches: 64,
+  /** Their total size, as a share of the context's size. Larger patches save too little. */
+  patchShare: 0.5,
+  /** The longest backoff, in updates, after patches have proved useless for a room. */
+  maxWholeUpdates: 256,
+  /** The estimated memory for the copies and patches of one kind's rooms on a node. */
+  memoryBytes: 268_435_456,
+  /** The estimated memory of one value of a copy, and of one kept patch besides its bytes. */
+  valueBytes: 48,
+  patchOverheadBytes: 256,
+  /**
+   * A room reserves memory for a context that is larger by this factor and by this many values, so
+   * that it seldom has to measure its context.
+   */
+  growth: 1.25,
+  spareValues: 500,
+  /** The most searches for inserted or removed items in one array, and how far each one looks. */
+  maxSplices: 8,
+  maxShift: 1_024,
+  /** An array is replaced if more than this many of its items, and over half, have changed. */
+  fewChanges: 16,
+} as const;

@@ -115,6 +115,8 @@ export const WEB = {
    * their time, and the depth of a patch.
    */
   maxSplices: 16,
+  /** A shorter part of a shared field is compared by its content, which is as quick. */
+  derivedLength: 1_000,
   /** How far one such search looks for items that have shifted. */
   maxShift: 64,
   /** `toNode` closes the socket of a client that reads nothing for this long. */

@@ -26,7 +26,7 @@ export function askIf(host: RoomHost, key: string, request: AskIf, run: () => An
     return isMet ? run() : failure('unexpected');
   };
   const withState = (outcome: Outcome): Outcome =>
-    Array.isArray(outcome) ? [[outcome[0], rooms.get(key)?.update]] : outcome;
+    Array.isArray(outcome) ? [[outcome[0], rooms.get(key)?.replyFor(request.has)]] : outcome;
   const answer = runOnce(host, key, request, runIfExpected);
   return answer instanceof Promise ? answer.then(withState) : withState(answer);
 }

@@ -6,11 +6,14 @@
 import * as v from 'valibot';
 import { withMatches } from '../actors/refs/matches.ts';
 import type { Sink } from '../actors/refs/observe.ts';
+import type { StateSink } from '../actors/refs/state-subscriptions.ts';
+import { copyOfDecoded } from '../codec/copy.ts';
 import { EntityError, type EntityErrorReason } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { LIMITS } from '../limits.ts';
 import type { Timer } from '../ports.ts';
+import { Mirror } from './patches/mirror.ts';
 import { failure, type State, UPDATE, type Update } from './protocol.ts';
 import type { RoomClient } from './room-client.ts';
 import { roomError } from './room-errors.ts';
@@ -18,10 +21,12 @@ import { roomError } from './room-errors.ts';
 const LOST = "it was lost in a crash, a partition or a move, or was deleted. See the nodes' logs";
 const TOO_MANY = 'this process follows too many rooms and actors. Raise `limits.maxObservers`';
 
-interface RoomSink extends Sink<unknown> {
+interface RoomSink extends Omit<Sink<unknown>, 'next'> {
+  /** Called with a copy of each new state, which the application may modify. */
+  next?(state: unknown): void;
   /**
    * Called with each raw update as it arrives, including updates which say that the key has no
-   * room.
+   * room. The update must not be modified.
    */
   updated?(update: Update): void;
 }
@@ -53,6 +58,29 @@ export class Followers {
     return this.#byRoom.get(`${client.name}/${key}`)?.isLocal === true;
   }
 
+  /**
+   * Prepares a request whose reply contains an update. If the room is followed, the request passes
+   * `has`, so that the reply may contain patches. `restore` returns the whole update.
+   */
+  baseFor(client: RoomClient, key: string, method: 'ask' | 'snapshot') {
+    const room = `${client.name}/${key}`;
+    const mirror = this.#byRoom.get(room)?.mirror;
+    const base = mirror?.newest;
+    const restore = (update: Update | undefined) => {
+      if (!update || !base || !client.codec) return update;
+      const whole = mirror.restore(update, base, client.codec);
+      if (!whole) throw roomError(room, method, failure('unreadable', undefined, 'maybe'));
+      return whole;
+    };
+    return { has: base?.stamp, restore };
+  }
+
+  /** Reads a room for the web handler. The result must not be modified. */
+  async read(client: RoomClient, key: string): Promise<Update | undefined> {
+    const { has, restore } = this.baseFor(client, key, 'snapshot');
+    return restore(await client.request(key, 'read', has));
+  }
+
   enqueue(follower: Follower): void {
     this.#queued.add(follower);
     if (this.#lookups < ROOMS.maxLookups) void this.#lookUp();
@@ -82,13 +110,16 @@ export class Followers {
  * Follows one room for all its subscribers in this process. Its methods `next`, `error` and
  * `complete` receive the updates from the node that currently owns the room.
  */
-class Follower implements Sink<unknown> {
+class Follower implements StateSink {
   readonly room: string;
   /**
    * Whether the room runs on this node. It is also false while the room is being looked up, as
    * during a move.
    */
   isLocal = false;
+  readonly mirror = new Mirror();
+  /** The context to which the patches of the subscription's next update apply. */
+  #base = this.mirror.newest;
   readonly #all: Followers;
   readonly #client: RoomClient;
   readonly #key: string;
@@ -101,7 +132,7 @@ class Follower implements Sink<unknown> {
    */
   #isEnding = false;
   #isOver = false;
-  #subscription: { unsubscribe(): void } | null = null;
+  #unsubscribe: (() => void) | null = null;
   #failingSince: number | null = null;
   #retry: Timer = null;
 
@@ -112,10 +143,14 @@ class Follower implements Sink<unknown> {
     this.room = room;
   }
 
+  get has(): number {
+    return this.#base.stamp;
+  }
+
   add(sink: RoomSink): () => void {
     this.#sinks.add(sink);
     if (this.#update) sink.updated?.(this.#update);
-    if (this.#last) sink.next(this.#last.state);
+    if (this.#last) sink.next?.(snapshotOf(this.#last.state));
     return () => {
       if (this.#sinks.delete(sink) && this.#sinks.size === 0) this.#close();
     };
@@ -125,25 +160,39 @@ class Follower implements Sink<unknown> {
     try {
       const ref = await this.#client.request(this.#key, 'find', undefined);
       this.isLocal = ref.nodeId === this.#client.actors.openLife?.self.id;
-      if (!this.#isOver) this.#subscription = ref.snapshots$.subscribe(this);
+      if (this.#isOver) return;
+      const { actors } = this.#client;
+      const owner = actors.associationTo(ref.nodeId, ref.uid);
+      this.#unsubscribe = actors.node.stateSubscriptions.subscribe(owner, ref.number, this);
     } catch (error) {
       this.error(error);
     }
   }
 
-  next(update: unknown): void {
-    const parsed = v.safeParse(UPDATE, update);
-    if (!parsed.success) return this.#fail('unreadable');
-    const [id, revision, state] = parsed.output;
+  next(message: unknown): void {
+    const { codec } = this.#client;
+    const parsed = v.safeParse(UPDATE, message);
+    if (!parsed.success || !codec) return this.#fail('unreadable');
+    const update = this.mirror.restore(parsed.output, this.#base, codec);
+    if (!update) {
+      // The owner resends its state after a link was replaced, and that state may have crossed a
+      // confirmation with an older stamp. A new subscription begins with the whole context.
+      this.#unsubscribe?.();
+      return this.complete();
+    }
+    const [id, revision, state] = update;
+    this.#base = this.mirror.newest;
     this.#failingSince = null;
-    this.#update = parsed.output;
-    for (const sink of this.#sinks) sink.updated?.(parsed.output);
+    this.#update = update;
+    for (const sink of this.#sinks) sink.updated?.(update);
     if (this.#last && id !== this.#last.id) return this.#fail('not_found', LOST);
     if (id === null) return;
     this.#isEnding = state === undefined;
     if (state === undefined || (this.#last && revision <= this.#last.revision)) return;
-    this.#last = { id, revision, state: withMatches(state) };
-    for (const sink of [...this.#sinks]) sink.next(state);
+    this.#last = { id, revision, state };
+    const subscribers = [...this.#sinks].filter((sink) => sink.next);
+    const snapshot = subscribers.length > 0 && snapshotOf(state);
+    for (const sink of subscribers) sink.next?.(snapshot);
     if (state.status === 'done') this.finish();
   }
 
@@ -197,12 +246,16 @@ class Follower implements Sink<unknown> {
    * Stops following the room, and returns the remaining subscribers. If one of them subscribes
    * again, it gets a new follower.
    */
-  #close(): readonly Sink<unknown>[] {
+  #close(): readonly RoomSink[] {
     if (this.#isOver) return [];
     this.#isOver = true;
     this.#all.remove(this);
     this.#client.clock.clearTimeout(this.#retry);
-    this.#subscription?.unsubscribe();
+    this.#unsubscribe?.();
     return [...this.#sinks];
   }
+}
+
+function snapshotOf(state: State): unknown {
+  return withMatches(copyOfDecoded(state));
 }

@@ -56,7 +56,7 @@ export class LiveRooms implements Live {
   }
 
   async read(key: string): Promise<LiveState | null> {
-    return stateIn(await this.#client.request(key, 'read', undefined));
+    return stateIn(await this.watches.followers.read(this.#client, key));
   }
 
   localState(key: string): LiveState | undefined {
@@ -69,10 +69,11 @@ export class LiveRooms implements Live {
 
   async ask(key: string, event: EventObject, options: LiveAsk): Promise<LiveAnswer> {
     const { once, by, expect = {}, timeoutMs } = options;
+    const { has, restore } = this.watches.followers.baseFor(this.#client, key, 'ask');
     const [answer, update] = await this.#client
-      .request(key, 'askIf', { event, once, by, expect }, { timeoutMs })
+      .request(key, 'askIf', { event, once, by, expect, has }, { timeoutMs })
       .catch(rethrowLostReply);
-    return { answer, seen: this.#written(key, update) };
+    return { answer, seen: this.#written(key, restore(update)) };
   }
 
   async create(key: string, input: unknown, { timeoutMs }: LiveAsk): Promise<LiveState | null> {

@@ -42,6 +42,9 @@ export type Query = v.InferOutput<typeof QUERY>;
  * What a subscriber gets: the random id of the room's creation, its revision and its state. A key
  * without a room has no id, and a deleted room has no state. The machine's version and its named
  * delays follow, which nodes of 0.6.0 neither send nor read.
+ *
+ * A receiver that has named a stamp may also get the stamp of this context, and the patches that
+ * lead to it, in which case the state has no context. Nodes up to 1.0.0 never name a stamp.
  */
 export const UPDATE = v.tuple([
   v.nullable(v.number()),
@@ -49,8 +52,18 @@ export const UPDATE = v.tuple([
   v.optional(STATE),
   v.optional(v.string()),
   v.optional(v.array(v.object({ name: v.string(), due: v.number() }))),
+  v.optional(COUNT),
+  v.optional(v.array(BYTES)),
 ]);
-export type Update = v.InferOutput<typeof UPDATE>;
+export type Update = readonly [
+  id: number | null,
+  revision: number,
+  state: State | undefined,
+  version: string | undefined,
+  delays: LiveState['delays'] | undefined,
+  stamp?: number | undefined,
+  patches?: readonly Uint8Array[] | undefined,
+];
 
 export function versionOf(machine: AnyStateMachine): string {
   return String(machine.version ?? '');
@@ -71,6 +84,8 @@ export const ASK_IF = v.object({
   event: v.unknown(),
   once: v.optional(v.string()),
   by: v.optional(v.string()),
+  /** The stamp of the context that the sender has. Nodes up to 1.0.0 ignore it. */
+  has: v.optional(COUNT),
   // The fields are not validated, because a field of the wrong type simply fails to match the
   // room's state.
   expect: v.custom<Expectation>((value) => value === false || isPlain(value)),

@@ -1,11 +1,13 @@
 /** One ask to a room, from its event until its outcome. */
+
 import type { AnyActorRef } from 'xstate';
 import { onAbort } from '../actors/association/on-abort.ts';
 import { type Asker, ReplyTo } from '../actors/association/reply-to.ts';
 import { pathsBelow } from '../actors/moving/own-actors.ts';
+import { fieldAt } from '../codec/field-at.ts';
 import { isCollection } from '../codec/walk.ts';
 import type { AskReason, Delivered } from '../errors/actors.ts';
-import { isPlain } from '../fields.ts';
+import { fieldsOf, isPlain } from '../fields.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
 import { type Failure, failure, type Outcome } from './protocol.ts';
@@ -59,11 +61,15 @@ export class RoomAsk implements Asker {
   }
 }
 
-/** All objects in the contexts and inputs of a machine's actors, and in its delayed events. */
+/**
+ * The objects in the contexts and inputs of a machine's actors, and in its delayed events. Small
+ * arrays and plain objects that contain only primitives are left out, because a large context
+ * consists mostly of those, and adding them to the set would take most of the time.
+ */
 export function objectsIn(root: AnyActorRef, events: readonly object[]): ReadonlySet<object> {
   const found = new Set(events);
   const add = (value: unknown) => {
-    if (typeof value === 'object' && value !== null) found.add(value);
+    if (isObject(value) && !isLeaf(value)) found.add(value);
   };
   for (const [actor] of pathsBelow(root)) {
     add(actor.getSnapshot().context);
@@ -71,8 +77,32 @@ export function objectsIn(root: AnyActorRef, events: readonly object[]): Readonl
   }
   // The loop also visits what it adds, each object once. A `Walk` would copy each container.
   for (const each of found) {
-    if (isPlain(each)) for (const name in each) add(each[name]);
+    if (Array.isArray(each)) for (let at = 0; at < each.length; at += 1) add(each[at]);
+    else if (isPlain(each)) for (const name in each) add(fieldAt(each, name));
     else if (isCollection(each)) for (const part of each) add(part);
   }
   return found;
+}
+
+/** A leaf is checked again for each reference to it, so only a small value counts as one. */
+const MAX_LEAF_PARTS = 32;
+
+function isLeaf(value: object): boolean {
+  if (Array.isArray(value)) {
+    if (value.length > MAX_LEAF_PARTS) return false;
+    for (let at = 0; at < value.length; at += 1) if (isObject(value[at])) return false;
+    return true;
+  }
+  if (value.constructor !== Object) return false;
+  const fields = fieldsOf(value);
+  let parts = 0;
+  for (const name in fields) {
+    parts += 1;
+    if (parts > MAX_LEAF_PARTS || isObject(fieldAt(fields, name))) return false;
+  }
+  return true;
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
 }

@@ -10,7 +10,8 @@ import { check } from '../actors/running/standard-schema.ts';
 import { NotSerializableError } from '../errors/actors.ts';
 import { fieldsOf } from '../fields.ts';
 import { MOVES } from '../limits/moves.ts';
-import { ROOMS } from '../limits/rooms.ts';
+import { ROOM_PATCHES, ROOMS } from '../limits/rooms.ts';
+import { SHARDING } from '../limits/sharding.ts';
 import type { MeshTransport } from '../sharding/carriers/mesh.ts';
 import type { Envelope } from '../sharding/envelope/envelope.ts';
 import { keyOf } from '../sharding/keys/key-options.ts';
@@ -23,6 +24,7 @@ import type { HandlerContext, ServerHandler } from '../sharding/transport/transp
 import { INIT_EVENT, isInternalEvent } from '../xstate/logic.ts';
 import { askIf } from './conditional-ask.ts';
 import { localPage } from './local-page.ts';
+import type { Journals } from './patches/journal.ts';
 import { type Answer, ASK_IF, type AskIf, failure, type Outcome, threw } from './protocol.ts';
 import { Room, type RoomHost } from './room.ts';
 import { RoomChecks } from './room-checks.ts';
@@ -37,6 +39,7 @@ export class RoomServer implements RoomHost, Adopter {
   readonly machine: AnyStateMachine;
   readonly codec: RoomCodec;
   readonly moveCodec: RoomCodec;
+  readonly journals: Journals;
   readonly checks: RoomChecks;
   readonly ifThrows: RoomHost['ifThrows'];
   readonly rooms = new Map<string, Room>();
@@ -50,6 +53,12 @@ export class RoomServer implements RoomHost, Adopter {
     this.machine = machine;
     this.codec = new RoomCodec(node);
     this.moveCodec = new RoomCodec(node, MOVES.maxStateValues);
+    this.journals = {
+      codec: this.codec,
+      random: node.ports.random,
+      maxUpdateBytes: Math.min(node.limits.maxMessageBytes, SHARDING.maxPayloadBytes),
+      freeBytes: ROOM_PATCHES.memoryBytes,
+    };
     this.checks = new RoomChecks(node);
     this.ifThrows = kind.ifThrows ?? 'end';
     this.#kind = kind;
@@ -107,7 +116,7 @@ export class RoomServer implements RoomHost, Adopter {
     const room = this.rooms.get(key);
     // Any web user can cause these two requests, so they do not count as a use of the room.
     // Otherwise anyone could keep a room from being deleted after `forgetAfterMs`.
-    if (envelope.type === 'read') return [room?.update];
+    if (envelope.type === 'read') return [room?.replyFor(value)];
     if (envelope.type === 'askIf') return this.#askIf(key, value, subscription, context);
     room?.used();
     switch (envelope.type) {

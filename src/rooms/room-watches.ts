@@ -137,7 +137,7 @@ class RoomWatch {
     const wasRunning = Boolean(actors.openLife);
     let state: LiveState | null;
     try {
-      state = stateIn(await this.#client.request(this.key, 'read', undefined));
+      state = stateIn(await this.#all.followers.read(this.#client, this.key));
     } catch (error) {
       this.#pollAfter(ROOMS.pollMs);
       // Do not report an error if the node is stopping. Its pages keep their state, and reconnect
@@ -174,7 +174,6 @@ class RoomWatch {
     };
     const unfollow = this.#all.followers.subscribe(this.#client, this.key, {
       updated: (update) => this.#updated(update),
-      next: () => {},
       complete: () => this.#pollAfter(ROOMS.frameMs),
       error: (error) => {
         if (fieldsOf(error).reason === 'not_found') return this.#pollAfter(ROOMS.frameMs);

@@ -17,6 +17,7 @@ import type { HeldKey } from '../sharding/transport/shard-keys.ts';
 import type { ShardSubscription } from '../sharding/transport/shard-subscription.ts';
 import type { HandlerContext } from '../sharding/transport/transport.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
+import { Journal, type Journals } from './patches/journal.ts';
 import {
   type Failure,
   failure,
@@ -40,6 +41,7 @@ export type RoomHost = MachineOwner['host'] & {
    * the limits of a message.
    */
   readonly moveCodec: RoomCodec;
+  readonly journals: Journals;
   readonly rooms: Map<string, Room>;
 };
 
@@ -64,6 +66,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   #presenceRevisions = 0;
   #version: string | undefined;
   #receipts: Receipts | undefined;
+  #journal: Journal | undefined;
   #machine: RoomMachine | null = null;
   /** The state of a machine that has finished or moved. */
   #last: State | undefined;
@@ -113,6 +116,20 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   get update(): Update {
     const id = this.#creation?.id ?? null;
     return [id, this.#revision, this.state, this.#version, this.#machine?.namedDelays];
+  }
+
+  /** The update in the reply to a request, whose sender has the context with the stamp `has`. */
+  replyFor(has: unknown): Update {
+    // Access rules run on replies, so even a change that no transition has made must show.
+    this.#journal?.invalidate();
+    return this.#updateFor(has);
+  }
+
+  /** Only a watched room keeps a journal, since the end of the last subscription frees it. */
+  #updateFor(has: unknown): Update {
+    if (typeof has !== 'number' || !this.#publish || !this.#machine) return this.update;
+    this.#journal ??= new Journal(this.host.journals);
+    return this.#journal.shorten(this.update, has);
   }
 
   get receipts(): Receipts {
@@ -282,6 +299,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
 
   #start(machine: RoomMachine): void {
     this.#machine = machine;
+    this.#journal?.clear();
     this.#version = versionOf(this.host.machine);
     this.#publish?.();
     machine.start();
@@ -306,12 +324,14 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   // ---- called by the machine ------------------------------------------------------------------
 
   used(): void {
+    this.#journal?.invalidate();
     this.#usedAt = this.carrier.clock.now();
   }
 
   changed(isPresence: boolean): void {
     if (isPresence) this.#presenceRevisions += 1;
     this.#revision += 1;
+    this.#journal?.invalidate();
     this.#publish?.();
   }
 
@@ -327,8 +347,8 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
 
   // ---- called by the node ---------------------------------------------------------------------
 
-  snapshot(): ActorState {
-    return { state: this.update };
+  snapshot(has?: number): ActorState {
+    return { state: this.#updateFor(has) };
   }
 
   observe(publish: () => void): () => void {
@@ -336,6 +356,8 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     this.#isAwaited = true;
     return () => {
       this.#publish = null;
+      this.#journal?.clear();
+      this.#journal = undefined;
       this.#isAwaited = false;
       this.used();
       this.removeIfVacant();

@@ -5,12 +5,13 @@
  */
 
 import type { StateValue } from 'xstate';
+import { copyOf } from '../codec/copy.ts';
 import type { Seen } from '../durable/live.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Expected } from '../sharding/live/expectation.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
-import { copyOf, quickContext } from './own-context.ts';
+import { quickContext } from './own-context.ts';
 
 export type Decision = Expected | 'missing' | 'forbidden';
 

@@ -13,7 +13,16 @@ import { liveRooms } from '../rooms/live-rooms.ts';
 import type { Rooms } from '../rooms/room-types.ts';
 import { isMachine } from '../xstate/machines.ts';
 import { checkNotForgeable, checkTracking } from './presence-rule.ts';
-import type { CreationOf, MachineIn, Rules, Schema, Schemas, Sent } from './rules.ts';
+import type {
+  CreationOf,
+  FieldIn,
+  MachineIn,
+  Rules,
+  Schema,
+  Schemas,
+  Sent,
+  WithShared,
+} from './rules.ts';
 
 type Rule = (facts: object) => unknown;
 type Right = (facts: object) => boolean;
@@ -27,6 +36,7 @@ export interface Exposure {
   readonly delays: ReadonlySet<unknown>;
   readonly progress: ReadonlyMap<string, Rule>;
   readonly view: Rule;
+  readonly shared: readonly string[];
   readonly mayRead: Right;
   readonly maySend: Right;
   readonly isPresent: Right | null;
@@ -49,6 +59,7 @@ const RULES = [
   'delays',
   'progress',
   'present',
+  'shared',
 ];
 
 const exposures = new WeakMap<object, Exposure>();
@@ -88,14 +99,15 @@ export function expose<
   const TDelay extends string = never,
   TData extends Schema | null = never,
   TProgress = Record<never, never>,
+  const TShared extends FieldIn<THandle> = never,
 >(
   handle: THandle,
-  rules: Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress>,
+  rules: Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress, TShared>,
 ): Exposed<
   NoInfer<{
     machine: MachineIn<THandle>;
     event: Sent<TSchemas>;
-    view: TView;
+    view: WithShared<THandle, TView, TShared>;
     answers: TAnswers;
     delay: TDelay;
     progress: TProgress;
@@ -119,7 +131,7 @@ export function expose(handle: unknown, rules: unknown): object {
   checkNames(rules, RULES, 'a rule');
   const { read, view, events, send = no, create = no, answers, delays = [] } = fieldsOf(rules);
   const schemas = new Map(Object.entries(fieldsOf(events)).map(eventOf));
-  const { present, progress } = fieldsOf(rules);
+  const { present, progress, shared } = fieldsOf(rules);
   if (present !== undefined) checkTracking(machine);
   checkNotForgeable(machine, [...schemas.keys()]);
   if (progress !== undefined && !live.hasProgress) {
@@ -151,6 +163,7 @@ export function expose(handle: unknown, rules: unknown): object {
     delays: new Set(delays),
     progress: progressRulesOf(progress, machine),
     view: ruleOf(view, 'view'),
+    shared: sharedNamesOf(shared),
     mayRead: rightOf(read, 'read'),
     maySend: rightOf(send, 'send'),
     isPresent: present === undefined ? null : rightOf(present, 'present'),
@@ -183,6 +196,15 @@ function eventOf([type, schema]: [string, unknown]): [string, StandardSchema | n
     throw wrong(`the event ${preview(type)} cannot be exposed: name each of your own events`);
   }
   return [type, schemaOf(schema, `events.${type}`)];
+}
+
+/** Any string is accepted, since a machine may add a field to its context later. */
+function sharedNamesOf(given: unknown = []): readonly string[] {
+  const names: unknown[] | null = Array.isArray(given) ? [...given] : null;
+  if (names?.every((name) => typeof name === 'string')) return names;
+  throw wrong(
+    `\`shared\` must be an array with names of fields of the context, got ${preview(given)}`,
+  );
 }
 
 function progressRulesOf(rules: unknown = {}, machine: AnyStateMachine): Exposure['progress'] {

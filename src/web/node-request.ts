@@ -27,10 +27,13 @@ export function addHeaders(req: IncomingMessage, headers: Headers): void {
   }
 }
 
+/** All answered requests share this abort reason, because a new one would capture a stack. */
+const ENDED: unknown = AbortSignal.abort().reason;
+
 /** Aborts when the response is over, or the client has left. */
 export function signalOf(res: ServerResponse): AbortSignal {
   const closed = new AbortController();
-  res.on('close', () => closed.abort());
+  res.on('close', () => closed.abort(res.writableEnded ? ENDED : undefined));
   // The client may have left while middleware ran.
   if (isClosed(res)) closed.abort();
   return closed.signal;

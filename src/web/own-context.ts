@@ -5,11 +5,8 @@
  * one copy for each state and event type.
  */
 
-import { isBytes, isDate } from '../codec/realm.ts';
-import { isCollection, Walk } from '../codec/walk.ts';
-import { isError } from '../errors/short-text.ts';
+import { copyOf, copyOfDecoded } from '../codec/copy.ts';
 import { isPlain } from '../fields.ts';
-import { FIXED } from '../limits.ts';
 
 /** A field is copied when it is first read, so large fields that no rule reads cost nothing. */
 export function ownContext(shared: unknown): unknown {
@@ -20,7 +17,7 @@ export function ownContext(shared: unknown): unknown {
     let kept: { readonly value: unknown } | undefined;
     Object.defineProperty(own, name, {
       get() {
-        kept ??= { value: copyOfStored(part) };
+        kept ??= { value: copyOfDecoded(part) };
         return kept.value;
       },
       set(value) {
@@ -41,59 +38,8 @@ export function quickContext(shared: unknown): unknown {
   const get = (own: object, name: string | symbol) => {
     const part: unknown = Reflect.get(own, name);
     const isShared = typeof part === 'object' && part === Reflect.get(shared, name);
-    if (isShared && Object.hasOwn(own, name)) Reflect.set(own, name, copyOfStored(part));
+    if (isShared && Object.hasOwn(own, name)) Reflect.set(own, name, copyOfDecoded(part));
     return Reflect.get(own, name);
   };
   return new Proxy({ ...shared }, { get });
-}
-
-/** A quicker `copyOf` for decoded values, which have no cycles. Each viewer pays for it. */
-function copyOfStored(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(copyOfStored);
-  if (Object.getPrototypeOf(value) !== Object.prototype) return copyOf(value);
-  const own: Record<string, unknown> = { ...value };
-  for (const name in own) {
-    const part = own[name];
-    if (typeof part === 'object' && Object.hasOwn(own, name)) own[name] = copyOfStored(part);
-  }
-  return own;
-}
-
-/** No state, event or input that can be stored goes beyond these limits, or has a cycle. */
-const WALK = {
-  maxDepth: FIXED.maxDecodeDepth,
-  maxValues: Number.POSITIVE_INFINITY,
-  cut: (container: object) => container,
-};
-
-export function copyOf(value: unknown): unknown {
-  const walk = new Walk(WALK);
-  const copy = (part: unknown): unknown => {
-    if (typeof part !== 'object' || part === null) return part;
-    if (isPlain(part) || isCollection(part)) return walk.into(part, copy);
-    if (isDate(part)) return new Date(part);
-    // Use the `slice` of `Uint8Array`, because a Buffer's own `slice` shares its memory instead of
-    // copying.
-    if (isBytes(part)) return Uint8Array.prototype.slice.call(part);
-    if (!isError(part)) return part;
-    const names = Object.getOwnPropertyNames(part);
-    const values = walk.into(
-      part,
-      copy,
-      names.map((name) => Reflect.get(part, name)),
-    );
-    return Array.isArray(values) ? errorWith(part, names, values) : part;
-  };
-  return copy(value);
-}
-
-function errorWith(original: Error, names: readonly string[], values: readonly unknown[]): Error {
-  const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(original));
-  for (const [at, name] of names.entries()) {
-    const enumerable = Object.prototype.propertyIsEnumerable.call(original, name);
-    const field = { value: values[at], enumerable, writable: true, configurable: true };
-    Object.defineProperty(copy, name, field);
-  }
-  return copy;
 }

@@ -71,6 +71,23 @@ export type CreationOf<TData> = [TData] extends [never]
     ? [data?: undefined]
     : [data: TypeIn<TData, 'input', never>];
 
+/** The name of a field of the machine's context. */
+export type FieldIn<THandle> = keyof ContextFrom<MachineIn<THandle>> & string;
+
+/** The context that a page sees: the result of `view`, and the shared fields that it lacks. */
+export type WithShared<THandle, TView, TShared extends FieldIn<THandle>> = [TShared] extends [never]
+  ? TView
+  : Spread<Pick<ContextFrom<MachineIn<THandle>>, TShared>, TView>;
+
+/** The type of `{ ...base, ...own }`, in which an optional field of `own` may have either type. */
+type Spread<TBase, TOwn> = TOwn extends unknown
+  ? Omit<TBase, keyof TOwn> & {
+      [TName in keyof TOwn]:
+        | TOwn[TName]
+        | (NoData extends Pick<TOwn, TName> ? TBase[TName & keyof TBase] : never);
+    }
+  : never;
+
 export interface Facts<TMachine extends AnyStateMachine> {
   readonly caller: Caller;
   readonly key: string;
@@ -149,7 +166,16 @@ type ProgressRules<TRules> = Readonly<Record<string, ProgressRule | CallableFunc
  * machine lacks an entity's state, events still run, but pages stay `stale`, and the log shows
  * `UNKNOWN_STATE`.
  */
-export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress = NoData> {
+export interface Rules<
+  THandle,
+  TSchemas,
+  TView,
+  TAnswers,
+  TDelay,
+  TData,
+  TProgress = NoData,
+  TShared = never,
+> {
   /** Whether the caller may see the entity. For other callers it is `missing`. */
   read(facts: Facts<MachineIn<THandle>>): boolean;
   /**
@@ -160,6 +186,19 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
    * `Infinity` become null.
    */
   view(facts: Facts<MachineIn<THandle>>): TView;
+  /**
+   * The fields of the context that every caller who passes `read` sees as they are, in addition to
+   * the result of `view`. List large fields here, because they are then compared once for all
+   * pages, whereas the result of `view` is copied and compared for each page. Default: none.
+   *
+   * `view` must then return a plain object, such as `{}`, or the entity is `unavailable`. If that
+   * object has a field of the same name, the caller sees its value instead of the shared one, and
+   * `undefined` hides the field. Leaving a field out of the result does not hide it, and neither
+   * does modifying the context that `view` gets. So never list a field that contains secrets.
+   *
+   * A listed field that the context lacks is absent from the page's context too.
+   */
+  readonly shared?: readonly TShared[] | undefined;
   /**
    * The events that clients may send, each with a Standard Schema, or null if it has no data.
    *

@@ -2,6 +2,7 @@
 
 import type { AnyMachineSnapshot, EventObject, StateValue } from 'xstate';
 import type { Visible } from '../client/protocol.ts';
+import { copyOf } from '../codec/copy.ts';
 import type { Seen } from '../durable/live.ts';
 import { defers } from '../durable/machine/defer.ts';
 import { type LiveReport, withLiveReports } from '../durable/machine/live-reports.ts';
@@ -12,9 +13,10 @@ import { WEB } from '../limits/web.ts';
 import { Audience } from './audience.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
-import { copyOf, ownContext, quickContext } from './own-context.ts';
+import { ownContext, quickContext } from './own-context.ts';
 import { isForLog, isOverload, type Report } from './refusal.ts';
 import { jsonOf, serialized, type Tree } from './views/json-tree.ts';
+import { CombinedContext, type SharedFields, sharedFieldsOf } from './views/shared-fields.ts';
 
 /**
  * An entity's state as one caller may see it, already serialized. It is serialized only once,
@@ -93,6 +95,8 @@ class UnknownStateError extends ClusterError {
 /** The parts of a state's view that are the same for all callers. */
 interface Delivery {
   readonly seen: Seen;
+  /** Null without the rule `shared`. */
+  readonly shared: SharedFields | null;
   readonly tags: readonly string[];
   readonly delays: Readonly<Record<string, number>>;
   /** Whether the machine takes each type of event, if its guards did not read `event.by`. */
@@ -221,12 +225,13 @@ export class Views {
         return false;
       }
     };
+    const own = view({ caller, key, value, context: ownContext(context) });
     const isActive = status === 'active';
     return {
       status: isActive ? 'active' : 'done',
       life: seen.life,
       value,
-      context: view({ caller, key, value, context: ownContext(context) }),
+      context: delivery.shared ? new CombinedContext(delivery.shared, own) : own,
       tags: delivery.tags,
       can: isActive && halted === undefined ? [...events.keys()].filter(isPossible) : [],
       delays: delivery.delays,
@@ -239,7 +244,7 @@ export class Views {
    */
   #deliveryOf(seen: Seen): Delivery {
     if (this.#delivery?.seen === seen) return this.#delivery;
-    const { events, delays } = this.exposure;
+    const { events, delays, shared } = this.exposure;
     // All snapshots of a state have the same tags, so this takes one that `can` needs anyway.
     const [firstType] = events.keys();
     const { tags } = this.#snapshotOf(seen, firstType);
@@ -251,6 +256,7 @@ export class Views {
     }
     this.#delivery = {
       seen,
+      shared: shared.length > 0 ? sharedFieldsOf(seen.state.context, shared) : null,
       tags: [...tags],
       // Of two delays with one name, the later entry stays: the one that ends first.
       delays: Object.fromEntries(

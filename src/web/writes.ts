@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import type { EventObject } from 'xstate';
 import { plainIssues, type StandardSchema } from '../actors/running/standard-schema.ts';
+import { copyOf } from '../codec/copy.ts';
 import type { Seen } from '../durable/live.ts';
 import { keyFault } from '../durable/store/storable.ts';
 import { EntityError } from '../errors/durable.ts';
@@ -15,7 +16,6 @@ import type { Caller } from './caller.ts';
 import { allowedWithoutRead, type Decision, decide, partsOf } from './decision.ts';
 import { inTime } from './in-time.ts';
 import type { Settings } from './options.ts';
-import { copyOf } from './own-context.ts';
 import { isOverload, Refusal, type Report, reasonOf, refusalOf } from './refusal.ts';
 import type { Views } from './views.ts';
 

@@ -147,3 +147,28 @@ export function exposeWith<TRules extends Record<string, Shows<unknown>>>(progre
 export function exposeOne<TReport>(think: Shows<TReport>) {
   return expose(orders, { ...closed, progress: { think } });
 }
+
+const sharing = web({
+  caller: () => null,
+  kinds: {
+    bare: expose(orders, { ...closed, shared: ['cents'] }),
+    masked: expose(orders, {
+      read: () => true,
+      shared: ['cents', 'owner'],
+      view: ({ caller }) => ({ owner: null, ...(caller.isAuditor ? {} : { cents: 'hidden' }) }),
+    }),
+  },
+});
+const bare = connect<typeof sharing>('/api').entity('bare', 'o').getSnapshot().context;
+const masked = connect<typeof sharing>('/api').entity('masked', 'o').getSnapshot().context;
+if (bare && masked) {
+  bare.cents satisfies number;
+  // @ts-expect-error: the field is neither shared nor in the view.
+  bare.secret;
+  masked.owner satisfies null;
+  masked.cents satisfies number | string | undefined;
+  // @ts-expect-error: an auditor sees the shared number.
+  masked.cents satisfies string | undefined;
+}
+// @ts-expect-error: the context has no such field.
+expose(orders, { ...closed, shared: ['cent'] });

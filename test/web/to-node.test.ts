@@ -386,3 +386,12 @@ describe.each(['direct', 'general'])(
     });
   },
 );
+
+test('the signal of each answered request aborts with an AbortError', async () => {
+  const requests: Request[] = [];
+  const url = await serve(toNode(async (given) => new Response(`${requests.push(given)}`)));
+  for (const count of ['1', '2']) expect(await (await fetch(url)).text()).toBe(count);
+  await expect
+    .poll(() => requests.map(({ signal }) => signal.reason?.name))
+    .toEqual(['AbortError', 'AbortError']);
+});

@@ -78,8 +78,11 @@ export interface LocalActor {
   receiveAsk(message: unknown, replyTo: ReplyTo, from: Sender, trace?: string): void;
   /** True if the actor records its own spans, for which `receiveAsk` gets the trace context. */
   readonly measuresAsks?: boolean;
-  /** The current state, or after the end the last state. Null while the actor has none. */
-  snapshot(): ActorState | null;
+  /**
+   * The current state, or after the end the last state. Null while the actor has none. `has` is the
+   * stamp of a state that the observer has, from which a room may send only the changes.
+   */
+  snapshot(has?: number): ActorState | null;
   /**
    * Calls `changed` whenever `snapshot` has a new state, until the returned function is called.
    * Supports one callback at a time, and costs nothing without one. Actors whose state never

@@ -30,6 +30,8 @@ interface Observer {
   isReady: boolean;
   /** Whether the actor has a newer state than the observer has been sent. */
   isDue: boolean;
+  /** The stamp in the observer's confirmation. Undefined while a state is unconfirmed. */
+  has?: number | undefined;
 }
 
 interface ObservedActor {
@@ -85,10 +87,11 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
   } satisfies AskHandlers;
 
   readonly sends = {
-    'observe.more': ([token], from) => {
+    'observe.more': ([token, has], from) => {
       const observer = this.#observers.get(from)?.get(token);
       if (observer === undefined) return;
       observer.isReady = true;
+      observer.has = typeof has === 'number' ? has : undefined;
       if (observer.isDue) this.#plan(observer.observed);
     },
     'observe.end': ([token], from) => {
@@ -113,6 +116,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     for (const observer of this.#observers.get(association)?.values() ?? []) {
       observer.isReady = true;
       observer.isDue = true;
+      observer.has = undefined;
       this.#plan(observer.observed);
     }
   }
@@ -203,7 +207,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
   }
 
   #sendState(observer: Observer): void {
-    const present = observer.observed.localActor.snapshot();
+    const present = observer.observed.localActor.snapshot(observer.has);
     // The actor is being restarted. The restart will be reported as a change.
     if (present === null) return;
     try {
@@ -213,6 +217,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
       );
       observer.isReady = false;
       observer.isDue = false;
+      observer.has = undefined;
     } catch (error) {
       if (error instanceof OverloadedError) throw error;
       this.#sendEnd(observer, ['not_serializable', withinState(error)]);

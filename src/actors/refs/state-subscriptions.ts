@@ -12,12 +12,17 @@ import { withMatchesIfLogic } from './matches.ts';
 import type { Sink } from './observe.ts';
 import { RETRY_MS } from './state-publisher.ts';
 
+export interface StateSink extends Sink<unknown> {
+  /** The stamp of the state that the sink has, if it accepts patches of that state. */
+  readonly has?: number;
+}
+
 interface StateSubscription {
   /** Names the subscription on both nodes. */
   readonly token: number;
   readonly association: Association;
   readonly number: number;
-  readonly sink: Sink<unknown>;
+  readonly sink: StateSink;
   /** Whether the peer has confirmed the subscription, or has sent a state. */
   isGranted: boolean;
 }
@@ -44,7 +49,7 @@ export class StateSubscriptions implements ServicePart {
   }
 
   /** Returns a function to end the subscription. After the end, `sink` gets nothing. */
-  subscribe(association: Association, number: number, sink: Sink<unknown>): () => void {
+  subscribe(association: Association, number: number, sink: StateSink): () => void {
     this.#lastToken += 1;
     const token = this.#lastToken;
     const subscription = { token, association, number, sink, isGranted: false };
@@ -158,9 +163,11 @@ export class StateSubscriptions implements ServicePart {
    * Requests the next state. Retries are deduplicated, as a hostile peer may send states unasked.
    */
   #requestNext(subscription: StateSubscription): void {
-    const { association, token } = subscription;
+    const { association, token, sink } = subscription;
     if (!this.#subscriptions.has(token)) return;
-    if (isSent(association, SERVICE, ['observe.more', token]) !== false) return;
+    const more = ['observe.more', token] as const;
+    if (isSent(association, SERVICE, sink.has === undefined ? more : [...more, sink.has]) !== false)
+      return;
     this.#unrequested.add(subscription);
     this.#retry.plan();
   }

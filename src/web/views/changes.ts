@@ -55,6 +55,11 @@ function patchBetween(before: Tree, after: Tree): string {
   for (let old = 0, next = 0; old < before.parts.length || next < after.parts.length; ) {
     const from = before.parts[old];
     const to = after.parts[next];
+    if (from === to && (after.type === 'array' || before.names[old] === after.names[next])) {
+      old += 1;
+      next += 1;
+      continue;
+    }
     const splice: Splice | undefined =
       from === undefined || to === undefined
         ? [before.parts.length - old, after.parts.length - next]

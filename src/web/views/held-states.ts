@@ -1,5 +1,6 @@
 /** Counts the memory of the entity states that streams keep in this process. */
 
+import { fieldAt } from '../../codec/field-at.ts';
 import { isBytes, isMap, isSet } from '../../codec/realm.ts';
 import { isError } from '../../errors/short-text.ts';
 import { isPlain } from '../../fields.ts';
@@ -45,6 +46,8 @@ export function bytesOf(shared: object | undefined): number {
 /** The estimated overhead of one value: a pointer and a heap header. */
 const VALUE_BYTES = 24;
 const OBJECT_BYTES = 64;
+/** The size of a list with at least this many items is cached. */
+const LONG_LIST = 64;
 
 /**
  * Estimates the memory of a decoded value. The recursion is safe, because such a value has no
@@ -54,15 +57,26 @@ export function sizeOf(value: unknown): number {
   // One character beyond Latin-1 makes all characters of a string take two bytes.
   if (typeof value === 'string') return VALUE_BYTES + 2 * value.length;
   if (typeof value !== 'object' || value === null) return VALUE_BYTES;
-  if (isBytes(value)) return OBJECT_BYTES + value.byteLength;
   let bytes = OBJECT_BYTES;
-  for (const part of partsOf(value)) bytes += sizeOf(part);
+  if (Array.isArray(value)) {
+    // Successive states of a room may share a list.
+    const isLong = value.length >= LONG_LIST;
+    const known = isLong ? sizes.get(value) : undefined;
+    if (known !== undefined) return known;
+    for (let at = 0; at < value.length; at += 1) {
+      const item: unknown = value[at];
+      bytes += typeof item === 'number' ? VALUE_BYTES : sizeOf(item);
+    }
+    if (isLong) sizes.set(value, bytes);
+  } else if (isPlain(value))
+    for (const name in value) bytes += sizeOf(name) + sizeOf(fieldAt(value, name));
+  else if (isBytes(value)) bytes += value.byteLength;
+  else for (const part of partsOf(value)) bytes += sizeOf(part);
   return bytes;
 }
 
 function partsOf(value: object): Iterable<unknown> {
-  if (Array.isArray(value) || isSet(value)) return value;
+  if (isSet(value)) return value;
   if (isMap(value)) return [...value.keys(), ...value.values()];
-  if (isError(value)) return [value.message, value.cause];
-  return isPlain(value) ? [...Object.keys(value), ...Object.values(value)] : [];
+  return isError(value) ? [value.message, value.cause] : [];
 }

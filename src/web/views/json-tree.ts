@@ -3,9 +3,10 @@ import { types } from 'node:util';
 import { emptiedByJson } from '../../client/json.ts';
 import { InvalidWebOptionError } from '../../errors/web.ts';
 import { preview } from '../../errors.ts';
-import { fieldsOf } from '../../fields.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
 import { WEB } from '../../limits/web.ts';
 import { sizeOf } from './held-states.ts';
+import { CombinedContext, SharedField } from './shared-fields.ts';
 
 export type Part = Tree | string | number | boolean | null;
 
@@ -23,13 +24,17 @@ export interface Tree {
   readonly length: number;
   /** The estimated memory, including that of all subtrees. */
   readonly bytes: number;
+  /** The latest value of a `SharedField` that had this content. */
+  source: unknown;
+  /** How many kept views and trees contain this one. A tree belongs to a single `KeptViews`. */
+  holders: number;
 }
 
 /** An earlier part at the same path, which is reused if it is equal. */
 type Like = Part | undefined;
 
 const NONE: readonly never[] = [];
-/** A tree, its two arrays, and its entry in a table of reference counts. */
+/** A tree and its two arrays. */
 const TREE_BYTES = 200;
 
 export function isTree(part: Like): part is Tree {
@@ -39,8 +44,8 @@ export function isTree(part: Like): part is Tree {
 /**
  * Converts a view to a tree with the same content as `jsonOf(view)`. To save memory, it reuses the
  * equal parts of `peer`, which is another viewer's view, and of `own`, which is this viewer's
- * previous one. Parts are reused only after a comparison, so neither can affect the content. No
- * object of `view` is kept, since the application may modify it.
+ * previous one. Parts are reused only after a comparison, so neither can affect the content. Except
+ * for shared fields, no object of `view` is kept, since the application may modify it.
  */
 export function treeOf(view: object, peer?: Tree, own?: Tree): Tree {
   return objectOf(view, peer, own, 0);
@@ -48,7 +53,12 @@ export function treeOf(view: object, peer?: Tree, own?: Tree): Tree {
 
 /** Undefined for a value that JSON omits. */
 function partOf(value: unknown, name: string | number, peer: Like, own: Like, depth: number): Like {
-  const parsed = isLiteral(value, depth) ? value : throughJson(value, name);
+  let parsed = value;
+  if (!isLiteral(value, depth)) {
+    if (value instanceof CombinedContext) return objectOf(value.fields, peer, own, depth);
+    if (value instanceof SharedField) return sharedOf(value.value, name, peer, own, depth);
+    parsed = throughJson(value, name);
+  }
   if (typeof parsed === 'number') return Number.isFinite(parsed) ? parsed : null;
   if (typeof parsed === 'string') {
     if (parsed.length < WEB.sharedStringLength) return stringOf(parsed, peer, own);
@@ -58,6 +68,65 @@ function partOf(value: unknown, name: string | number, peer: Like, own: Like, de
   if (depth >= WEB.treeDepth) return leafOf('json', JSON.stringify(parsed), peer, own);
   if (Array.isArray(parsed)) return arrayOf(parsed, peer, own, depth);
   return objectOf(parsed, peer, own, depth);
+}
+
+function sharedOf(value: unknown, name: string | number, peer: Like, own: Like, depth: number) {
+  const like = isTree(peer) && peer.source ? peer : own;
+  const part =
+    isTree(like) && like.source
+      ? derived(value, name, like.source, like, depth)
+      : partOf(value, name, peer, own, depth);
+  if (isTree(part)) part.source = value;
+  return part;
+}
+
+/**
+ * Like `partOf` for a value that never changes. `like` was made from the earlier value `old`, so
+ * the objects that both values contain need no comparison.
+ */
+function derived(
+  value: unknown,
+  name: string | number,
+  old: unknown,
+  like: Like,
+  depth: number,
+): Like {
+  if (isTree(like) && value === old) return like;
+  if (isTree(like) && like.length > WEB.derivedLength) {
+    if (like.type === 'array' && Array.isArray(value) && Array.isArray(old)) {
+      return derivedArray(value, old, like, depth);
+    }
+    if (like.type === 'object' && isPlain(value) && isPlain(old)) {
+      const names = Object.keys(value).filter((key) => value[key] !== undefined);
+      const likes = partsNamed(names, like);
+      const parts = names.map(
+        (key, at) => derived(value[key], key, old[key], likes[at], depth + 1) ?? null,
+      );
+      return reused('object', names, parts, like) ?? created('object', names, parts);
+    }
+  }
+  return partOf(value, name, like, like, depth);
+}
+
+function derivedArray(
+  items: readonly unknown[],
+  old: readonly unknown[],
+  like: Tree,
+  depth: number,
+): Tree {
+  const parts = new Array<Part>(items.length);
+  for (let at = 0, from = 0, searches = 0; at < parts.length; at += 1, from += 1) {
+    const item = items[at];
+    if (item !== old[from] && searches < WEB.maxShift) {
+      searches += 1;
+      // Items before this one may have been removed or inserted.
+      const found = typeof item === 'object' && item !== null ? old.indexOf(item) : -1;
+      if (found >= 0) from = found;
+    }
+    const part = like.parts[from];
+    parts[at] = (item === old[from] ? part : derived(item, at, old[from], part, depth + 1)) ?? null;
+  }
+  return reused('array', NONE, parts, like) ?? created('array', NONE, parts);
 }
 
 /** False for values that need the rules of `JSON.stringify`, such as dates and cycles. */
@@ -168,7 +237,7 @@ function created(type: Tree['type'], names: Tree['names'], parts: Tree['parts'])
     else length += (isTree(part) ? part : String(part)).length + 1;
     bytes += isTree(part) ? sizeOf(null) + part.bytes : sizeOf(part);
   }
-  return { type, names, parts, length, bytes };
+  return { type, names, parts, length, bytes, source: undefined, holders: 0 };
 }
 
 function areSame(some: readonly unknown[], others: readonly unknown[]): boolean {
@@ -198,6 +267,7 @@ export function serialized(part: Part): string {
 
 /** Serializes a view or an answer, and throws for an object that JSON turns into `{}`. */
 export function jsonOf(shown: object): string {
+  if (fieldsOf(shown).context instanceof CombinedContext) return jsonByField(shown);
   // A replacer makes `JSON.stringify` several times slower, and plain data needs none.
   if (isPlainData(shown, 0)) return JSON.stringify(shown);
   return JSON.stringify(shown, (name, value: unknown) => {
@@ -207,6 +277,18 @@ export function jsonOf(shown: object): string {
     const remedy = 'use an array, a string or a plain object in the view or the answer';
     throw new InvalidWebOptionError(`${fault}: ${remedy}`);
   });
+}
+
+/** Serializes each field separately, so that all viewers can use one JSON of a shared field. */
+function jsonByField(fields: object): string {
+  const entries = Object.entries(fields).map(([name, part]) => {
+    const entryOf = (value: unknown) => jsonOf({ [name]: value }).slice(1, -1);
+    if (part instanceof CombinedContext) return `"${name}":${jsonByField(part.fields)}`;
+    if (!(part instanceof SharedField)) return entryOf(part);
+    part.json ??= entryOf(part.value);
+    return part.json;
+  });
+  return `{${entries.filter(Boolean).join()}}`;
 }
 
 function isPlainData(value: unknown, depth: number): boolean {

@@ -24,8 +24,6 @@ type Purpose = keyof typeof WEB.viewShares;
 export class KeptViews {
   readonly #settings: Settings;
   readonly #purpose: Purpose;
-  /** Reference counts, so that a shared subtree counts once in `#bytes`. */
-  readonly #holders = new Map<Tree, number>();
   /**
    * The memory of each caller's views. Subtrees that are shared with other callers count in full.
    */
@@ -71,15 +69,18 @@ export class KeptViews {
     this.#count(tree, sign);
   }
 
+  /** Counts references, so that a subtree of several views counts once in `#bytes`. */
   #count(tree: Tree, sign: 1 | -1): void {
-    const hasOtherHolders = add(this.#holders, tree, sign) > (sign > 0 ? 1 : 0);
+    tree.holders += sign;
+    const hasOtherHolders = tree.holders > (sign > 0 ? 1 : 0);
     if (hasOtherHolders) return;
-    this.#bytes += sign * tree.bytes;
+    let ownBytes = tree.bytes;
     for (const part of tree.parts) {
       if (!isTree(part)) continue;
-      this.#bytes -= sign * part.bytes;
+      ownBytes -= part.bytes;
       this.#count(part, sign);
     }
+    this.#bytes += sign * ownBytes;
   }
 
   /** An exhausted budget fails no request, so it is a warning, and does not reach `onError`. */
@@ -103,9 +104,8 @@ export class KeptViews {
   }
 }
 
-function add<TKey>(sums: Map<TKey, number>, key: TKey, amount: number): number {
+function add<TKey>(sums: Map<TKey, number>, key: TKey, amount: number): void {
   const sum = (sums.get(key) ?? 0) + amount;
   if (sum === 0) sums.delete(key);
   else sums.set(key, sum);
-  return sum;
 }

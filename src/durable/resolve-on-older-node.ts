@@ -5,6 +5,7 @@
  * out that the entity changes between the snapshot and the `resolve`.
  */
 import { EntityError } from '../errors/durable.ts';
+import { OLDER_RELEASE } from '../errors/matched-texts.ts';
 import { namedSteps } from '../errors/steps.ts';
 import { fieldsOf } from '../fields.ts';
 import type { StepResolution } from './entity/requests/admin-command.ts';
@@ -37,6 +38,6 @@ export function checkForOlderNode(
     .map(({ id }) => id);
   if (others.length === 0) return;
   const problem = `the node would also repeat ${namedSteps(others)}, whose outcome is unknown`;
-  const cause = new Error(`${problem}: its release may be older`);
+  const cause = new Error(`${problem}: ${OLDER_RELEASE}`);
   throw new EntityError(entity, 'not_served', 'no', { cause, subject });
 }

@@ -1,5 +1,6 @@
 /** Turns the findings about kinds and other machines into the problems that the console shows. */
 
+import { INCOMPATIBLE_MACHINE, UNREADABLE_RECORD } from '../../errors/matched-texts.ts';
 import { shortened } from '../../errors/short-text.ts';
 import type { Cause } from '../../inventory/causes.ts';
 import { spanText } from '../../inventory/labels.ts';
@@ -27,7 +28,7 @@ const MAX_FILTER_LENGTH = 300;
  * The opening words of every unreadable entity's error. They are removed, because the title already
  * says "unreadable".
  */
-const PREFACE = /^The stored entity cannot be restored: (?:.*? does not fit the machine: )?/;
+const PREFACE = new RegExp(`^${UNREADABLE_RECORD}: (?:.*? ${INCOMPATIBLE_MACHINE}: )?`);
 
 type Stopped = Extract<MachineFinding, { readonly causes: unknown }>;
 type Counted = readonly [count: number, problem: Problem];

@@ -4,6 +4,7 @@ import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
 import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
 import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
+import { OLDER_RELEASE } from '../../errors/matched-texts.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
@@ -384,7 +385,7 @@ function unsendable(answer: EntityAnswer, error: unknown): EntityAnswer {
 }
 
 function unknownRequest(): EntityAnswer {
-  const error = new Error('the node does not know this request: its release may be older');
+  const error = new Error(`the node does not know this request: ${OLDER_RELEASE}`);
   return { type: 'failed', reason: 'not_served', delivered: 'no', error };
 }
 

@@ -1,4 +1,5 @@
 import { EntityError } from '../../errors/durable.ts';
+import { OLDER_RELEASE } from '../../errors/matched-texts.ts';
 import { textOf } from '../../errors/short-text.ts';
 
 /**
@@ -8,5 +9,5 @@ import { textOf } from '../../errors/short-text.ts';
  */
 export function isFromOlderNode(error: unknown): error is EntityError {
   const isUnserved = error instanceof EntityError && error.reason === 'not_served';
-  return isUnserved && textOf(error.cause).endsWith('its release may be older');
+  return isUnserved && textOf(error.cause).endsWith(OLDER_RELEASE);
 }

@@ -1,4 +1,6 @@
 /** The dialling side of one handshake over one link, from TCP to a proven session. */
+
+import { WRONG_PEER } from '../../errors/matched-texts.ts';
 import type { ConnectReason } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import { formatAddress, isStoreAddress } from '../../membership/address.ts';
@@ -219,7 +221,7 @@ class DialAttempt implements Contender, ChannelOwner {
       this.#channel?.end(refused('certificate').send);
       return this.#fail('certificate', problem);
     }
-    if (!isExpected(id, expectedPeer)) return this.#fail('wrong_peer', `${id} answers there`);
+    if (!isExpected(id, expectedPeer)) return this.#fail('wrong_peer', `${id} ${WRONG_PEER}`);
     if (expectedUid !== undefined && expectedUid !== challenged.peer.uid) {
       return this.#fail('wrong_peer', `another process answers as ${id}`);
     }
@@ -289,7 +291,7 @@ class DialAttempt implements Contender, ChannelOwner {
     this.#host.pace.note(this.#lagMs);
     const { status, keys } = accepted;
     if (purpose === 'probe') {
-      if (status === STATUS.wrongPeer) return this.#fail('wrong_peer', `${peer.id} answers there`);
+      if (status === STATUS.wrongPeer) return this.#fail('wrong_peer', `${peer.id} ${WRONG_PEER}`);
       return this.#succeed(peer.id, null);
     }
     if (status === STATUS.stale) members.raiseIncarnationAbove(accepted.knownIncarnation);

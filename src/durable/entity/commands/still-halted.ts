@@ -2,10 +2,9 @@
  * Builds the error message of an entity that stays halted after `resolve`, because the outcome of
  * another step is still unknown.
  */
-import { namedSteps, repetitionWarning } from '../../../errors/steps.ts';
 
-const START = 'The entity stays halted, because the outcome of ';
-const ORIGIN = ' It had halted with: ';
+import { ORIGINAL_HALT, STILL_HALTED } from '../../../errors/matched-texts.ts';
+import { namedSteps, repetitionWarning } from '../../../errors/steps.ts';
 
 /**
  * `paths` are the steps with an unknown outcome. `repeated` lists the `atMostOnce` steps, which
@@ -21,12 +20,12 @@ export function stillHaltedText(
     repeated.length > 0
       ? repetitionWarning(repeated)
       : 'Resolve each such step, or retry the entity.';
-  const original = cause.startsWith(START)
-    ? cause.slice(cause.indexOf(ORIGIN) + ORIGIN.length)
+  const original = cause.startsWith(STILL_HALTED)
+    ? cause.slice(cause.indexOf(ORIGINAL_HALT) + ORIGINAL_HALT.length)
     : cause;
-  return `${START}${namedSteps(paths)} is unknown. ${remedy}${ORIGIN}${original}`;
+  return `${STILL_HALTED}${namedSteps(paths)} is unknown. ${remedy}${ORIGINAL_HALT}${original}`;
 }
 
 export function isStillHalted(cause: unknown): cause is string {
-  return typeof cause === 'string' && cause.startsWith(START);
+  return typeof cause === 'string' && cause.startsWith(STILL_HALTED);
 }

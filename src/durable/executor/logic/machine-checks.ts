@@ -5,6 +5,7 @@
 
 import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
+import { UNNAMED_SPAWN } from '../../../errors/matched-texts.ts';
 import { NEEDS_XSTATE_5 } from '../../../errors/xstate.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { isStuckAfterMs } from '../../../inventory/stuck-rule.ts';
@@ -102,7 +103,7 @@ export function notInSetup(what: string): UnstorableMachineError {
  */
 export function unnamedLogic(who: string): UnstorableMachineError {
   return new UnstorableMachineError(
-    `${who} spawns logic that is not in setup({ actors }): write setup({ actors: { worker: logic } }) for this machine, spawn 'worker', and pass what differs as \`input\``,
+    `${who} ${UNNAMED_SPAWN}({ actors }): write setup({ actors: { worker: logic } }) for this machine, spawn 'worker', and pass what differs as \`input\``,
   );
 }
 

@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import * as texts from '../../src/errors/matched-texts.ts';
+
+test('the texts that code searches for keep the wording of earlier releases', () => {
+  expect({ ...texts }).toEqual({
+    OLDER_RELEASE: 'its release may be older',
+    UNREADABLE_RECORD: 'The stored entity cannot be restored',
+    INCOMPATIBLE_MACHINE: 'does not fit the machine',
+    WRONG_PEER: 'answers there',
+    NONE_DECLARED: 'so none is called',
+    UNNAMED_SPAWN: 'spawns logic that is not in setup',
+    STILL_HALTED: 'The entity stays halted, because the outcome of ',
+    ORIGINAL_HALT: ' It had halted with: ',
+  });
+});

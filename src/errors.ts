@@ -96,7 +96,7 @@ export abstract class ReasonError<TReason extends string> extends ClusterError {
 
 export class InvalidClusterConfigError extends ClusterError {
   readonly code = 'INVALID_CLUSTER_CONFIG';
-  readonly hint = 'Correct the named option of Cluster.start().';
+  readonly hint = 'Correct the option of Cluster.start() that the message names.';
   /** The invalid option, its value and the rule that it breaks. */
   readonly reason: string;
 
@@ -145,8 +145,8 @@ const START_ADVICE = {
   hints: {
     port_in_use: 'Choose another port, or end the process that uses it.',
     permission: 'Ports below 1024 need privileges; choose a higher one.',
-    address_unavailable: 'The option `host` must be an address of this machine.',
-    store: 'See `cause`: start the store, or fix its connection settings.',
+    address_unavailable: 'The option `host` must be an address of this host.',
+    store: 'Start the store, or fix its connection settings.',
     stopped: 'stop() was called while the cluster was starting.',
     internal:
       'This is a bug in chartmesh: please report the cause. createCluster() creates a new node.',
@@ -176,7 +176,8 @@ const CONNECT_ADVICE = {
   hints: {
     // These reasons are ordered by how informative they are to an operator, most informative first.
     auth: 'The secrets differ: all nodes of a cluster need the same clusterSecret.',
-    certificate: 'A certificate was not accepted: compare `tls` on both nodes, and its validity.',
+    certificate:
+      'A certificate was not accepted: compare `tls` on both nodes, and check that their certificates are valid.',
     plaintext: 'One of the two nodes uses TLS and the other does not: use the same `tls` on both.',
     cluster_name: 'The other node belongs to another cluster: compare clusterName.',
     version: 'The two releases share no protocol version: upgrade the older node.',

@@ -73,7 +73,7 @@ export function healthHandler(cluster: HealthCluster): HealthHandler {
       raw.writeHead(isGood ? 200 : failure, HEADERS);
       raw.end(`${JSON.stringify(body)}\n`);
     };
-    if (probe === undefined) return answer(false, { error: 'ask for /livez or /readyz' }, 404);
+    if (probe === undefined) return answer(false, { error: 'request /livez or /readyz' }, 404);
     const own = cluster.ready();
     const { isReady, reason, detail } = own.isReady && isShuttingDown() ? STOPPING : own;
     if (probe === 'readyz') return answer(isReady, { isReady, reason, detail });

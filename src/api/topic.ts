@@ -55,7 +55,7 @@ export function topicOf<T>({ actors, isGuest }: ClusterPorts, name: string): Top
   checkName(name);
   if (isGuest) {
     throw new InvalidArgumentError(
-      'a guest has no topics, since it is not connected to all nodes. Use `Cluster.start`',
+      'a guest cannot use topics, since it is not connected to all nodes. Use `Cluster.start`',
     );
   }
   return {

@@ -36,7 +36,7 @@ const snapshot: Command = {
     if (state === undefined)
       throw new NotFoundError(
         `${target} has no state`,
-        'Functions keep none, and an entity is created by its first event.',
+        'An actor that is a function has no state, and an entity has none before its first event.',
       );
     printer.value(state);
   },

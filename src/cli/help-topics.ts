@@ -23,7 +23,7 @@ too.
 
 --store also takes ~/shop.db, file:shop.db, sqlite:shop.db and postgresql:// URLs. A URL needs
 the package pg, and may contain pg's connection parameters. Add ?schema=NAME if the store has a
-schema. Put a URL with a password into CHARTMESH_STORE, because other users of the machine can
+schema. Put a URL with a password into CHARTMESH_STORE, because other users of the host can
 see arguments. A misspelt file or database is an error, and the command creates no tables there.
 
 A secret file may be in UTF-16, and may have a final line break or a byte order mark. If the

@@ -38,8 +38,10 @@ export function checkOptions(call: string, options: unknown, rules: OptionRules)
 
 export function checkPlaceholders(call: string, value: unknown): void {
   if (!hasPlaceholder(value)) return;
-  const message = `${HIDDEN} is only a placeholder for a value, and would replace it`;
-  throw new InvalidEntityOptionError(`${call}(): ${message}. \`snapshot()\` has the real values`);
+  const message = `${HIDDEN} is the placeholder for a hidden value, and would overwrite the real value`;
+  throw new InvalidEntityOptionError(
+    `${call}(): ${message}. \`snapshot()\` returns the real values`,
+  );
 }
 
 /**

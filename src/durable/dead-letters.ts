@@ -98,7 +98,7 @@ function pageIn(page: DeadLetterPage): DeadLetterPage {
   const isObject = typeof page === 'object' && page !== null;
   const problem = isObject
     ? unknownName(Object.keys(page), ['key', 'after', 'limit'])
-    : `the page must be an object, got ${preview(page)}`;
+    : `the paging options must be an object, got ${preview(page)}`;
   if (problem === null) return page;
   throw new InvalidEntityOptionError(problem);
 }
@@ -111,6 +111,6 @@ function selectionIn(given: unknown): object {
   const { ids, key, all } = fieldsOf(given);
   const isSingle = Object.keys(fieldsOf(given)).length === 1;
   if (isSingle && (ids !== undefined || key !== undefined || all === true)) return { ids, key };
-  const rule = 'name the dead letters by one of { ids }, { key } and { all: true }';
+  const rule = 'select the dead letters with one of { ids }, { key } or { all: true }';
   throw new InvalidEntityOptionError(`${rule}, got ${preview(given)}`);
 }

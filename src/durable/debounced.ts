@@ -144,7 +144,9 @@ export function debounced(job: AnyKind, options: DebounceOptions = {}): object {
     );
   const name = job.name + DEBOUNCED_SUFFIX;
   if (Buffer.byteLength(name) > DURABLE.maxKindBytes)
-    refuse(`the job's name and '.debounced' may have ${DURABLE.maxKindBytes} bytes together`);
+    refuse(
+      `the job's name and '.debounced' may have at most ${DURABLE.maxKindBytes} bytes together`,
+    );
   const { quietMs, maxWaitMs } = checkedOptions(options);
   return defineKind({
     name,

@@ -6,9 +6,9 @@ const REOPEN_ADVICE = {
   hints: {
     not_found: 'Check the key. An entity that `forgetAfterMs` has deleted cannot be reopened.',
     not_finished:
-      'Send an active entity an event, retry a halted one, and migrate an unreadable one.',
+      'Only a finished entity can be reopened. If it is active, send it an event. If it is halted, retry it. If it is unreadable, migrate it.',
     other_state: 'Check the key, and the final state that you have named.',
-    bad_target: 'Choose another state, or correct the context with changes.',
+    bad_target: 'Choose another state, or correct the context with `changes`.',
     undecided: 'Name each risk in `accept`, or choose a later state.',
     changed: 'Repeat the call, and review the new plan.',
   },

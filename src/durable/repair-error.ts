@@ -8,10 +8,12 @@ const REPAIR_ADVICE = {
     not_halted: 'Send the entity an event instead.',
     unknown_invocation: 'Use the names in `plan.invocations`.',
     undecided:
-      'Name each invocation of `plan` that has a `doubt`: in `inputs`, where {} accepts its input, or in `newKeys`.',
+      'For each invocation in `plan` that has a `doubt`, add its name to `inputs` or to `newKeys`. In `inputs`, {} accepts the input as it is.',
     changed: 'Read the state, and repair again if that is still needed.',
-    halted_again: 'See `cause`, and read the state before you repeat the repair.',
-    unconfirmed: 'Read the state before you repeat the repair, above all with `newKeys`.',
+    halted_again:
+      "Fix the cause of the new halt, and check the entity's state before you repeat the repair.",
+    unconfirmed:
+      "Check the entity's state before you repeat the repair, especially if you pass `newKeys`.",
   },
   retryable: [],
 } as const;

@@ -23,7 +23,7 @@ export class BehaviorAlreadyRegisteredError extends ClusterError {
 /** `register()` was called with an invalid behavior or option. */
 export class InvalidBehaviorError extends ClusterError {
   readonly code = 'INVALID_BEHAVIOR';
-  readonly hint = 'Correct the named value where register() is called.';
+  readonly hint = 'In the call to register(), correct the value that the message names.';
   readonly behavior: string;
   /** The invalid field and the rule that it breaks. */
   readonly reason: string;
@@ -38,7 +38,7 @@ export class InvalidBehaviorError extends ClusterError {
 /** A call had an invalid argument, and did nothing. */
 export class InvalidArgumentError extends ClusterError {
   readonly code = 'INVALID_ARGUMENT';
-  readonly hint = 'Correct the named argument.';
+  readonly hint = 'Correct the argument that the message names.';
   /** The invalid argument, its value and the rule that it breaks. */
   readonly reason: string;
   /** The name of the argument or the option. Empty when the options as a whole are wrong. */
@@ -122,18 +122,19 @@ const ASK_ADVICE = {
     no_actor: 'There is no such actor any more: find or spawn another one.',
     stopped:
       'The actor ended before it answered: find or spawn another one. Unless `delivered` is `no`, repeat only an idempotent message.',
-    stopping: 'The node of the actor is stopping, and takes no more asks: ask another actor.',
-    failed: 'The actor threw: see `cause`.',
-    busy: 'Too many messages wait for the actor, or the actor restarts: send fewer asks, or retry later.',
-    cancelled: 'The signal was aborted: see `cause`.',
-    not_serializable: 'The answer cannot be sent: see `cause`.',
+    stopping: 'The node of the actor is stopping, and accepts no more asks: ask another actor.',
+    failed: 'The actor threw the error in `error.cause`.',
+    busy: "The actor's mailbox is full, or the actor is restarting: send fewer asks, or retry later.",
+    cancelled: "The caller's signal was aborted.",
+    not_serializable: 'The answer cannot be sent: it must be plain data, and fit in one message.',
     overloaded:
-      'Too many messages wait for this node, so the answer was dropped: ask for less at once.',
-    not_an_event: 'This actor takes events only: objects with a `type`.',
-    invalid: 'The schema of the behavior refuses the message: see `cause`.',
-    not_allowed: 'A guest of the cluster may not do this on that node: see `cause`.',
+      'The send queue to this node was full, so the answer was dropped: request less data at once.',
+    not_an_event: 'This actor accepts only events, which are objects with a `type`.',
+    invalid:
+      'The message does not match the schema of the behavior. `error.cause` has the details.',
+    not_allowed: 'A guest of the cluster may not do this on that node.',
     no_transition:
-      'The machine has no transition for this event in its current state: see `cause`, and the event type.',
+      'The machine has no transition for this event in its current state: check the state and the event type.',
   },
   retryable: ['timeout', 'node_down', 'no_actor', 'stopped', 'stopping', 'busy', 'no_transition'],
 } as const;
@@ -177,8 +178,8 @@ const SPAWN_ADVICE = {
       'Register the behavior on that node, under exactly this name, before it is spawned.',
     full: 'That node runs as many actors as `limits.maxActors` allows: choose another one.',
     busy: 'That node has too many requests at once: try again later, or choose another one.',
-    failed: 'The actor ended while it started: see `cause`.',
-    not_allowed: 'A guest of the cluster may not start actors on that node: see `cause`.',
+    failed: 'The actor ended during its start: check its input and its initialization.',
+    not_allowed: 'A guest of the cluster may not start actors on that node.',
     timeout: 'That node did not answer in time; if the actor starts late, it is stopped.',
     node_down: 'That node is not connected, or was lost: choose another one.',
     cancelled: 'The signal was aborted; if the actor starts, it is stopped.',
@@ -260,13 +261,13 @@ export class NameTakenError extends ClusterError {
 
 const NAME_ADVICE = {
   hints: {
-    invalid: 'Names of actors, groups and topics have 1 to 255 bytes as UTF-8.',
+    invalid: 'Names of actors, groups and topics must have 1 to 255 bytes in UTF-8.',
     no_actor: 'There is no such actor any more: find or spawn another one.',
-    full: 'Its node has as many names and memberships as `limits.maxNames` allows.',
+    full: "The actor's node has reached `limits.maxNames`, which counts names and group memberships.",
     timeout: 'The node did not answer in time, but may have done what it was asked.',
     node_down: 'The node is not connected, or was lost.',
     cancelled: 'The signal was aborted, but the node may have done what it was asked.',
-    failed: 'The node refused: see `cause`, and whether it runs the same release.',
+    failed: 'The node refused the request: check whether it runs the same release.',
   },
   retryable: ['full', 'timeout', 'node_down'],
 } as const;
@@ -303,7 +304,8 @@ export class EmptyGroupError extends ClusterError {
 /** A node has reached a limit. The call did nothing. */
 export class ActorLimitError extends ClusterError {
   readonly code = 'ACTOR_LIMIT';
-  readonly hint = 'End actors or monitors that are not needed, or raise that limit of that node.';
+  readonly hint =
+    'Stop actors or monitors that you no longer need, or raise the limit on that node.';
   override readonly retryable = true;
   readonly nodeId: string;
   readonly limit: 'maxActors' | 'maxMonitors';
@@ -319,12 +321,13 @@ const LINK_ADVICE = {
   hints: {
     node_down: 'The nodes of the two actors are not connected, to each other or to this node.',
     timeout: 'The nodes of the two actors did not answer in time.',
-    cancelled: 'The signal was aborted: see `cause`.',
+    cancelled: "The caller's signal was aborted.",
     full: 'One of the nodes has as many links and monitors as `limits.maxMonitors` allows.',
     overloaded: 'Too many messages wait for one of the nodes: try again later.',
     not_stoppable:
-      'One of the two is a child of another actor, which alone may stop it: link the parent.',
-    failed: 'One of the nodes cannot do it: see `cause`, and compare the releases.',
+      'One of the two actors is a child, which only its parent may stop: link to the parent instead.',
+    failed:
+      'One of the nodes could not carry out the request: check whether both run the same release.',
   },
   retryable: ['node_down', 'timeout', 'cancelled', 'full', 'overloaded'],
 } as const;
@@ -349,7 +352,7 @@ export class ActorLinkError extends ReasonError<ActorLinkReason> {
 /** The error with which an actor ends because a linked actor has ended. */
 export class LinkedActorError extends ClusterError {
   readonly code = 'LINKED_ACTOR_DOWN';
-  readonly hint = 'See `cause`, and `target` for the actor that ended first.';
+  readonly hint = "The error's `target` is the actor that ended first: check why it ended.";
   /** The id of the first actor to end. */
   readonly target: string;
   readonly reason: 'error' | 'no_actor' | 'node_down';

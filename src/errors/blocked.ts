@@ -18,7 +18,7 @@ export interface Block {
 export class EventLoopBlockedError extends ClusterError {
   readonly code = 'EVENT_LOOP_BLOCKED';
   readonly hint =
-    'Move synchronous work to a worker thread or a child process, or raise the option leaseMs of start.';
+    'Move synchronous work to a worker thread or a child process, or raise the option leaseMs of Cluster.start().';
   /** The name of the step in `setup({ actors })`. */
   readonly step: string;
   readonly blockedMs: number;

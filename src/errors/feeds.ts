@@ -6,24 +6,26 @@ const AGAIN = 'The entry is retried with backoff, and later entries of its entit
 
 const FEED_ADVICE = {
   hints: {
-    threw: `Correct the handler or its data, or let it return for this entry. ${AGAIN}`,
+    threw: `Correct the handler or its data, or make it skip this entry by returning. ${AGAIN}`,
     timeout: `Do slow work in a step of a machine. On PostgreSQL \`timeoutMs\` raises the limit. ${AGAIN}`,
     swallowed: `Use \`on conflict\`, or a savepoint and \`rollback to\`. ${AGAIN}`,
-    commit: `See \`cause\`, such as a deferred constraint. ${AGAIN}`,
+    commit: `Check why the database refused it, for example because of a deferred constraint. ${AGAIN}`,
     unreadable: `${AGAIN} Upgrade chartmesh on this node. If the entry is damaged, delete its row from chartmesh_inbox by its id: the handler then never gets it.`,
-    store: 'See `cause`. No entry is lost, and the feed resumes automatically.',
-    own_transaction: 'Return to commit, and throw to roll back. Savepoints are allowed.',
+    store: 'Check the store. No entry is lost, and the feed resumes automatically.',
+    own_transaction:
+      'Return from the handler to commit, or throw to roll back. Savepoints are allowed.',
     late_query: 'Await each tx.query() before the handler returns. This statement was not run.',
     would_wait:
-      'Read `context` of the entry, and send events with post(event, { tx }). ' +
-      'The handler holds the lock on the database file.',
+      "Read the entry's `context` instead, and send events with post(event, { tx }). The " +
+      'handler holds the lock on the database file.',
     guest: 'Call feed() on a node that serves the kind.',
     undeclared: 'Name the feed in `feeds` and consume it, or remove it with dropFeed().',
-    unconsumed: 'Call feed() on a node that serves the kind. If one does, it is too slow.',
+    unconsumed:
+      'Call feed() on a node that serves the kind. If a node already does, its handler is not keeping up.',
     backlog:
-      'Start the consumer with feed(), or fix its handler. Then repeat the backfill, which continues. With `restart`, it starts over and repeats its entries.',
+      'Start the consumer with feed(), or fix its handler. Then repeat the backfill, which resumes where it stopped. With `restart`, it starts over and repeats its entries.',
     deploying:
-      'Deploy the feed and this release to all nodes of the kind. Then repeat the backfill, which continues. With `restart`, it starts over and repeats its entries.',
+      'Deploy the feed and this release to all nodes of the kind. Then repeat the backfill, which resumes where it stopped. With `restart`, it starts over and repeats its entries.',
   },
   retryable: ['threw', 'timeout', 'swallowed', 'commit', 'store', 'backlog', 'deploying'],
 } as const;

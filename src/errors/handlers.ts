@@ -8,7 +8,7 @@ import { isError } from './short-text.ts';
 export class HandlerTimeoutError extends ShardingError {
   readonly code = 'HANDLER_TIMEOUT';
   readonly hint =
-    'Let the handler do less, or raise `handlerTimeoutMs` of its transport. Repeat only an idempotent request.';
+    'Make the handler faster, or raise `handlerTimeoutMs` of its transport. Repeat only an idempotent request.';
   override readonly retryable = true;
   readonly shard: number;
   readonly timeoutMs: number;
@@ -31,7 +31,7 @@ export class HandlerTimeoutError extends ShardingError {
  */
 export class HandlerError extends ShardingError {
   readonly code = 'HANDLER_FAILED';
-  readonly hint = 'See `cause` for what the handler threw.';
+  readonly hint = 'Fix the error that the handler threw, which is in `error.cause`.';
   readonly shard: number;
   readonly delivered: Delivered;
   override readonly retryable: boolean;
@@ -100,7 +100,8 @@ export class UnknownMessageError extends ShardingError {
  */
 export class InvalidPayloadError extends ShardingError {
   readonly code = 'INVALID_PAYLOAD';
-  readonly hint = 'Send a value that JSON can hold and that fits the schemas of both sides.';
+  readonly hint =
+    'Send a JSON-serializable value that matches the schemas of both the client and the handler.';
   readonly of: 'input' | 'output';
   readonly type: string;
   readonly problem: string;
@@ -131,7 +132,8 @@ export class HandlerClosedError extends ShardingError {
 /** The actor of a key ended without replying. The next message starts a new actor. */
 export class ActorEndedError extends ShardingError {
   readonly code = 'ACTOR_ENDED';
-  readonly hint = 'See `cause` if it failed; the next message starts another actor for the key.';
+  readonly hint =
+    'The next message starts a new actor for the key. If the actor failed, fix the cause.';
   readonly reason: 'failed' | 'stopped';
   readonly delivered: Delivered;
   override readonly retryable: boolean;

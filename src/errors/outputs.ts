@@ -4,7 +4,7 @@ import { ClusterError, preview } from '../errors.ts';
 export class OutputDiscardedError extends ClusterError {
   readonly code = 'OUTPUT_DISCARDED';
   readonly hint =
-    'The call has taken effect. Look up its idempotency key at the provider, and check for a second effect.';
+    'The call has taken effect. Look up its idempotency key at the provider, and check whether it took effect twice.';
 
   constructor(
     call: { readonly path: string; readonly key: string; readonly attempt: number },

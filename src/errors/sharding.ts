@@ -43,7 +43,8 @@ export class InvalidShardCountError extends ShardingError {
 /** The number is not a valid shard. */
 export class InvalidShardError extends ShardingError {
   readonly code = 'INVALID_SHARD';
-  readonly hint = 'Shards are whole numbers from 0; compare `numShards` of nodes and clients.';
+  readonly hint =
+    'Shards are numbered from 0. Check that nodes and clients have the same `numShards`.';
   readonly shard: unknown;
   readonly delivered = 'no';
 
@@ -56,7 +57,7 @@ export class InvalidShardError extends ShardingError {
 /** An option of a node, a client, a transport, a handler or a request is invalid. */
 export class InvalidShardingOptionError extends ShardingError {
   readonly code = 'INVALID_SHARDING_OPTION';
-  readonly hint = 'Correct the named option.';
+  readonly hint = 'Correct the option that the message names.';
   /** The invalid option and the rule that it breaks. */
   readonly reason: string;
   readonly delivered = 'no';
@@ -89,7 +90,7 @@ export class ReservedHeaderError extends ShardingError {
  */
 export class InvalidEnvelopeError extends ShardingError {
   readonly code = 'INVALID_ENVELOPE';
-  readonly hint = 'Correct the named field.';
+  readonly hint = 'Correct the field that the message names.';
   /** The invalid field and the rule that it breaks. */
   readonly reason: string;
   readonly delivered = 'no';
@@ -109,7 +110,7 @@ export class InvalidEnvelopeError extends ShardingError {
  */
 export class PayloadTooLargeError extends ShardingError {
   readonly code = 'PAYLOAD_TOO_LARGE';
-  readonly hint = 'Send less at once, or a reference to where the rest can be read.';
+  readonly hint = 'Send less data at once, or store the data elsewhere and send its location.';
   readonly of: 'request' | 'answer';
   readonly bytes: number;
   readonly maxBytes: number;
@@ -153,7 +154,8 @@ export class TransportClosedError extends ShardingError {
 /** No node is serving the shard at the moment. */
 export class NoShardSubscriberError extends ShardingError {
   readonly code = 'NO_SHARD_SUBSCRIBER';
-  readonly hint = 'Start the node that owns the shard; compare `numShards` and seed of all nodes.';
+  readonly hint =
+    'Start the node that owns the shard, and check that all nodes have the same `numShards` and `seed`.';
   override readonly retryable = true;
   readonly shard: number;
   readonly delivered = 'no';
@@ -251,7 +253,7 @@ export class RequestTimeoutError extends ShardingError {
 /** The signal of the request was aborted. `cause` has the reason. */
 export class RequestCancelledError extends ShardingError {
   readonly code = 'REQUEST_CANCELLED';
-  readonly hint = 'The signal was aborted: see `cause`.';
+  readonly hint = "The caller's signal was aborted.";
   readonly shard: number;
   readonly delivered: Delivered;
 
@@ -278,7 +280,7 @@ export class NodeStoppedError extends ShardingError {
 /** The node could not subscribe to a shard, and has released its other shards. */
 export class SubscribeError extends ShardingError {
   readonly code = 'SUBSCRIBE_FAILED';
-  readonly hint = 'See `cause`.';
+  readonly hint = 'Fix the error of the transport, which is in `error.cause`.';
   readonly shard: number;
   readonly delivered = 'no';
 
@@ -309,7 +311,7 @@ export class UnknownFailureError extends ShardingError {
 export class TransportDownError extends ShardingError {
   readonly code = 'TRANSPORT_DOWN';
   readonly hint =
-    'Await `cluster.start()`. With a server: see `cause`, and check its address and your login. Unless `delivered` is `no`, repeat only an idempotent request.';
+    'Await `cluster.start()`. If the transport uses a server, check its address and your credentials. Unless `delivered` is `no`, repeat only an idempotent request.';
   override readonly retryable = true;
   /** What is down: `the cluster`, or `NATS at` followed by the server's address. */
   readonly carrier: string;

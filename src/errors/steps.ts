@@ -13,9 +13,9 @@ const STEP_ADVICE = {
       'An attempt may have succeeded anyway. ' +
       'Unless a deploy or a halt explains it, look for code that exits, blocks the event loop or runs out of memory, or for a database outage longer than `leaseMs`.',
     not_repeated:
-      'Ask the provider, and record the outcome with `resolve`. To make the call again, run `chartmesh retry` for this one entity, and confirm it.',
+      'Ask the provider whether the call took effect, and record the outcome with `resolve`. To make the call again, run `chartmesh retry` for this one entity, and confirm it.',
     hand_over:
-      'Without `atMostOnce`, it runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
+      "Without `atMostOnce`, the step runs again on the entity's next node. To let it finish, raise `handOverMs` of its kind: a running attempt gets half of that time.",
     inner_call:
       'Make that call in a state of its own, with `askEntity` or another step. Or catch its error, and throw an error of your own that describes the whole attempt.',
     unsettled: UNSETTLED_ADVICE,

@@ -8,21 +8,20 @@ export type StoreOutcome = 'undone' | 'unknown';
 const STORE_ADVICE = {
   hints: {
     timeout:
-      'The store is slow, a table chartmesh_* is locked, or a synchronous standby is unavailable.',
-    unreachable: 'See `cause`: start the store, or fix its connection settings.',
+      'The store is slow, a chartmesh_* table is locked, or a synchronous standby is unavailable.',
+    unreachable: 'Start the store, or fix its connection settings.',
     connection_lost:
       'The store has restarted or the network failed: chartmesh retries automatically.',
     read_only: 'Connect to the primary server: a replica may have stale data.',
-    refused: 'See `cause`: the store rejects these values.',
-    permission:
-      'See `cause`: grant the role read and write access to all rows of the tables chartmesh_*.',
+    refused: 'Correct the values that the store has rejected.',
+    permission: 'Grant the role read and write access to all rows of the chartmesh_* tables.',
     full: 'Free some space on the disk of the store, or give it a larger one.',
-    overloaded: 'Reduce the load, or move the store to a faster machine.',
+    overloaded: 'Reduce the load, or move the store to a faster host.',
     closed: 'The session was closed, or its cluster was stopped.',
     file_changed:
       'Restart the node. Delete, move or restore its files only while all nodes are stopped. ' +
       'If this process opens the file with SQLite itself, pass that database to sqliteStore().',
-    failed: 'See `cause`.',
+    failed: 'Fix the problem that the database has reported.',
   },
   retryable: ['timeout', 'unreachable', 'connection_lost', 'read_only', 'full', 'overloaded'],
 } as const;
@@ -125,7 +124,7 @@ export class StoreSetupError extends ClusterError {
 export class EntitiesLeftBehindError extends ClusterError {
   readonly code = 'ENTITIES_LEFT_BEHIND';
   readonly hint =
-    'A new `store` moves no entities. Remove the option to run them again, or transfer them with `chartmesh move` before you give the kind its own store.';
+    'Changing `store` does not move existing entities. Remove the option to run them again, or transfer them with `chartmesh move` before you give the kind its own store.';
 
   constructor(kind: string) {
     super(
@@ -137,7 +136,7 @@ export class EntitiesLeftBehindError extends ClusterError {
 /** The error for a process that only opens existing tables, such as a guest, and finds none. */
 export function unusedStore(store: string, table = 'chartmesh_node'): StoreSetupError {
   const hint =
-    'Name the store of the nodes, including its schema, or start a node with Cluster.start({ store }).';
+    'Pass the store that the nodes use, including its schema, or start a node with Cluster.start({ store }).';
   return new StoreSetupError(store, 'tables', `it has no table ${table}`, hint);
 }
 

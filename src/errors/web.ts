@@ -3,7 +3,7 @@ import { ClusterError } from '../errors.ts';
 
 export class InvalidWebOptionError extends ClusterError {
   readonly code = 'INVALID_WEB_OPTION';
-  readonly hint = 'Correct the named option of web(), or the named rule of expose().';
+  readonly hint = 'Correct the option of web(), or the rule of expose(), that the message names.';
   readonly reason: string;
 
   constructor(reason: string) {

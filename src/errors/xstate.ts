@@ -23,4 +23,5 @@ export class UnsupportedXStateError extends ClusterError {
 }
 
 /** Ends each message about another release of XState. */
-export const NEEDS_XSTATE_5 = 'chartmesh needs XState 5, from 5.33 on (`npm install xstate@5`)';
+export const NEEDS_XSTATE_5 =
+  'chartmesh needs XState 5, version 5.33 or later (`npm install xstate@5`)';

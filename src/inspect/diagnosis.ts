@@ -41,7 +41,7 @@ export interface FailingRooms {
 }
 
 export const FAILING_ROOMS_ADVICE =
-  'Deploy a fix, after which such a room continues. It ends once it has failed for an hour';
+  'Deploy a fix, and the room continues. A room that keeps failing for an hour is ended';
 
 /** The progress of a start that waits for `waitForNodes`. Both numbers include the node itself. */
 export interface Waiting {

@@ -48,6 +48,7 @@ export function describeShortening({ data, keepMs, formerMs, since, until }: Pen
   return {
     option,
     problem: `${option} is shortened from ${formerText(formerMs)} to ${durationText(keepMs)}. ${effect}`,
-    remedy: 'If that is a mistake, roll back: a node with the longer value cancels it.',
+    remedy:
+      'If that is a mistake, roll back: starting a node with the longer value cancels the deletion.',
   };
 }

@@ -35,7 +35,7 @@ export function dialledHostProblem(host: string): string | null {
 /** Finds the problems of a host other than invalid DNS labels. */
 function addressProblem(host: string): string | null {
   if (host === '') return 'host is empty';
-  if (host === 'undefined') return 'host is the word "undefined": a variable has no value';
+  if (host === 'undefined') return 'host is the word "undefined": a variable is probably unset';
   if (host.includes('://')) return 'host is a URL: expected the host alone';
   if (host.includes('%')) return 'host must not have an IPv6 zone ("%...")';
   if (isIPv6(host)) return null;

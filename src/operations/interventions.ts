@@ -36,7 +36,9 @@ export function parallelStepLines(view: InstanceView): readonly string[] {
     .map(({ id }) => id)
     .filter((id) => !view.atMostOnceSteps?.includes(id));
   if (others.length === 0) return [];
-  return [`Also ask about ${namedSteps(others)}, for which no result is stored either.`];
+  return [
+    `Also ask the provider about ${namedSteps(others)}, for which no result is stored either.`,
+  ];
 }
 
 /** What a retry does with an output that a halt has kept. */
@@ -50,8 +52,8 @@ export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): str
 /** The two ways to retry with kept outputs. `command` precedes the flag. */
 export function outputChoiceLines(command: string): readonly string[] {
   return [
-    `after a fix of the machine, to make no second call: ${command} --outputs use`,
-    `after a fix of what the step returns, to call it again: ${command} --outputs discard`,
+    `if you have fixed the machine, to reuse the output: ${command} --outputs use`,
+    `if you have fixed what the step returns, to call it again: ${command} --outputs discard`,
   ];
 }
 

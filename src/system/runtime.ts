@@ -19,6 +19,6 @@ export function tlsProblem({ name, version }: Runtime, hasCertificates: boolean)
   const takesCertificates = name === 'Bun' && (major > 1 || minor >= 4);
   if (takesCertificates && hasCertificates) return null;
   return takesCertificates
-    ? `tls: true does not work on ${name} ${version}: give tls a key, cert and ca, or run this node on Node.js`
+    ? `tls: true does not work on ${name} ${version}: pass tls: { key, cert, ca }, or run this node on Node.js`
     : `tls does not work on ${name} ${version}: run this node on Node.js, or leave tls out on all nodes`;
 }

@@ -87,7 +87,7 @@ class Shutdown {
     const count = this.#requests.uncertainCount;
     if (count > 0) {
       await warnOfCutOff(
-        `${count} HTTP requests will be cut off. The stop waits only ${FIXED.briefWaitMs} ms for ` +
+        `${httpRequests(count)} will be cut off. The stop waits only ${FIXED.briefWaitMs} ms for ` +
           'a request that may never end: one whose headers are incomplete, a gRPC call, or an ' +
           'HTTP/2 response that has begun without a length. Set `content-length` on downloads, ' +
           'or handle the signal yourself instead of using `stopOnSignals`.',
@@ -111,7 +111,7 @@ class Shutdown {
     }
     // These are not warnings, because Node.js prints a warning only in a later tick.
     const count = requests.finiteCount + requests.uncertainCount;
-    if (count > 0) printToStderr(`chartmesh: a second signal cuts off ${count} HTTP requests.`);
+    if (count > 0) printToStderr(`chartmesh: a second signal cuts off ${httpRequests(count)}.`);
     if (mayBeRepeat) {
       printToStderr(
         `chartmesh: a second signal (${signal}) ends the process before its stop has finished. ` +
@@ -136,8 +136,8 @@ class Shutdown {
     if (count === 0) return true;
     const outcome = endsProcess ? 'will be cut off' : 'will find the node stopped';
     const message = this.#requests.isHurried
-      ? `${count} HTTP requests ${outcome}, because of a second signal. ${NPM_ADVICE}`
-      : `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and ${outcome}. ` +
+      ? `${httpRequests(count)} ${outcome}, because of a second signal. ${NPM_ADVICE}`
+      : `${httpRequests(count)} did not finish within ${FIXED.httpDrainMs} ms of the signal, and ${outcome}. ` +
         'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
     await warnOfCutOff(message);
     return false;
@@ -168,4 +168,8 @@ async function warnIfAlive(signal: Signal): Promise<void> {
     'server and does not exit. In a listener of your own, close your servers, await ' +
     '`Cluster.stop()`, and call `process.exit()`.';
   process.emitWarning(message, { code: 'CHARTMESH_NO_EXIT' });
+}
+
+function httpRequests(count: number): string {
+  return count === 1 ? '1 HTTP request' : `${count} HTTP requests`;
 }

@@ -23,7 +23,7 @@ export function certificatesProblem(certificates: TlsCertificates): string | nul
     secureContext({ kind: 'certificates', certificates });
     return null;
   } catch (error) {
-    return `tls: what was passed cannot be used by this release of OpenSSL (${codeOf(error)})`;
+    return `tls: this version of OpenSSL cannot use these options (${codeOf(error)})`;
   }
 }
 
@@ -74,7 +74,8 @@ function ownProblem(certificates: TlsCertificates): string | null {
   const own = readCertificate(cert);
   if (!own) return `tls.cert ${notPem('certificate', cert)}`;
   const isOfKey = own.checkPrivateKey(key);
-  if (!isOfKey) return 'tls.cert does not belong to tls.key: pass those of one node';
+  if (!isOfKey)
+    return 'tls.cert does not match tls.key: pass the certificate and the key of the same node';
   const missing = missingUsage(own.keyUsage);
   if (!missing) return null;
   return (
@@ -110,7 +111,7 @@ function readCertificate(pem: string): X509Certificate | null {
 
 function notPem(what: string, text: string): string {
   return text.includes('-----BEGIN')
-    ? `holds no ${what} that can be read: pass a whole PEM file, as openssl writes it`
+    ? `contains no readable ${what}: pass a whole PEM file, as openssl writes it`
     : `is not a ${what} in PEM form ("-----BEGIN ..."): pass the content of the file, not its path`;
 }
 

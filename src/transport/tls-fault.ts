@@ -5,15 +5,15 @@ const UNKNOWN_CA = 'is of a CA that is not in `tls.ca` of this node';
 
 /** OpenSSL reports both cases alike: the chain ends without a known CA. */
 const UNKNOWN_OR_INCOMPLETE =
-  `${UNKNOWN_CA}, or those between it and the CA are missing: ` +
-  'compare its `tls.cert`, which must hold them';
+  `${UNKNOWN_CA}, or its intermediate certificates are missing: check that its \`tls.cert\` ` +
+  'includes them';
 
 export const OTHER_PURPOSE = 'INVALID_PURPOSE';
 
 /** Problems of this node's own revocation lists, with which it refuses every peer. */
 const OWN_LISTS: ReadonlyMap<string, string> = new Map([
   ['CRL_HAS_EXPIRED', 'a list in it has expired: pass a current one to `setTls`'],
-  ['CRL_NOT_YET_VALID', 'a list in it is not valid yet: check the clock of this machine'],
+  ['CRL_NOT_YET_VALID', 'a list in it is not valid yet: check the clock of this host'],
   ['UNABLE_TO_GET_CRL', 'it holds no list of that CA: with `tls.crl`, every CA needs one'],
   ['CRL_SIGNATURE_FAILURE', 'a list in it was not signed by the CA that it names'],
   ['UNABLE_TO_DECRYPT_CRL_SIGNATURE', 'the signature of a list in it cannot be read'],
@@ -21,8 +21,8 @@ const OWN_LISTS: ReadonlyMap<string, string> = new Map([
 
 /** The verdicts of OpenSSL on the certificate of the peer. */
 const VERDICTS: ReadonlyMap<string, string> = new Map([
-  ['CERT_HAS_EXPIRED', 'has expired: renew it, and check the clocks of both machines'],
-  ['CERT_NOT_YET_VALID', 'is not valid yet: check the clocks of both machines'],
+  ['CERT_HAS_EXPIRED', 'has expired: renew it, and check the clocks of both hosts'],
+  ['CERT_NOT_YET_VALID', 'is not valid yet: check the clocks of both hosts'],
   ['CERT_REVOKED', 'has been revoked'],
   [OTHER_PURPOSE, 'is for another purpose: it needs both serverAuth and clientAuth'],
   ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', UNKNOWN_OR_INCOMPLETE],
@@ -35,11 +35,11 @@ const VERDICTS: ReadonlyMap<string, string> = new Map([
 export const NO_CERTIFICATE = 'it presented no certificate: give it a `tls.cert`';
 
 const NONE_OR_NO_ROOT =
-  'it presented no certificate, or a CA in `tls.ca` of this node was issued by another one that is ' +
-  'missing there: compare its `tls.cert` and the own `tls.ca`';
+  'it presented no certificate, or a CA in `tls.ca` of this node was issued by another one ' +
+  "that is missing there: check its `tls.cert` and this node's `tls.ca`";
 
 export const OTHER_KIND =
-  'one side has certificates and the other has `tls: true`: give both the same kind';
+  'one side has certificates and the other has `tls: true`: use the same form of `tls` on both';
 
 const NOT_ACCEPTED = "it does not accept this node's certificate: its log says why";
 
@@ -53,8 +53,8 @@ const NO_ISSUER = 'UNABLE_TO_GET_ISSUER_CERT';
 const UNNAMED = 'UNSPECIFIED';
 
 const UNNAMED_WITH_LISTS =
-  `its certificate was not accepted, and TLS does not say why (${UNNAMED}): with \`tls.crl\` of ` +
-  'this node, a CA with a keyUsage needs cRLSign in it, too';
+  `its certificate was not accepted, and TLS does not say why (${UNNAMED}): if this node has ` +
+  '`tls.crl`, the keyUsage of a CA must include cRLSign';
 
 export function verdictOn(code: string, hasLists = false): string {
   if (code === UNNAMED && hasLists) return UNNAMED_WITH_LISTS;

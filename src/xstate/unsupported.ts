@@ -20,6 +20,6 @@ export function isOfXState6(logic: unknown): boolean {
  */
 export function refuseXState6(logicOrActor: unknown, subject: string): void {
   if (isOfXState6(logicOrActor) || isOfXState6(fieldsOf(logicOrActor).logic)) {
-    throw unsupported(`${subject} is of XState 6, and ${NEEDS_XSTATE_5}`);
+    throw unsupported(`${subject} comes from XState 6, and ${NEEDS_XSTATE_5}`);
   }
 }

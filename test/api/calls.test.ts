@@ -88,9 +88,8 @@ describe('connect', () => {
   const none = 'the other side has a `clusterSecret`, and this node has none';
   const alone = 'this node has a `clusterSecret`, and the other side has none';
   const differ =
-    'one of the two nodes refused the proof of the other: ' +
-    'the secrets differ, or a machine between them changes the messages. ' +
-    'White space at the end of a secret counts';
+    'one of the two nodes refused the proof of the other: the secrets differ, or a machine ' +
+    'between them changes the messages. Trailing white space is part of a secret';
 
   it.each([
     ['secret number one, long', undefined, alone, none],

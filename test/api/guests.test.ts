@@ -307,10 +307,10 @@ describe('a guest', () => {
       });
     }
     expect(() => entities(guest, { name: 'more', machine: counter, store })).toThrow(
-      'a guest serves no entities',
+      'a guest cannot serve entities',
     );
     const refused = meshTransport(guest).subscribeShard(1, () => new Uint8Array());
-    await expect(settled(refused)).rejects.toThrow('a guest of a cluster takes no requests');
+    await expect(settled(refused)).rejects.toThrow('a guest of a cluster cannot handle requests');
   });
 
   it.each([
@@ -588,9 +588,9 @@ describe('createGuest', () => {
   });
 
   it.each([
-    [{ seeds: [] }, 'seeds must name a node: a guest cannot be alone'],
+    [{ seeds: [] }, 'seeds must name a node: a guest needs a node to connect to'],
     [{ host: A }, 'a guest does not listen on a port: leave out host'],
-    [{ seeds: undefined }, 'seeds must name a node: a guest cannot be alone'],
+    [{ seeds: undefined }, 'seeds must name a node: a guest needs a node to connect to'],
     [{ clusterSecrets: 'x' }, 'unknown option "clusterSecrets"'],
   ])('refuses the invalid options %j with the reason', async (config, reason) => {
     const { join, visitor } = await cluster([]);

@@ -50,7 +50,7 @@ test('`healthHandler` answers /livez and /readyz, and passes other paths to the 
 
 test('a server with only the health handler answers other paths with 404', async () => {
   const address = await addressOf(createServer(healthHandler(createCluster())));
-  expect(await ask(`${address}/`)).toEqual([404, { error: 'ask for /livez or /readyz' }]);
+  expect(await ask(`${address}/`)).toEqual([404, { error: 'request /livez or /readyz' }]);
   expect(await ask(`${address}/inside/readyz`)).toEqual([503, STOPPED]);
 });
 

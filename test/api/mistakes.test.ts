@@ -42,7 +42,7 @@ it.each([
 it("the warning about differing secrets mentions trailing white space, even if it is the seed's secret that has it", async () => {
   const ofSeed = { clusterSecret: `${SECRET}\n` };
   expect(await printedBy({ seeds: ['10.0.0.1:4369'] }, ofSeed)).toEqual([
-    expect.stringMatching(/White space at the end of a secret counts/),
+    expect.stringMatching(/Trailing white space is part of a secret/),
   ]);
 });
 

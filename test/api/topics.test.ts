@@ -115,7 +115,7 @@ test.each(['', 'x'.repeat(256), 7, undefined])(
 
 test('`topic` throws on a guest', () => {
   const { cluster } = virtualWorld().node(A, { isGuest: true });
-  expect(() => cluster.topic('news')).toThrow('a guest has no topics');
+  expect(() => cluster.topic('news')).toThrow('a guest cannot use topics');
 });
 
 describe("a report of lost messages on a topic's `gaps$`", () => {

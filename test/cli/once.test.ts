@@ -58,7 +58,7 @@ test('`resolve` refuses a wrong `--idempotency-key`, and names another step that
 test('`retry` repeats an `atMostOnce` step only after an interactive confirmation, and not for `--yes`', async () => {
   const { calls, answering, cli, resolve } = await haltedOrder();
   expect((await answering('n\n', 'retry', 'orders/o')).stderr).toContain(
-    'Also ask about the step "bob", for which no result is stored either.',
+    'Also ask the provider about the step "bob", for which no result is stored either.',
   );
   await resolve('bob');
   expect(await cli('retry', 'orders', '--halted', '--yes')).toMatchObject({ code: 1 });
@@ -81,7 +81,7 @@ test('the log, `show` and `resolve` warn that an atMostOnce call may have taken 
   const { cli, resolve, logged } = await haltedOrder();
   expect(logged).toEqual([`entity orders/o is halted: Error: no response. ${warning}`]);
   const { stdout } = await cli('show', 'orders/o');
-  expect(stdout).toContain(`\n${warning}\nAlso ask about the step "bob",`);
+  expect(stdout).toContain(`\n${warning}\nAlso ask the provider about the step "bob",`);
   expect(stdout).toContain('\nstopped: pay (2 times)\n');
   expect(stdout).toContain('only if the provider has not acted: chartmesh retry orders/o\n');
   expect((await resolve('bob')).stdout).toContain(`"ann" is unknown. ${warning} It had halted`);

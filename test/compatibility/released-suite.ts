@@ -5,6 +5,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -15,6 +16,7 @@ import type { JsonTestResults } from 'vitest/node';
 import type { Release } from '../../harness/release.mjs';
 import { ROOT } from '../package/packed.ts';
 import { Program } from '../support/program.ts';
+import { withTodaysWording } from './reworded-messages.ts';
 
 export const RUN_LIMIT_MS = 1_200_000;
 
@@ -33,6 +35,11 @@ export class ReleasedSuite {
   constructor(release: Release, aliases: Readonly<Record<string, string>>) {
     const { folder } = this;
     execFileSync('tar', ['-x', '-C', folder], { input: git('archive', release, '.', ':!src') });
+    for (const name of readdirSync(join(folder, 'test'), { recursive: true, encoding: 'utf8' })) {
+      if (!name.endsWith('.test.ts')) continue;
+      const file = join(folder, 'test', name);
+      writeFileSync(file, withTodaysWording(readFileSync(file, 'utf8')));
+    }
     for (const path of ['src', 'dist', 'package.json']) {
       cpSync(join(ROOT, path), join(folder, path), { recursive: true });
     }

@@ -1,7 +1,8 @@
 // @module-tag full
 /**
- * The previous release's tests of the public API pass, unchanged, on today's code. Today's tests
- * cannot show that, because they change together with the code. Empty the lists after a release.
+ * The previous release's tests of the public API pass on today's code, unchanged except for the
+ * wording in `reworded-messages.ts`. Today's tests cannot show that, because they change together
+ * with the code. Empty the lists after a release.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

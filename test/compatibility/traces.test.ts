@@ -107,7 +107,7 @@ describeRelease(OLD, 'the stored trace of a job’s attempts, with release', () 
         );
       expect(await now(onOld)).toMatch(/^not_served: .*release may be older/);
       await expect(command('today', today, ['retry', `mails/${onOld}`, '--now'])).rejects.toThrow(
-        'Update the nodes of this kind',
+        'Upgrade the nodes that serve this kind',
       );
       expect(await now(onToday)).toBe(true);
       await expect.poll(() => count(today, 'done')).toBe(1);

@@ -357,7 +357,9 @@ describe('the actions of the console:', () => {
       page: { rows: [{ key: 'c', halted: '401 for [hidden], gateCode=[hidden]' }] },
     });
     expect(await api('retry', { ...charges, key: 'c' }, { body: {} })).toMatchObject({
-      error: { hint: 'The console runs on a guest: start the nodes with guestsMayManage.' },
+      error: {
+        hint: 'The console is connected as a guest, which may not manage entities: start the nodes with guestsMayManage.',
+      },
     });
   });
 });

@@ -82,7 +82,7 @@ test('a plan hides the secrets in the message of an error, unless they are revea
 test('the placeholder of a hidden value is refused as a new value', async () => {
   const { site, repair } = await haltedBill();
   const refusal = await repair('b', { currency: 'EUR', cards: [{ token: '[hidden]' }] });
-  expect(String(refusal)).toContain('[hidden] is only a placeholder for a value');
+  expect(String(refusal)).toContain('[hidden] is the placeholder for a hidden value');
   expect(await site.context('bills', 'b')).toEqual({ currency: 'Euro', cents: 0n });
 });
 

@@ -59,7 +59,7 @@ test.each([
   ['low-level', '\n## ~~EntityOptions~~\n'],
   ['stores', '\n## postgresStore()\n'],
   ['entity-errors', '\n## EntityError\n\n`ENTITY_FAILED`'],
-  ['errors', '\n| `failed` | The actor threw: see `cause`. |  |\n'],
+  ['errors', '\n| `failed` | The actor threw the error in `error.cause`. |  |\n'],
   ['events', '\n| `node.up` | info | A node is connected. |\n'],
   ['events', '\n| `link.reset` | warn | '],
   ['events', '\n| `stopped` | This node is stopping. |\n'],

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Consumer, installConsumer, packedTarball, ROOT, unpacked } from './packed.ts';
 
 const INSTALL_TIMEOUT_MS = 300_000;
-const NEEDS = 'chartmesh needs XState 5, from 5.33 on (`npm install xstate@5`)';
+const NEEDS = 'chartmesh needs XState 5, version 5.33 or later (`npm install xstate@5`)';
 const REFUSED = 'UnsupportedXStateError: This version of XState is not supported:';
 const INSTALLED = `${REFUSED} XState 6 is installed, and ${NEEDS}`;
 
@@ -126,8 +126,10 @@ test('with both versions installed, each function that takes a machine, actor lo
   withBoth.write('beside.mjs', BESIDE);
   const { stdout, stderr } = withBoth.node('beside.mjs');
   expect(stderr).toBe('');
-  const refused = (subject: string) => `${REFUSED} ${subject} is of XState 6, and ${NEEDS}`;
-  const ofKey = expect.stringContaining(`the result of behaviorOf is of XState 6, and ${NEEDS}`);
+  const refused = (subject: string) => `${REFUSED} ${subject} comes from XState 6, and ${NEEDS}`;
+  const ofKey = expect.stringContaining(
+    `the result of behaviorOf comes from XState 6, and ${NEEDS}`,
+  );
   const unstorable = (name: string) =>
     expect.stringMatching(
       `^UnstorableMachineError: .*'${name}' is logic of XState 6, and chartmesh needs XState 5`,

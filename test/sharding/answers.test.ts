@@ -283,7 +283,7 @@ test('a request whose TTL has expired waits another 500 ms for `ENVELOPE_EXPIRED
 test.each([
   [undefined, 'it must be an `Envelope` or its fields, got undefined'],
   ['Get', 'it must be an `Envelope` or its fields, got "Get"'],
-  [{ type: 'Get' }, 'the shard must be a whole number from 0, got undefined'],
+  [{ type: 'Get' }, 'the shard must be a non-negative integer, got undefined'],
   [{ shard: 1, type: 'Get', headers: null }, 'the headers must be an object, got null'],
   [{ shard: 1, type: 'Get', data: { id: 1 } }, 'the data must be bytes'],
 ])(

@@ -31,7 +31,7 @@ test.each<readonly [string, (...values: never[]) => unknown, readonly unknown[]]
   ['unknown option "inputs"; did you mean "input"?', message, ['add', { inputs: {} }]],
   ['messageHandler takes the results of on(message, handle)', messageHandler, [handler]],
   ['on(message, handle) needs a function, got undefined', on, [message('add')]],
-  [`a message type is the result of message('name'), got "add"`, on, ['add', handler]],
+  ['a message type must be the result of message(\'name\'), got "add"', on, ['add', handler]],
   [
     'the scope must be the result of client.key(...) or client.shard(...), got 5',
     typedRequest,

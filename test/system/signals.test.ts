@@ -275,7 +275,7 @@ test('an HTTP/2 download without a length that the exit cuts off is reported', {
     signal();`;
   const { result, stderr } = await outcomeOf(stoppingServer(code, 'http2'));
   expect(result).toEqual(['CHARTMESH_REQUESTS_CUT_OFF', 'stopped', 0]);
-  expect(stderr).toMatch(/1 HTTP requests will be cut off.*Set `content-length`/);
+  expect(stderr).toMatch(/1 HTTP request will be cut off.*Set `content-length`/);
 });
 
 test('a doubled signal that ends the process names npm, and counts the requests that it cuts off', {
@@ -286,7 +286,7 @@ test('a doubled signal that ends the process names npm, and counts the requests 
     process.emit('SIGINT', 'SIGINT');`;
   const { result, stderr } = await outcomeOf(stoppingServer(code));
   expect(result).toEqual(['running', 130]);
-  expect(stderr).toMatch(/cuts off 1 HTTP requests.*\n.*npm may have repeated/);
+  expect(stderr).toMatch(/cuts off 1 HTTP request.*\n.*npm may have repeated/);
 });
 
 test('if another listener keeps the server open, `/readyz` fails from the signal on, but `/livez` and `ready()` do not', {

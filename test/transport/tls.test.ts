@@ -139,8 +139,8 @@ describeCertificates('a link over TLS', () => {
     await until(() => seen.text === 'x');
     expect(far.channelBinding).toBeNull();
     expect(far.claimProblem(() => CLAIM)).toBe(
-      'its certificate is of a CA that is not in `tls.ca` of this node, or those between it and ' +
-        'the CA are missing: compare its `tls.cert`, which must hold them',
+      'its certificate is of a CA that is not in `tls.ca` of this node, or its ' +
+        'intermediate certificates are missing: check that its `tls.cert` includes them',
     );
   });
 
@@ -150,8 +150,8 @@ describeCertificates('a link over TLS', () => {
   const limited = (usage: string) => authority.issue('a', 'IP:127.0.0.1', { usage });
   const purpose = 'its certificate is for another purpose: it needs both serverAuth and clientAuth';
   const unknown =
-    'its certificate is of a CA that is not in `tls.ca` of this node, or those between it and the ' +
-    'CA are missing: compare its `tls.cert`, which must hold them';
+    'its certificate is of a CA that is not in `tls.ca` of this node, or its intermediate ' +
+    'certificates are missing: check that its `tls.cert` includes them';
   const unchecked = 'no certificate can be checked by `tls.crl` of this node: ';
   const good = authority.issue('a', 'IP:127.0.0.1');
   const withoutLists = new CertificateAuthority('no lists', undefined, 'keyCertSign');
@@ -185,16 +185,16 @@ describeCertificates('a link over TLS', () => {
       'a list of a CA that may sign certificates only',
       { ...listless, crl: [withoutLists.revocationList()] },
       listless,
-      'its certificate was not accepted, and TLS does not say why (UNSPECIFIED): with `tls.crl` of ' +
-        'this node, a CA with a keyUsage needs cRLSign in it, too',
+      'its certificate was not accepted, and TLS does not say why (UNSPECIFIED): if this ' +
+        'node has `tls.crl`, the keyUsage of a CA must include cRLSign',
     ],
     ['the same without its list', listless, listless, null],
     [
       'a CA that is below another',
       { ...good, ca: [between.cert] },
       chain,
-      'it presented no certificate, or a CA in `tls.ca` of this node was issued by another one ' +
-        'that is missing there: compare its `tls.cert` and the own `tls.ca`',
+      'it presented no certificate, or a CA in `tls.ca` of this node was issued by another ' +
+        "one that is missing there: check its `tls.cert` and this node's `tls.ca`",
     ],
   ])('gives the same verdict on %s, whichever side dials', async (_, judge, judged, verdict) => {
     const judgeOf = (certificates: TlsCertificates) =>

@@ -16,8 +16,8 @@ import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
 
 const TOO_LARGE_HINT =
-  'Send it in parts, or raise that limit on all nodes. ' +
-  'The limit counts the bytes around the data of a message, too.';
+  "Send it in parts, or raise that limit on all nodes. The limit covers the message's " +
+  'headers as well as its data.';
 
 /** Begins a message. @throws OverloadedError if the outbox for the node is full */
 export function openMessage(outbox: Outbox, nodeId: NodeId): Writer {

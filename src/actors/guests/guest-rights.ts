@@ -31,7 +31,8 @@ export function guestRights({
 }: Pick<DataPlaneHost, 'isGuest' | 'guestsMayManage'>): RefusalCheck {
   return (name, from) => {
     // A name would be useless, because most nodes and other guests have no link to a guest.
-    if (isGuest && NAMING.has(name)) return 'an actor of a guest has no names and no groups';
+    if (isGuest && NAMING.has(name))
+      return 'the actors of a guest cannot register names or join groups';
     if (!from.isGuest) return null;
     if (NAMES.has(name)) return 'a guest cannot announce names';
     if (guestsMayManage || !CHANGES.has(name)) return null;

@@ -73,7 +73,7 @@ export function reply(first: Answering, second?: Answering): Answering {
   // `answers.map(reply)` passes an index as the second argument.
   const [to, answer] = typeof second === 'function' ? [first, second] : [askerOf, first];
   if (typeof first !== 'function') {
-    const text = `reply takes a function, as in reply(() => 5), got ${preview(first)}`;
+    const text = `reply() takes a function, as in reply(() => 5), got ${preview(first)}`;
     throw new InvalidArgumentError(text, 'answer');
   }
   const action: Answering = ({ context, event }) => {

@@ -9,7 +9,7 @@ import { RESTART_DEFAULTS, type RestartPolicy, restartProblem } from './restart-
 import { isSchema, type StandardSchema } from './standard-schema.ts';
 
 const KINDS =
-  'a behavior is XState logic, a function, or a server with init, handleCall and handleCast';
+  'a behavior must be XState logic, a function, or a server with init, handleCall and handleCast';
 
 export interface Behaviors {
   /**
@@ -93,9 +93,9 @@ const RESTART_OPTIONS = Object.keys(RESTART_DEFAULTS);
 /** @throws InvalidBehaviorError */
 function checkOptions(behavior: string, options: BehaviorOptions): KnownOptions {
   const refuse = (reason: string) => new InvalidBehaviorError(behavior, reason);
-  if (!isRecord(options)) throw refuse(`the options are ${preview(options)}`);
+  if (!isRecord(options)) throw refuse(`the options must be an object, got ${preview(options)}`);
   const { schema = null, restart: given = {} } = options;
-  if (!isRecord(given)) throw refuse(`restart must be an object, and is ${preview(given)}`);
+  if (!isRecord(given)) throw refuse(`restart must be an object, got ${preview(given)}`);
   const unknown =
     unknownName(Object.keys(options), OPTIONS) ??
     unknownName(Object.keys(given), RESTART_OPTIONS, 'restart option');

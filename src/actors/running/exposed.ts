@@ -33,9 +33,9 @@ export class ExposedActors extends NodePart<ActorServices> implements ServicePar
   expose(actor: unknown): number {
     if (actor instanceof ActorRefBase)
       throw new TypeError(
-        'a reference can be sent as it is. `expose` takes a local XState actor, and a reference does not need it',
+        'expose() takes a local XState actor, but got a reference. A reference can be sent without expose()',
       );
-    if (!isActor(actor)) throw new TypeError('expose takes an XState actor');
+    if (!isActor(actor)) throw new TypeError('expose() takes an XState actor');
     refuseXState6(actor, 'the actor to expose');
     const { table, limits, self } = this.node;
     // Spawned and ended actors already have a number, too.

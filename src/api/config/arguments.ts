@@ -77,14 +77,14 @@ export function checkMonitor(value: unknown): void {
   const isMonitor = !(value instanceof ActorRefBase) && fieldsOf(value).ref instanceof ActorRefBase;
   if (isMonitor && typeof fieldsOf(value).stop === 'function') return;
   const message =
-    'demonitor takes the result of monitor(ref, ...), not the reference: keep that result';
+    'demonitor() takes the value that monitor(ref, ...) returned, not the reference itself';
   throw new InvalidArgumentError(message, 'monitor');
 }
 
 /** @throws InvalidArgumentError for a reference, since `conceal` needs the actor itself */
 export function checkNoReference(actor: unknown): void {
   if (!(actor instanceof ActorRefBase)) return;
-  const message = 'conceal takes the actor given to expose, not its reference';
+  const message = 'conceal() takes the actor that you passed to expose(), not its reference';
   throw new InvalidArgumentError(message, 'actor');
 }
 

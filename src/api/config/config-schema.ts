@@ -161,7 +161,7 @@ const logger = v.custom<Logger | false>(
 
 const store = v.custom<ClusterStore>(
   (value) => hasMethods(value, 'open'),
-  'must be postgresStore(pool), sqliteStore(file) or memoryStore(), of chartmesh/durable',
+  'must be postgresStore(pool), sqliteStore(file) or memoryStore(), from chartmesh/durable',
 );
 
 const inspect = v.custom<Inspector>(

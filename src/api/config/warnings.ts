@@ -25,21 +25,21 @@ export function warningsFor(config: ResolvedConfig, canCollect: boolean): Warnin
     warnings.push({
       code: 'CHARTMESH_TLS_NO_SECRET',
       message:
-        'tls is true without a clusterSecret: an attacker between two nodes can read and change all messages. Set clusterSecret, or give tls a key, cert and ca',
+        'tls is true without a clusterSecret: an attacker between two nodes can read and change all messages. Set clusterSecret, or pass tls: { key, cert, ca }',
     });
   }
   warnings.push(...weakSecrets(config.secrets));
   if (config.heartbeatMissThreshold === 1) {
     warnings.push({
       code: 'CHARTMESH_THRESHOLD_ONE',
-      message: 'heartbeatMissThreshold is 1: one late heartbeat takes a node down',
+      message: 'heartbeatMissThreshold is 1: one late heartbeat is enough to declare a node down',
     });
   }
   if (config.collectGarbage && !canCollect) {
     warnings.push({
       code: 'CHARTMESH_NO_GC',
       message:
-        'collectGarbage is true, but the node has no function gc, and collects nothing. Start Node.js with --expose-gc, or leave the option out',
+        'collectGarbage is true, but it has no effect, because the global function gc() is unavailable. Start Node.js with --expose-gc, or leave the option out',
     });
   }
   return warnings;

@@ -64,12 +64,13 @@ function remedyOf(link: MissingLink, reason: ConnectReason): string {
 function networkRemedyOf({ store, requiresAuth, self, other }: MissingLink, reason: ConnectReason) {
   const hasLoopback = (id: NodeId) => isLoopback(NodeId.components(id).host);
   if (!hasLoopback(self) && !hasLoopback(other)) {
-    const nat = 'give each node the advertiseHost and advertisePort at which the others reach it.';
+    const nat =
+      'set advertiseHost and advertisePort of each node to the address at which the others reach it.';
     return reason === 'self'
       ? `Both have the same address, so they are on separate networks: ${nat}`
-      : `Open the ports of the nodes in the firewalls. Behind NAT, as in containers on several machines, ${nat}`;
+      : `Open the ports of the nodes in the firewalls. Behind NAT, as in containers on several hosts, ${nat}`;
   }
-  const problem = 'A loopback address cannot be reached from another container or machine';
+  const problem = 'A loopback address cannot be reached from another container or host';
   const sharing = 'Applications that only share the store need different values of clusterName.';
   if (requiresAuth && store.spansMachines && hasLoopback(self)) {
     return `${problem}: the option host of this node is loopback, or its machine has no other address. ${sharing}`;

@@ -88,8 +88,9 @@ const HALT_REMEDY =
   'Fix the cause, then call retry(key) or run `chartmesh retry`. ' +
   'If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.';
 const OUTPUTS_REMEDY =
-  "After a fix of the machine, retry with outputs: 'use' (--outputs use), which makes no second call. " +
-  "After a fix of what the step returns, retry with 'discard', which calls it again.";
+  "If you have fixed the machine, retry with outputs: 'use' (--outputs use), which does not " +
+  'call the step again. If you have fixed what the step returns, retry with outputs: ' +
+  "'discard', which calls it again.";
 const UNEXPECTED_REMEDY = 'chartmesh retries. If this repeats, please report it as a bug.';
 
 /** The message for each event type. It may omit fields, which the structured log still has. */
@@ -205,7 +206,7 @@ function attemptRemedy({ error, retryAt, hasAdvanced }: AttemptEvent): string {
   }
   const next =
     retryAt === null
-      ? 'It is not retried: `onError` gets the error, or the entity halts.'
+      ? "It is not retried. The entity halts, unless `onError` or the step's `mayFail` handles the error."
       : `The next attempt is at ${dateText(retryAt)}; if it keeps failing, fix the cause.`;
   return [hintOf(error), next].join(' ').trim();
 }
@@ -276,7 +277,7 @@ export const PERSISTENT_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
 const PERSISTENT_SEED_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
   ['wrong_peer', '; correct or remove the name in the seed'],
   // This may be temporary: a proxy with no node behind it also closes each link.
-  ['protocol', '; if this lasts, correct the port of the seed'],
+  ['protocol', '; if this persists, correct the port of the seed'],
 ]);
 
 /** Warns of a persistent refusal, once per reason and run. `events$` reports every refusal. */

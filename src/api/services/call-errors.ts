@@ -17,7 +17,8 @@ const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call
 
 /** These replace the hints of an ask, which speak of actors and messages. */
 const HINTS: Partial<Record<AskReason, string>> = {
-  failed: 'The method threw: see `cause`, and the log of that node for the file and line.',
+  failed:
+    'The method threw the error in `error.cause`. The log of that node shows the file and line.',
   timeout: `No reply came in time: raise \`timeoutMs\`, or check what the method waits for. ${MAY_HAVE_RUN}`,
   node_down:
     'That node is gone. Unless `delivered` is `no`, the method may have run, so repeat only an idempotent call.',
@@ -26,7 +27,7 @@ const HINTS: Partial<Record<AskReason, string>> = {
   busy: `That replica has too many running calls, ${NO_OTHER}`,
   stopped: `The replica stopped before the method returned. ${MAY_HAVE_RUN}`,
   not_serializable:
-    'The method has run, but its reply cannot be sent: see `cause`. A reply must be plain data, and fit in one message.',
+    'The method has run, but its reply cannot be sent. A reply must be plain data, and fit in one message.',
 };
 
 /** Adds the name of the call and the caller's stack to an error that an ask has just created. */

@@ -43,7 +43,7 @@ export function validated<TInput, TOutput, TReply, TMeta extends object = Record
   run: (input: NoInfer<TOutput>, call: ServiceCall<TMeta>) => TReply | PromiseLike<TReply>,
 ): (input: TInput, call: ServiceCall<TMeta>) => Promise<TReply> {
   if (!isSchema(schema)) {
-    const rule = 'must be a Standard Schema, such as v.object({ id: v.string() }) of valibot';
+    const rule = 'must be a Standard Schema, such as v.object({ id: v.string() }) from valibot';
     throw new InvalidArgumentError(`schema ${rule}, got ${preview(schema)}`, 'schema');
   }
   if (typeof run !== 'function') {

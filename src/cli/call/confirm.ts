@@ -12,7 +12,7 @@ class DeclinedError extends ClusterError {
 
 export class RecreatedError extends ClusterError {
   readonly code = 'DECLINED';
-  readonly hint = 'Look at it with `chartmesh show`, and run the command again to erase it.';
+  readonly hint = 'Inspect it with `chartmesh show`, and run the command again to erase it.';
 
   constructor(target: string) {
     super(`nothing was done, since ${target} has been created meanwhile`);
@@ -33,7 +33,10 @@ export async function confirm(call: BaseCall, lines: readonly string[]): Promise
   if (flags.yes) return;
   const { stdin } = around;
   if (!stdin?.isTTY) {
-    throw new UsageError('nothing was done, since there is no terminal to ask', 'Add --yes.');
+    throw new UsageError(
+      'nothing was done, since there is no terminal to ask for confirmation',
+      'Add --yes.',
+    );
   }
   around.stderr.write('Go on? [y/N] ');
   if (!/^y(es)?$/i.test(await readLine(stdin))) throw new DeclinedError('nothing was done');

@@ -22,7 +22,7 @@ export class IsRoomError extends NotFoundError {
   constructor(target: RoomTarget) {
     const { kind, key } = target.ref;
     super(
-      `${kind}/${key} is a room, which this command does not take`,
+      `${kind}/${key} is a room, which this command does not support`,
       'For a room, use `show`, `snapshot`, `ask` or `forget`.',
     );
     this.#target = target;
@@ -41,7 +41,7 @@ export function orRoom(error: unknown): RoomTarget {
 export function missingRoom(target: string): NotFoundError {
   return new NotFoundError(
     `there is no room ${target}`,
-    'Run `chartmesh ls actors` for the running rooms.',
+    'Run `chartmesh ls actors` to list the running rooms.',
   );
 }
 

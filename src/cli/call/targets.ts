@@ -41,7 +41,7 @@ export async function findTarget(
     const entity = await findEntity(guest, text, options).catch(async (error: unknown) => {
       if (error instanceof IsRoomError) throw error;
       if (!(error instanceof NotFoundError && (await isKeyed(guest, text, options)))) throw error;
-      const hint = `It is a machine of \`actorHandler\`. For its state, run: chartmesh show ${quoted(text)}`;
+      const hint = `This machine is run by \`actorHandler\`. To see its state, run: chartmesh show ${quoted(text)}`;
       throw new NotFoundError(error.message, hint);
     });
     return { ...entity, entity };
@@ -102,7 +102,7 @@ async function findNumbered(
   const actors = ActorsOwner.internals(guest.actors)?.actors;
   const run = nodeId && actors?.node.association(nodeId);
   if (actors && run) return new Ref(actors, run.nodeId, run.uid, Number(number));
-  const hint = 'It may have ended. Run `chartmesh ls actors` for what there is.';
+  const hint = 'It may have ended. Run `chartmesh ls actors` to list the running actors.';
   throw new NotFoundError(`there is no ${id}${only ? ` on ${only}` : ''}`, hint);
 }
 
@@ -111,7 +111,7 @@ export function entityIn(text: string): { readonly kind: string; readonly key: s
   const slash = text.indexOf('/');
   if (slash < 1) {
     const hint =
-      'Run `chartmesh ls names`. An entity is KIND/KEY, such as orders/o-17; a KIND needs a filter.';
+      'Run `chartmesh ls names` to list the names. Write an entity as KIND/KEY, such as orders/o-17. A KIND alone needs a filter.';
     throw new NotFoundError(`no actor has the name ${text}`, hint);
   }
   return { kind: text.slice(0, slash), key: checkKey(text.slice(slash + 1)) };
@@ -160,6 +160,7 @@ export async function entitiesOf(guest: LocalCluster, name: string): Promise<Han
   const handle = handleOf(guest, name);
   const kinds = await announcedKinds(guest);
   if (kinds.includes(name)) return handle;
-  const hint = kinds.length > 0 ? `They serve ${kinds.join(', ')}.` : 'They serve no entities.';
+  const hint =
+    kinds.length > 0 ? `They serve ${kinds.join(', ')}.` : 'The nodes serve no entities.';
   throw new NotFoundError(`no node serves entities of the kind ${name}`, hint);
 }

@@ -57,7 +57,7 @@ export class Target {
       if ((await this.#run(`select from ${table} limit 1`)).length === 0) continue;
       const [[id] = []] = await this.#run('select id from chartmesh_store');
       const what = id === sourceId ? 'an earlier copy of this file' : `data, in ${table}`;
-      const hint = 'Name an empty database, or a new schema by ?schema=NAME.';
+      const hint = 'Choose an empty database, or add ?schema=NAME to the URL to use a new schema.';
       throw new CopyError(`the target has ${what}`, hint);
     }
   }

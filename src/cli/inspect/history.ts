@@ -96,7 +96,7 @@ async function pendingNotes({ target, options, note }: BaseCall, reader: Reader)
 
 function noSteps({ target }: BaseCall): NoEffectError {
   const hint =
-    'A kind keeps its transitions while it has the option `history`, and for its `keepMs`.';
+    'Transitions are recorded only while the kind has the option `history`, and are deleted after `history.keepMs`.';
   return new NoEffectError(`the store has no history of ${target}`, hint);
 }
 

@@ -45,7 +45,7 @@ export function splitNotes(visits: readonly Visit[]): readonly Note[] {
 
 export function waitingNotes(nodes: readonly Examined[]): readonly Note[] {
   const advice =
-    '  It takes no work until then. Start more nodes, or check their seeds and secrets.';
+    '  It accepts no work until then. Start more nodes, or check their seeds and secrets.';
   return nodes.flatMap(({ id, waiting }) =>
     waiting
       ? { lines: [`${id} ${waitingText(waiting)}`, advice], record: { node: id, waiting } }

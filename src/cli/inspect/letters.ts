@@ -135,7 +135,7 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
       if (name === 'resend' && finished > 0) {
         const message = `${counted(finished, 'dead letter')} had been refused by a finished entity`;
         const hint =
-          'Such a message is refused again, unless its key has a new entity: `discard` it.';
+          'Such a message will be refused again, unless a new entity has been created with that key. Remove it with `discard`.';
         call.warn(new NoEffectError(message, hint));
       }
     },

@@ -16,7 +16,7 @@ import { quoted } from '../terminal/failures.ts';
 
 class UnlistedLimitsError extends ClusterError {
   readonly code = 'UNLISTED_LIMITS';
-  readonly hint = 'The function `limit` of those steps shows which other limits they can use.';
+  readonly hint = 'To see which other limits those steps can use, read their `limit` function.';
 }
 
 class NoWorkerError extends ClusterError {

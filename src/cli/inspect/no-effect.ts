@@ -36,8 +36,8 @@ export function glance(ref: EntityRef): Promise<'missing' | 'finished' | 'active
 
 export function missingEntity(id: string): NoEffectError {
   const hint = /[*?]/.test(id)
-    ? 'A key is not a pattern. Name the kind and a filter, such as: orders --halted'
-    : 'Run `chartmesh ls entities` for the keys.';
+    ? 'Keys do not support wildcards. Pass the kind and a filter, such as: orders --halted'
+    : 'Run `chartmesh ls entities` to list the keys.';
   return new NoEffectError(`there is no entity ${JSON.stringify(id)}`, hint);
 }
 
@@ -53,7 +53,7 @@ export function droppedBy(call: Call, { reason, cause, entity }: EntityError): N
 function notTaken({ second, target }: Call, message: string, cause?: unknown): NoEffectError {
   const hint = existsSync(second)
     ? `To send the content of the file, write '@${second}'.`
-    : `Run \`chartmesh show\` for the events that ${target} waits for.`;
+    : `Run \`chartmesh show\` to see the events that ${target} waits for.`;
   return new NoEffectError(message, hint, typeof cause === 'string' ? cause : undefined);
 }
 

@@ -29,7 +29,7 @@ export async function waitingError(session: StoreSession, { kind, key, hasWorker
   const [first] = inbox;
   if (!first) return undefined;
   const subject = first.body && isCreationBody(first.body) ? id : `a message for ${id}`;
-  const hint = hasWorker ? 'If this lasts, run `chartmesh doctor`.' : start;
+  const hint = hasWorker ? 'If this persists, run `chartmesh doctor`.' : start;
   return new NotFoundError(`${subject} waits in the inbox for a worker`, hint);
 }
 

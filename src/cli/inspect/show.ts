@@ -35,7 +35,7 @@ const MAY_WAIT =
   ' No node serves entities of this kind, so a job may also wait for a worker. Only the store (--store) shows that.';
 
 const MISSING_ROOM =
-  'Check the spelling. A room or a keyed actor may also have ended, or have been lost in a crash of its node. `chartmesh ls actors` lists what exists, and `chartmesh doctor` names the latest room that has ended with an error.';
+  'Check the spelling. A room or a keyed actor may also have ended, or have been lost in a crash of its node. `chartmesh ls actors` lists what exists, and `chartmesh doctor` shows the last room that ended with an error.';
 
 type Found = Omit<Shown, 'id' | 'now'>;
 

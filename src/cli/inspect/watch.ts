@@ -27,7 +27,7 @@ export const watch: Command = {
       hide.about(state).value(state),
     );
     if (entity && (await glance(entity.ref)) === 'missing') {
-      const hint = 'The first line comes with its first event.';
+      const hint = 'Output begins when the entity receives its first event.';
       call.warn(new NoEffectError(`there is no entity ${JSON.stringify(call.target)} yet`, hint));
     }
     try {

@@ -51,7 +51,7 @@ function refusal({ kind }: Subject, { state, other }: Mark): MoveError {
   const name = preview(kind);
   if (state === 'arriving') {
     const problem = `${name} is being moved from ${other.label} to the source`;
-    return new MoveError(problem, 'Name that database as --store.');
+    return new MoveError(problem, 'Pass that database as --store.');
   }
   return new MoveError(
     `the move of ${name} to ${other.label} cannot be cancelled, since the source has deleted rows`,

@@ -45,7 +45,7 @@ export async function planOf(route: Route): Promise<Plan> {
   if (source.session.id === target.session.id) {
     throw new MoveError(
       'the target is the source, or a copy of it',
-      'Name another database or schema. A copy repeats any messages that were copied with it. In a copy, first run: update chartmesh_store set id = gen_random_uuid()',
+      'Choose another database or schema. If you use a copy, the messages that were copied with it are delivered again, and you must first run this in the copy: update chartmesh_store set id = gen_random_uuid()',
     );
   }
   const [left, arrived] = [await markIn(source, subject), await markIn(target, subject)];
@@ -57,13 +57,17 @@ export async function planOf(route: Route): Promise<Plan> {
     if (left.state !== 'moved') {
       throw new MoveError(`${kind} is being moved to ${left.other.label}`, finish);
     }
-    throw new MoveError(`${kind} has moved to ${left.other.label}`, 'Name that one as --store.');
+    throw new MoveError(
+      `${kind} has moved to ${left.other.label}`,
+      'Pass that database as --store.',
+    );
   }
   const isResumed = arrived?.state === 'arriving' && arrived.id === left?.id;
   if (isResumed && (arrived.lastId ?? -1) < (left.lastId ?? -1)) throw lostRows(target);
   if (isResumed) return { left, arrived, isResumed, isDone: false };
   if (left?.state === 'moved' && arrived?.state === 'moved') {
-    const hint = 'A node that serves any kind from the source forwards its late messages.';
+    const hint =
+      'Messages that still arrive in the source are forwarded by any node that serves a kind from there.';
     throw new MoveError(`${kind} has since moved on to ${arrived.other.label}`, hint);
   }
   if (left?.state === 'moved') return { left, arrived, isResumed, isDone: true };
@@ -118,7 +122,7 @@ export async function vacancyCheck({ target: { database, label }, subject }: Rou
       if (!(await hasRows(database, part))) continue;
       throw new MoveError(
         `${label} already has the kind ${preview(subject.kind)}, in ${part.table}`,
-        'Kinds are not merged. Name another database, or a new schema by ?schema=NAME.',
+        'Kinds cannot be merged. Choose another database, or add ?schema=NAME to the URL to use a new schema.',
       );
     }
   };

@@ -99,7 +99,8 @@ export class PostgresDatabase implements Database {
       }
       await pause(this.#clock, DURABLE.upgradePauseMs);
     }
-    const hint = 'Wait for a running dump, end long transactions, and run the command again.';
+    const hint =
+      'Wait for any running dump to finish, end long transactions, and run the command again.';
     throw new MoveError(`another transaction keeps the table ${locked} in use`, hint);
   }
 

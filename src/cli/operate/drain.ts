@@ -16,7 +16,8 @@ class NotLeftError extends ClusterError {
 
 class LastNodeError extends ClusterError {
   readonly code = 'LAST_NODE';
-  readonly hint = 'Their delays and messages wait in the store. Start a node with them.';
+  readonly hint =
+    'Their delays and messages wait in the store. Start a node that serves these kinds.';
 }
 
 /**

@@ -10,7 +10,8 @@ const NO_ACTOR = -1;
 
 export async function forgetRoom(call: Call, { ref, rooms }: RoomTarget): Promise<void> {
   const { guest, target, options, flags } = call;
-  if (flags.purge) throw new UsageError(`--purge is for entities, and ${target} is a room`);
+  if (flags.purge)
+    throw new UsageError(`--purge applies only to entities, and ${target} is a room`);
   // Nodes let any guest delete rooms, so the command enforces `guestsMayManage` itself. It asks the
   // node to stop an actor that does not exist, which in all releases needs that option and has no
   // effect.

@@ -93,7 +93,7 @@ export async function keptOutputLines(
 export class DiscardedOutputsError extends ClusterError {
   readonly code = 'OUTPUT_DISCARDED';
   readonly hint =
-    'The machine has thrown on the output again, as on a node without the fix, or its version or the input of the step has changed. Check the provider for a second effect. The logs of the nodes have the idempotency keys. `retry --outputs use` never repeats such a call.';
+    "Either the machine threw again on that output, perhaps on a node without the fix, or its version or the step's input has changed. Check with the provider whether the call took effect twice. The logs of the nodes contain the idempotency keys. `retry --outputs use` never repeats such a call.";
 
   constructor(ids: readonly string[]) {
     const where = ids.length > 1 ? `${counted(ids.length, 'entity', 'entities')}, such as ` : '';

@@ -60,7 +60,7 @@ class SomeFailedError extends ClusterError {
 
   constructor(failed: number, action: Action) {
     super(`it has failed for ${entities(failed)}`);
-    this.hint = `Remove the cause, then ${repetition(action)}.`;
+    this.hint = `Fix the cause, then ${repetition(action)}.`;
   }
 }
 
@@ -93,7 +93,9 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
     (await hidingOfError(call, hide, error))(text),
   );
   if (selected.size === 0) {
-    const spared = action.sparesHalted ? ' Halted entities are left out without --halted.' : '';
+    const spared = action.sparesHalted
+      ? ' Halted entities are skipped unless you pass --halted.'
+      : '';
     const hint = `Run \`chartmesh ls entities\` with the same filters.${spared}${otherCategory(call)}`;
     return warn(new NoEffectError('no entity matches the filters', hint));
   }
@@ -143,9 +145,9 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
  */
 function otherCategory({ filter }: Call): string {
   if (filter.isFailed && filter.cause !== undefined)
-    return ' Leave out --cause to see all errors, or try --halted in place of --failed.';
+    return ' Leave out --cause to see all errors, or try --halted instead of --failed.';
   if (filter.isFailed)
-    return ' Without `mayFail`, a job halts: select those with --halted in place of --failed.';
+    return ' Without `mayFail`, a job halts when it fails, so select it with --halted instead of --failed.';
   return filter.isHalted
     ? ' These filters select only halted entities: select failed jobs with --failed, which also takes --cause.'
     : '';

@@ -29,7 +29,7 @@ import { differenceLine } from './repair.ts';
  */
 const MAX_REFUSED_PLANS = 20;
 
-const AGAIN = 'For a deliberate second round, add --once with a new name.';
+const AGAIN = 'To reopen a second time on purpose, add --once with a new name.';
 
 /** A `ReopenError` with a hint that names the flag. */
 class UnacceptedError extends ClusterError {
@@ -60,14 +60,18 @@ async function readOptions({ target, second, flags, around }: BaseCall): Promise
   const { from, to, accept = [], once } = flags;
   if (target === '') throw new UsageError('name an ENTITY or a KIND');
   if (!from || !to)
-    throw new UsageError('name the final state by --from, and the new state by --to');
+    throw new UsageError('pass the final state with --from, and the new state with --to');
   if (once === '') throw new UsageError('--once is empty');
   const text = second === '' ? '{}' : await textFor(second, around);
   const changes = readJson(text, 'the change', '{"validDays":30}');
-  if (!isPlain(changes)) throw new UsageError('CHANGES is an object with the fields to set');
+  if (!isPlain(changes))
+    throw new UsageError('CHANGES must be a JSON object with the fields to set');
   if (hasPlaceholder(changes)) {
     const hint = '`chartmesh snapshot` prints the real values.';
-    throw new UsageError(`${HIDDEN} is only a placeholder for a value, and would replace it`, hint);
+    throw new UsageError(
+      `${HIDDEN} is the placeholder for a hidden value, and would overwrite the real value`,
+      hint,
+    );
   }
   return { from, to: namesIn(to), accept: accept.flatMap(namesIn), once, changes };
 }

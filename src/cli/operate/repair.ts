@@ -37,25 +37,26 @@ const DOUBTS = {
   unknown: 'it was spawned, or no single `invoke` has made its input',
   computed: 'that was computed before the repair',
   copy: 'this copy from the time of its step has other values in the changed fields',
-  type: 'an event stays an object, and keeps its type',
+  type: 'an event must remain an object with the same type',
 } as const;
 
 const MIGRATES = 'Before anything runs, its migration changes these values again:';
 
 const STAYS =
-  'What the entity has computed or sent stays as it is, and so does its state: an `always` sees the change only with the next event.';
+  "The repair does not change the entity's state, or anything that it has already computed or sent. An `always` transition sees the change only at the next event.";
 
 export const repair: Command = {
   takes: ['ENTITY', 'CHANGES'],
   own: ['input'],
   run: async (call) => {
     const { guest, target, event: changes, options, printer } = call;
-    if (!isPlain(changes)) throw new UsageError('CHANGES is an object with the fields to set');
+    if (!isPlain(changes))
+      throw new UsageError('CHANGES must be a JSON object with the fields to set');
     const inputs = await inputsOf(call);
     if (hasPlaceholder([changes, inputs])) {
       const hint = '`chartmesh snapshot` prints the real values.';
       throw new UsageError(
-        `${HIDDEN} is only a placeholder for a value, and would replace it`,
+        `${HIDDEN} is the placeholder for a hidden value, and would overwrite the real value`,
         hint,
       );
     }
@@ -164,7 +165,7 @@ function explain(call: Call, error: RepairError): ClusterError {
   const { reason, plan } = error;
   if (reason === 'not_found') return missingEntity(call.target);
   if (reason === 'unconfirmed') {
-    const hint = `Look at \`chartmesh show ${quoted(call.target)}\` before you repeat it.`;
+    const hint = `Check \`chartmesh show ${quoted(call.target)}\` before you repeat the repair.`;
     return new NotRepairedError(error, hint);
   }
   if (plan === undefined || (reason !== 'undecided' && reason !== 'unknown_invocation')) {
@@ -180,8 +181,8 @@ function decisionHint({ invocations }: RepairPlan): string {
   const sent = invocations.find(({ doubt }) => doubt === 'sent');
   const name = quoted((sent ?? invocations.find(({ doubt }) => doubt))?.name ?? '');
   return sent
-    ? `Decide: --new-key ${name} asks again with the new input, and --input ${name}='{}' takes the answer to the old one.`
-    : `Decide for each: --input ${name}='{"FIELD":VALUE}' sets fields of it, and --input ${name}='{}' accepts it as the plan shows it.`;
+    ? `Choose one: --new-key ${name} sends a new request with the new input, and --input ${name}='{}' uses the answer to the old request.`
+    : `Choose for each input: --input ${name}='{"FIELD":VALUE}' sets fields of it, and --input ${name}='{}' accepts it as the plan shows it.`;
 }
 
 function workLineOf({ name, part, value, doubt, event, due, receiver }: PlannedWork): string {
@@ -212,7 +213,7 @@ function keyLinesOf({ name, key, isChanged }: PlannedWork): readonly string[] {
   if (key === null || !isChanged) return [];
   return [
     `${name} keeps its key ${key.value}. If an earlier attempt has reached its provider, the old input may have taken effect, and the provider may repeat that answer or refuse the call.`,
-    `Look the key up there first. For a new call, add --new-key ${quoted(name)}.`,
+    `Look up the key at the provider first. To make a new call, add --new-key ${quoted(name)}.`,
   ];
 }
 

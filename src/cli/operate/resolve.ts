@@ -28,7 +28,7 @@ const MAX_OUTCOME_LENGTH = 500;
 
 class ChangedError extends ClusterError {
   readonly code = 'DECLINED';
-  readonly hint = 'Run the command again to see the call that it would end.';
+  readonly hint = 'Run the command again to see which call it would resolve now.';
 }
 
 export const resolve: Command = {

@@ -30,7 +30,7 @@ export const ask: Command = {
     const found = await targetOf(call).catch(orRoom);
     if ('rooms' in found) {
       if (flags.once !== undefined)
-        throw new UsageError(`--once is for entities, and ${target} is a room`);
+        throw new UsageError(`--once applies only to entities, and ${target} is a room`);
       return printer.value(await found.ref.ask(event as AnyEventObject, options));
     }
     const { ref, entity } = found;
@@ -99,7 +99,7 @@ async function sendToMany(call: Call, options: EntityAskOptions): Promise<void> 
     idleHint: 'Check the spelling of the event, or narrow the filters.',
     again:
       options.once === undefined
-        ? 'but only for those that lack the event: it had no --once'
+        ? 'but only for the entities that did not get the event, because it was sent without --once'
         : 'with the same --once',
     summary: () =>
       namingLines(
@@ -154,5 +154,5 @@ function noteContinuing({ event, flags, note }: Call, { keys, unchecked }: Conti
 async function targetOf({ guest, target, options, flags }: Call): Promise<Target> {
   const found = await findTarget(guest, target, options);
   if (found.entity || flags.once === undefined) return found;
-  throw new UsageError(`--once is for entities, and ${target} is an actor`);
+  throw new UsageError(`--once applies only to entities, and ${target} is an actor`);
 }

@@ -13,7 +13,7 @@ import { counted } from '../terminal/progress.ts';
  */
 const GIVES_UP = {
   effect: 'may start a new run under new idempotency keys',
-  hint: 'To give a job up without a new run, erase it and its waiting creation with `chartmesh forget ENTITY --purge`.',
+  hint: 'To abandon a job without starting a new run, erase both the job and its queued create() request with `chartmesh forget ENTITY --purge`.',
 };
 
 const RESUMES = {
@@ -30,7 +30,7 @@ const PAGES_BEFORE_RESUMING = 5;
 const NOTES = {
   forget: {
     effect: 'will run',
-    hint: '--purge erases waiting creations together with their entities.',
+    hint: '--purge also erases the create() requests that are queued for these entities.',
   },
   'resolve --error': GIVES_UP,
   'retry --event': GIVES_UP,

@@ -49,7 +49,10 @@ export function refusalOf(
     return { status: 405, text: 'This page is read-only: start it with --manage to act.' };
   }
   if (token !== null && !isSame(cookieIn(headers.cookie, cookieName(host)), token)) {
-    return { status: 401, text: 'Open the address that the command has printed: it has a token.' };
+    return {
+      status: 401,
+      text: 'Open the address that the command printed, which includes the access token.',
+    };
   }
   return null;
 }

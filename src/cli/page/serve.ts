@@ -29,7 +29,7 @@ const TOKEN_BYTES = 24;
 
 class PageAddressError extends ClusterError {
   readonly code = 'PAGE_ADDRESS';
-  readonly hint = 'Choose another address by --host, and another port by --port.';
+  readonly hint = 'Choose another address with --host, or another port with --port.';
 
   constructor(host: string, port: number, options: Cause) {
     super(`The page cannot listen at ${host}, port ${port}`, options);

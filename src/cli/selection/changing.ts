@@ -19,7 +19,7 @@ interface Row {
 
 export class ChangingError extends ClusterError {
   readonly code = 'LIST_CHANGES';
-  readonly hint = 'Run the command again, or list a single state by --state.';
+  readonly hint = 'Run the command again, or list a single state with --state.';
 
   constructor(kind: string) {
     super(`instances of ${kind} change faster than they are listed, so some may be missing`);

@@ -19,7 +19,7 @@ const SCANNED_PER_PAGE = 1_000;
 
 class ScanNote extends ClusterError {
   readonly code = 'SCANNING';
-  readonly hint = 'That takes longer the more entities the other filters select.';
+  readonly hint = 'The scan reads every entity that the other filters select, so it can be slow.';
 }
 
 export class CommandScan {
@@ -65,7 +65,7 @@ export class CommandScan {
       const { field } = condition;
       if (!isContextPath(field) || (await hasIndex(call, handle, field))) continue;
       if (hide.isSecret && isSecretPath(field, hide.isSecret)) {
-        const hint = 'To select by it, pass --reveal.';
+        const hint = 'To filter by this field, pass --reveal.';
         throw new UsageError(`the values of ${preview(field)} are hidden`, hint);
       }
       unindexed.push(condition);

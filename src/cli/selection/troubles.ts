@@ -57,9 +57,10 @@ export function troublesIn(
 
 function unservedRemedy(kind: string): string {
   const scheduled = scheduledKindOf(kind);
-  if (scheduled === null) return 'Their delays and messages wait. Start a node with this kind.';
+  if (scheduled === null)
+    return 'Their delays and messages are not processed. Start a node that serves this kind.';
   const retire = `\`chartmesh send ${quoted(schedulerIdOf(scheduled))} pause\` and \`chartmesh forget ${quoted(scheduled)} --older 0s\``;
-  return `Start a node with this kind, or with ${scheduled} if that is a cron job, whose latest missed time then runs. To retire the job and erase its runs, serve it once with an empty step, and run ${retire}.`;
+  return `Start a node that serves this kind, or ${scheduled} if that is a cron job. The job's latest missed run then starts. To retire the job and erase its runs, serve it once with an empty step, and run ${retire}.`;
 }
 
 /** Empty if no job waits or was interrupted. */
@@ -77,7 +78,7 @@ export function waitingWorkText({ queue }: Pick<Unserved, 'queue'>): string {
 }
 
 function misspeltRemedy(name: string): string {
-  return `correct the sender, and serve that name with a machine that passes the messages on. To delete its jobs instead, serve it with \`createMachine({})\`, and run \`chartmesh forget ${name} --older 0s --purge\` until none is left.`;
+  return `correct the sender, and serve that name with a machine that forwards the messages. To delete its jobs instead, serve it with \`createMachine({})\`, and run \`chartmesh forget ${name} --older 0s --purge\` until none is left.`;
 }
 
 /**
@@ -98,9 +99,9 @@ function groupUnserved(kinds: readonly Unserved[]) {
     const stored = `${count.toLocaleString('en')}${isCapped ? '+' : ''} in the store`;
     return `${kind}: ${count > 0 ? stored : 'only messages'}${waitingWorkText({ queue })}`;
   });
-  const start = 'Start nodes with these kinds';
+  const start = 'Start nodes that serve these kinds';
   const remedy = alike.some(({ count }) => count === 0)
-    ? `${start}, after a \`move\` with their new store. If a name is misspelt, ${misspeltRemedy('KIND')}`
+    ? `${start}. If a kind was moved with \`chartmesh move\`, pass it the new store. If a name is misspelt, ${misspeltRemedy('KIND')}`
     : `${start}.`;
   const says = `no node serves ${alike.length} kinds, so their delays and messages wait`;
   const singles = sorted.filter((each) => !alike.includes(each));
@@ -116,7 +117,7 @@ function unservedTrouble({ kind, count, isCapped, queue }: Unserved): KindTroubl
         ]
       : [
           `${kind}: messages wait for this kind, and no node serves it`,
-          `Start a node with this kind, after a \`move\` with its new store. If the name is misspelt, ${misspeltRemedy(quoted(kind))}`,
+          `Start a node that serves this kind. If the kind was moved with \`chartmesh move\`, pass it the new store. If the name is misspelt, ${misspeltRemedy(quoted(kind))}`,
         ];
   return {
     trouble: 'unserved',
@@ -147,12 +148,13 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
     }
     case 'schedule_paused': {
       const says = `${kind}: its schedule has been paused for ${durationText(now - finding.since)}`;
-      const remedy = `Its times are dropped. To resume it, run: chartmesh send ${quoted(schedulerIdOf(kind))} resume`;
+      const remedy = `Its scheduled runs are skipped. To resume it, run: chartmesh send ${quoted(schedulerIdOf(kind))} resume`;
       return { trouble, kind, count: 1, says, causes: [], remedy };
     }
     case 'schedules_differ': {
       const says = `${kind}: the nodes have different schedules: ${finding.patterns}`;
-      const remedy = "Only that of the scheduler's node applies. Finish the deploy.";
+      const remedy =
+        'Only the schedule of the node that runs the scheduler applies. Finish the deploy.';
       return { trouble, kind, count: 1, says, causes: [], remedy };
     }
     case 'not_durable':
@@ -162,19 +164,19 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
     }
     case 'versions_differ': {
       const says = `${kind}: the nodes have different versions: ${finding.versions}`;
-      const remedy = `The nodes with the highest version take all its entities. Finish the deploy. Until then, none run on ${someNames(finding.idle)}. To roll back, stop the newer nodes first.`;
+      const remedy = `The nodes with the highest version take over all entities of the kind. Finish the deploy. Until then, none run on ${someNames(finding.idle)}. To roll back, stop the newer nodes first.`;
       return { trouble, kind, count: 1, says, causes: [], remedy };
     }
     case 'feeds_differ': {
       const says = `${kind}: the feed ${finding.feed} is not declared on ${finding.nodes.join(', ')}`;
-      const remedy = `Finish the deploy. A new feed may have missed transitions, so then run: chartmesh backfill ${name} ${quoted(finding.feed)}`;
+      const remedy = `Finish the deploy. A new feed may have missed transitions, so afterwards run: chartmesh backfill ${name} ${quoted(finding.feed)}`;
       return { trouble, kind, count: 1, says, causes: [], remedy };
     }
     case 'halted':
       return one(
         finding.count,
         'halted',
-        `Remove the cause, then run: chartmesh retry ${name} --halted`,
+        `Fix the cause, then run: chartmesh retry ${name} --halted`,
       );
     case 'unreadable':
       return one(
@@ -193,7 +195,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const what = `failed ${attempts === 1 ? 'attempt' : 'attempts'} of the step ${step} in the last ${durationText(now - since)}`;
       const latest = `the latest, ${durationText(now - at)} ago: ${error} (${kind}/${key})`;
       // The entity may have used up its retries since, and halted.
-      const remedy = `Fix the cause if it lasts. See whether another attempt follows with: chartmesh show ${quoted(`${kind}/${key}`)}`;
+      const remedy = `Fix the cause if it persists. To see whether another attempt follows, run: chartmesh show ${quoted(`${kind}/${key}`)}`;
       return one(attempts, `${what}; ${latest}`, remedy);
     }
     case 'failed_jobs': {
@@ -208,7 +210,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       return one(
         finding.count,
         `with a delay or message that is overdue, by up to ${durationText(now - (finding.since ?? now))}`,
-        'Look at the load of the nodes and of the store, at `maxAwake`, at open transactions, and at the `cluster` of posts from plain SQL.',
+        'Check the load of the nodes and the store, `maxAwake`, and open transactions. If you post with plain SQL, check the value of the `cluster` column.',
       );
     case 'stuck': {
       const { count, state, declaredMs } = finding;
@@ -238,7 +240,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       return one(
         finding.count,
         `have a state of more than ${DURABLE.maxStateBytes.toLocaleString('en')} bytes, and never count as stuck`,
-        'Find those that wait by `ls entities --state S --older TIME`, or shorten the names of states.',
+        'Find waiting entities with `ls entities --state S --older TIME`, or shorten the state names.',
       );
     case 'old_versions':
       return one(
@@ -322,7 +324,7 @@ function sharedLines({ text, count, parts }: SharedHalt, hasOutputs: boolean): r
     return `${kind}: ${cause.count.toLocaleString('en')} halted (${cause.count > 1 ? 'such as ' : ''}${kind}/${cause.keys[0]})`;
   });
   const retry = `chartmesh retry ${causeFilter(text)}`;
-  const remedy = hasOutputs ? outputLines(retry) : [`Remove the cause, then run: ${retry}`];
+  const remedy = hasOutputs ? outputLines(retry) : [`Fix the cause, then run: ${retry}`];
   return [`${count.toLocaleString('en')} halted by: ${text}`, ...kinds, ...remedy, IF_RETRY_FAILS];
 }
 

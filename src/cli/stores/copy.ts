@@ -25,7 +25,7 @@ export const copy: StoreCommand = {
     const url = second || store;
     if (!url) throw new UsageError('name the URL of PostgreSQL, or put it in CHARTMESH_STORE');
     if (flags['cluster-name'] !== undefined) {
-      throw new UsageError('copy takes all clusters of the file: leave out --cluster-name');
+      throw new UsageError('copy always copies all clusters in the file: leave out --cluster-name');
     }
     const [from, to] = [await openStore(file), await openStore(url)];
     const line = new ProgressLine(around.stderr, flags.json);
@@ -66,7 +66,8 @@ async function copyAll(from: OpenStore, { postgres, store }: OpenStore, line: Pr
     });
   } catch (cause) {
     if (cause instanceof ClusterError) throw cause;
-    const hint = 'Remove the cause, and run the command again: the target has all rows or none.';
+    const hint =
+      'Fix the cause, and run the command again. The copy is atomic, so the target has either all rows or none.';
     throw new CopyError('the copy has failed', hint, { cause });
   } finally {
     source.close();

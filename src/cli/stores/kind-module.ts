@@ -29,10 +29,13 @@ class ModuleError extends ClusterError {
 export async function kindsIn(given: string, names?: readonly string[]): Promise<AnyKind[]> {
   const path = resolve(given);
   if (!statSync(path, { throwIfNoEntry: false })?.isFile()) {
-    throw new UsageError(`there is no file ${preview(path)}: MODULE exports kinds of defineKind()`);
+    throw new UsageError(
+      `there is no file ${preview(path)}: MODULE must be a file that exports kinds from defineKind()`,
+    );
   }
   const kinds = kindsBelow(await imported(path));
-  if (kinds.length === 0) throw new UsageError(`${preview(given)} exports no kind of defineKind()`);
+  if (kinds.length === 0)
+    throw new UsageError(`${preview(given)} exports no kind from defineKind()`);
   const twice = kinds.find(({ name }, at) => kinds.findIndex((each) => each.name === name) < at);
   if (twice) throw new UsageError(`${preview(given)} exports two kinds named '${twice.name}'`);
   const exported = kinds.map(({ name }) => name);
@@ -75,7 +78,7 @@ async function imported(path: string): Promise<unknown> {
   } catch (cause) {
     const hint =
       isTypeScript && tsx === null
-        ? 'For TypeScript that this Node.js does not run, install tsx in the project: npm install -D tsx'
+        ? 'If this version of Node.js cannot run the TypeScript file, install tsx in the project: npm install -D tsx'
         : 'See the cause. The module should only define kinds, and start nothing.';
     throw new ModuleError(path, cause, hint);
   }

@@ -81,7 +81,7 @@ export function readJson(given: string, what: string, example: string): unknown 
     const position = positionOfMistake(indent + text);
     throw new UsageError(
       `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The error is at ${position}`,
-      "Windows shells remove the double quotes: there, name a file as '@event.json', or pass - and pipe the JSON to standard input.",
+      "Windows shells remove the double quotes. On Windows, pass a file, such as '@event.json', or pass - and pipe the JSON to standard input.",
     );
   }
   const rounded = [...tokensOf(text)].find(isRounded);

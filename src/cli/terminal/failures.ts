@@ -72,7 +72,8 @@ const MAX_CAUSES = 8;
  */
 const REMEDIES: { readonly [R in ConnectReason]?: string } = {
   auth: 'Set CHARTMESH_SECRET to the clusterSecret of the nodes, or pass --secret-file.',
-  plaintext: 'Nodes with `tls: true` need --tls, nodes with certificates --cert, --key and --ca.',
+  plaintext:
+    'Pass --tls if the nodes have `tls: true`. If they use certificates, pass --cert, --key and --ca.',
   cluster_name: 'Pass the clusterName of the nodes with --cluster-name.',
 };
 
@@ -116,7 +117,7 @@ function hintOf(error: unknown): string | undefined {
   if (error instanceof ConnectError) return REMEDIES[error.reason] ?? error.hint;
   if (error instanceof EntityError && error.reason === 'halted') {
     // Only `show` knows whether an `atMostOnce` step needs `resolve` instead of a retry.
-    return `For the ways to resume it, run: chartmesh show ${quoted(error.entity)}`;
+    return `To see how to resume it, run: chartmesh show ${quoted(error.entity)}`;
   }
   if (error instanceof EntityError && error.reason === 'timeout' && error.cause === undefined) {
     return 'Run `chartmesh doctor`, or raise --timeout. Only an event with --once is safe to repeat.';
@@ -124,7 +125,8 @@ function hintOf(error: unknown): string | undefined {
   if (error instanceof EntityError && error.reason === 'unexpected') {
     return `See what it waits for with: chartmesh show ${quoted(error.entity)}`;
   }
-  if (isFromOlderNode(error)) return 'Update the nodes of this kind, and run the command again.';
+  if (isFromOlderNode(error))
+    return 'Upgrade the nodes that serve this kind, and run the command again.';
   if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';
   if (exitCodeOf(error) === 2 && !(error instanceof UsageError)) return SEE_HELP;
   return error instanceof ClusterError ? error.hint : undefined;

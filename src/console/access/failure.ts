@@ -21,9 +21,10 @@ const REFUSALS: Readonly<Partial<Record<Reason, string>>> = {
 
 /** The hints of errors address programmers. These replace them for the users of the console. */
 const HINTS: Readonly<Record<string, string>> = {
-  not_allowed: 'The console runs on a guest: start the nodes with guestsMayManage.',
-  timeout: 'The action may have been carried out: look at the entity before you repeat it.',
-  unconfirmed: 'Look at the entity before you repeat the repair.',
+  not_allowed:
+    'The console is connected as a guest, which may not manage entities: start the nodes with guestsMayManage.',
+  timeout: 'The action may have been carried out: check the entity before you repeat the action.',
+  unconfirmed: 'Check the entity before you repeat the repair.',
 };
 
 /** `hide` redacts the text of an error. */

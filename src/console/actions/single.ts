@@ -22,7 +22,7 @@ import { haltedAgain } from './halted-again.ts';
 const GONE = { noEffect: 'The entity no longer exists.' };
 const UNCONFIRMED = {
   noEffect:
-    'An atMostOnce call has halted the entity, and may have taken effect. Look at its latest error on its own page, and resolve or retry it there.',
+    "An atMostOnce call has halted the entity, and may have taken effect. Check the latest error on the entity's page, and resolve or retry it there.",
 };
 
 const CONTINUES = 'The job has not ended: its step had begun, and continues with all its retries.';

@@ -82,7 +82,7 @@ function byCause({ type: kind, machine, count: all, causes }: Stopped, most: num
   if (rest <= 0) return named;
   const other = named.length > 0 ? ' with other errors' : '';
   const title = `${instances(rest, machine)} ${rest === 1 ? 'is' : 'are'} ${kind}${other}`;
-  const detail = 'The list of halted entities has their errors';
+  const detail = 'The list of halted entities shows their errors';
   return [...named, [named.length > 0 ? 0 : rest, { kind, title, detail, since: null, place }]];
 }
 
@@ -103,7 +103,7 @@ export function failedByCause(
   }));
   if (sumOf(named) >= all.count) return problems;
   const title = `${atLeast({ machine, count: all.count, isAtLeast: !!all.isCapped })} failed in total`;
-  return [...problems, { ...common, title, detail: 'The list of failed jobs has all errors' }];
+  return [...problems, { ...common, title, detail: 'The list of failed jobs shows all errors' }];
 }
 
 function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
@@ -130,7 +130,7 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       };
     }
     case 'schedule_paused': {
-      const detail = 'Its times are dropped until it is resumed';
+      const detail = 'Its scheduled runs are skipped until it is resumed';
       return {
         kind: 'paused',
         title: `The schedule of ${name} is paused`,
@@ -186,7 +186,7 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
     case 'late': {
       const title = `${atLeast(finding)} ${finding.count === 1 ? 'has' : 'have'} a late delay or message`;
       const detail =
-        'Look at the load of the nodes and of the store, and at the cluster that posts name';
+        'Check the load of the nodes and the store, and the cluster name in posts from plain SQL';
       return { kind: 'late', title, detail, since: finding.since, place };
     }
     case 'stuck': {
@@ -209,7 +209,8 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
     }
     case 'long_states': {
       const title = `${instances(finding.count, machine)} with a state that is too long to count`;
-      const detail = 'They never count as stuck: filter by state and age, or shorten the names';
+      const detail =
+        'They never count as stuck: filter by state and age, or shorten the state names';
       return { kind: 'note', title, detail, since: null, place };
     }
     case 'old_versions': {
@@ -229,7 +230,7 @@ function withoutNode({ kind, count, isCapped }: Unserved): Problem {
     count > 0
       ? [
           `No node serves ${isCapped ? 'more than ' : ''}${instances(count, `entity:${kind}`)}`,
-          'Their delays and messages wait: start a node with this kind',
+          'Their delays and messages are not processed: start a node that serves this kind',
         ]
       : [`Messages wait for ${kind}, which no node serves`, 'Check the name, or start a node'];
   return { kind: 'unserved', title, detail, since: null, place: {} };

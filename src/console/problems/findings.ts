@@ -77,7 +77,7 @@ export interface Around {
 const SILENT_STORE: Problem = {
   kind: 'store',
   title: 'No node serves a kind, and the store has given no current counts',
-  detail: 'Work may be waiting. If this lasts, check the database',
+  detail: 'Work may be waiting. If this persists, check the database',
   since: null,
   place: {},
 };
@@ -200,7 +200,7 @@ function seedsOf({ counts, waitingSeeds }: Around): Problem[] {
       kind: 'seed',
       title: `${several(waitingSeeds?.length || count, 'seed')} cannot be reached`,
       since: oldest,
-      detail: 'The nodes keep trying these addresses from their option seeds',
+      detail: 'The nodes keep trying these addresses, which are listed in their seeds option',
       place: { machine: 'node:seed', state },
     },
   ];

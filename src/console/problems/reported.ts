@@ -51,7 +51,7 @@ function wordsOf(
     case 'waiting':
       return [
         `${nameOf(finding.node)} ${waitingText(finding.waiting)}`,
-        'It takes no work until then. Start more nodes, or check their seeds and secrets',
+        'It accepts no work until then. Start more nodes, or check their seeds and secrets',
       ];
     case 'failing_rooms': {
       const { count, room, error } = finding.failingRooms;
@@ -69,7 +69,7 @@ function wordsOf(
     case 'clock': {
       const { ahead, behind, apartMs } = finding;
       const title = `The clock of ${nameOf(ahead)} is ${spanText(Math.round(apartMs / 1_000) * 1_000)} ahead of that of ${nameOf(behind)}`;
-      return [title, 'Synchronize the clocks of all machines with NTP'];
+      return [title, 'Synchronize the clocks of all hosts with NTP'];
     }
     case 'release': {
       const releases = [...new Set(finding.nodes.map(({ release }) => release))].sort();

@@ -32,6 +32,7 @@ export function warnOfManyStarts(host: EffectHost, kind: string, count: number):
   if (count <= MAX_QUIET_STARTS) return;
   if (!host.attempts.isFirstWarning({ entity: host.id, step: kind }, 'starts')) return;
   const what = `One transition starts ${count.toLocaleString('en')} entities of '${kind}', which blocks the node`;
-  const remedy = 'Start one entity for each batch of about 1,000 items, and let it start those.';
+  const remedy =
+    'Start one entity for each batch of about 1,000 items, and let it start the entities for those items.';
   host.warn(new NotDurableError(what, remedy));
 }

@@ -63,7 +63,12 @@ export class NestedRequests {
       this.#callers.delete(id);
       this.hasDropped = true;
       const what = `The replyTo of an askEntity of ${preview(caller)} came in a field of another name and is dropped without an answer, so the calling entity waits forever unless another entity answers`;
-      warn(new NotDurableError(what, 'Pass it on as `replyTo`, answer it, or leave it out.'));
+      warn(
+        new NotDurableError(
+          what,
+          'Forward it in a field named `replyTo`, reply to it, or omit it.',
+        ),
+      );
     }
     return [...this.#callers];
   }

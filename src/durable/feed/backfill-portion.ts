@@ -129,7 +129,7 @@ function checkRequest({ kind, canBackfill }: BackfillHost, args: unknown): Porti
   }
   if (!canBackfill) {
     throw new InvalidEntityOptionError(
-      'backfill() needs a store whose sessions have the method `backfill`: forward it, too',
+      'backfill() needs a store whose sessions have the method `backfill`: if you wrap the store, forward that method too',
     );
   }
   const isStart = start === 'resume' || start === 'restart';

@@ -127,7 +127,9 @@ function plainQuery(given: unknown) {
   const { text, values, submit, name, rowMode, types, binary, rows, query_timeout } =
     fieldsOf(query);
   if (submit !== undefined) {
-    throw new TypeError('tx.query() takes no cursor or stream: use `declare` and `fetch` in SQL');
+    throw new TypeError(
+      'tx.query() does not accept a cursor or a stream: use `declare` and `fetch` in SQL',
+    );
   }
   const list: unknown = values ?? undefined;
   if (typeof text !== 'string' || !(list === undefined || Array.isArray(list))) {

@@ -18,7 +18,7 @@ const MAX_MESSAGE_LENGTH = 1_000;
  */
 export function rulesFor(rules: StepRules, input: unknown, name?: string): AttemptRules {
   if (hasFixedLimit(rules)) return rules;
-  const subject = `the function limit of ${name === undefined ? 'a step' : `the step ${name}`}`;
+  const subject = `the limit function of ${name === undefined ? 'a step' : `the step ${name}`}`;
   const limit = choose(rules, input, subject);
   if (!isLimit(limit)) {
     const reason = `${subject} must return a limit(), got ${preview(limit)}`;

@@ -24,7 +24,7 @@ const reported = new Set<string>();
 export function checkZone(timeZone: string): void {
   const resolved = typeof timeZone === 'string' ? resolvedZoneOf(timeZone) : null;
   if (resolved === null) {
-    const reason = `cron takes an IANA zone, such as 'Europe/Prague' or 'UTC', got ${preview(timeZone)}`;
+    const reason = `cron() takes an IANA time zone, such as 'Europe/Prague' or 'UTC', got ${preview(timeZone)}`;
     throw new InvalidArgumentError(reason, 'timeZone');
   }
   const abbreviation = timeZone.toUpperCase();

@@ -121,15 +121,15 @@ export function limit<TRate extends Rate | readonly Rate[] = Rate>(
 ): Limit<TRate>;
 export function limit(name: string, options: LimitOptions<Rate | readonly Rate[]>): AnyLimit {
   if (!isLimitName(name)) {
-    const rule = 'has 1 to 100 ASCII letters, digits and _.:/-';
+    const rule = 'must consist of 1 to 100 ASCII letters, digits and _.:/-';
     throw new InvalidArgumentError(`the name of a limit ${rule}, got ${preview(name)}`, 'name');
   }
-  checkNames('the options of limit', options, OPTIONS);
+  checkNames('the options of limit()', options, OPTIONS);
   const { concurrency, rate, perNode, perGroup, groupRate, pauseOnRetryAfter } = options;
   const { graceMs = PERMITS.graceMs } = options;
   if ([concurrency, rate, perNode, perGroup, groupRate].every((each) => each === undefined)) {
     throw new InvalidArgumentError(
-      `the limit '${name}' needs concurrency, rate, perGroup or groupRate, unless it has perNode`,
+      `the limit '${name}' needs at least one of concurrency, rate, perGroup, groupRate and perNode`,
     );
   }
   if (pauseOnRetryAfter !== undefined && typeof pauseOnRetryAfter !== 'boolean') {
@@ -186,7 +186,7 @@ export function isLimit(value: unknown): value is AnyLimit {
 
 function checkNames(subject: string, value: unknown, names: readonly string[]): void {
   if (typeof value !== 'object' || value === null) {
-    throw new InvalidArgumentError(`${subject} are an object, got ${preview(value)}`);
+    throw new InvalidArgumentError(`${subject} must be an object, got ${preview(value)}`);
   }
   const unknown = unknownName(Object.keys(value), names);
   if (unknown !== null) throw new InvalidArgumentError(`${subject} have an ${unknown}`);
@@ -194,7 +194,7 @@ function checkNames(subject: string, value: unknown, names: readonly string[]): 
 
 function checkWhole(name: string, value: number, min: number, max = Number.MAX_SAFE_INTEGER): void {
   if (Number.isInteger(value) && value >= min && value <= max) return;
-  const range = max === Number.MAX_SAFE_INTEGER ? `from ${min}` : `from ${min} to ${max}`;
-  const reason = `${name} must be a number ${range}, without a fraction, got ${preview(value)}`;
+  const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
+  const reason = `${name} must be a whole number ${range}, got ${preview(value)}`;
   throw new InvalidArgumentError(reason, name);
 }

@@ -160,12 +160,14 @@ export function askEntity<TName extends KindName, TType extends EventOfKind<TNam
 export function askEntity(kind: string, type: string, options?: AskEntityOptions): AnyActorLogic {
   checkKind(kind);
   if (typeof type !== 'string' || isInternalEvent(type)) {
-    const reason = `askEntity takes the type of an event of your own, got ${preview(type)}`;
+    const reason = `askEntity() takes one of your own event types, got ${preview(type)}`;
     throw new InvalidArgumentError(reason, 'type');
   }
   const timeoutMs = timeoutIn(options);
   const logic = fromPromise(async ({ input }) => {
-    const cause = new Error('askEntity works only in an entity: replace it with machine.provide');
+    const cause = new Error(
+      'askEntity works only in an entity: elsewhere, replace it with machine.provide',
+    );
     throw new EntityError(`${kind}/${fieldsOf(input).key}`, 'not_used', 'no', { cause });
   });
   return Object.assign({}, logic, { [ASKED]: { kind, type, timeoutMs } });

@@ -121,7 +121,9 @@ export function trackPresence(): unknown {
 
 function check({ online, presence = [] }: Tracked, event: Report): void {
   if (!Array.isArray(online) || !Array.isArray(presence)) {
-    throw new TypeError('trackPresence() needs a context with `online: []` and no own `presence`');
+    throw new TypeError(
+      'trackPresence() needs a context with `online: []` and without a `presence` field of your own',
+    );
   }
   const { type, from = '', callers = [] } = event;
   const isReport =

@@ -26,6 +26,6 @@ export function withPosition(query: object): object {
   const [, name, position] = NAMED.exec(after) ?? [];
   if (!position) return query;
   if (name === sort) return { ...query, after: position };
-  const problem = `after is a cursor of the sort ${preview(name)}, not of ${preview(sort)}`;
+  const problem = `\`after\` is a cursor of the sort ${preview(name)}, not of ${preview(sort)}`;
   throw new InvalidEntityOptionError(`list(): ${problem}: leave it out when the sort changes`);
 }

@@ -71,7 +71,7 @@ export async function historyRows(
 ): Promise<readonly Uint8Array[]> {
   const { key, page } = fieldsOf(args);
   if (kind.keepHistoryMs === null) {
-    const remedy = 'set history: { keepMs } in defineKind, and later transitions are kept';
+    const remedy = 'set history: { keepMs } in defineKind to record future transitions';
     const limit = 'A kind with a `store` of its own cannot have one';
     throw new InvalidEntityOptionError(`${preview(kind.name)} has no history: ${remedy}. ${limit}`);
   }

@@ -115,5 +115,5 @@ function timeIn(event: RunEvent): number {
   const hasZone = typeof at === 'string' && /T.*(Z|[+-]\d\d:\d\d)$/.test(at);
   if (hasZone && Date.parse(at) <= now()) return Date.parse(at);
   const rule = 'a past time with its zone, such as 2026-01-31T03:00Z';
-  throw new InvalidArgumentError(`at must be ${rule}, got ${preview(at)}`, 'at');
+  throw new InvalidArgumentError(`\`at\` must be ${rule}, got ${preview(at)}`, 'at');
 }

@@ -17,7 +17,7 @@ export function reopenedContext(
   const hasResult = ({ name }: Part) => Object.hasOwn(all, name);
   const skipped = before.find((part) => !part.ifPassed && !hasResult(part));
   if (skipped) {
-    const remedy = 'reopen it there, or add that result to `results` with the changes';
+    const remedy = 'reopen it there, or add that result to `results` in `changes`';
     throw new Error(`the earlier part ${preview(skipped.name)} has no result: ${remedy}`);
   }
   const isKept = ([name]: [string, unknown]) => !cleared.some((part) => part.name === name);

@@ -135,7 +135,7 @@ export class StoreRequests {
     const isSent = mode === 'send' || isCreation;
     const replyTo: unknown = Reflect.get(event, 'replyTo') ?? null;
     if (!isSent && replyTo !== null && !(replyTo instanceof ActorRefBase)) {
-      const problem = `the event has a replyTo of its own, ${preview(replyTo)}, where an ask puts its own`;
+      const problem = `the event already has a replyTo, ${preview(replyTo)}, which ask() would overwrite`;
       throw new TypeError(`${problem}: rename the field, or use send()`);
     }
     const until = this.#nodeRun.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;

@@ -59,7 +59,7 @@ export async function checkEnvironment(
     store,
     'environment',
     `it belongs to the environment ${preview(found)}, and this node ${own}`,
-    'Correct the store or the option `environment`. If the store is a copy whose due work may ' +
-      'run here, run: chartmesh adopt ENVIRONMENT --store STORE',
+    'Correct the store or the option `environment`. If the store is a copy, and it is safe ' +
+      'to run its pending work here, run: chartmesh adopt ENVIRONMENT --store STORE',
   );
 }

@@ -40,7 +40,8 @@ export interface LimitSession {
  */
 export function missingLimitSession(store: string): LimitSession {
   const problem = 'its sessions lack the operations of limit()';
-  const hint = 'Forward readLimit and swapLimit, too. Steps with a limit wait until then.';
+  const hint =
+    'If you wrap the store, forward readLimit and swapLimit too. Steps with a limit wait until then.';
   const refuse = () => Promise.reject(new StoreSetupError(store, 'invalid', problem, hint));
   return { readLimit: refuse, swapLimit: refuse };
 }

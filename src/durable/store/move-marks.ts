@@ -94,7 +94,8 @@ export function wrongStoreError(
   const problem = `the kind ${preview(kind)} has moved to ${other.label}, and would be empty in ${given.label}`;
   const row = `cluster = '${given.cluster.replaceAll("'", "''")}' and kind = '/' and key = '${MARK_PREFIX}${kind}'`;
   const hint =
-    'Pass that database and schema to entities(cluster, kind, { store }), or take the kind from there with `chartmesh move`. ' +
-    `If that database is lost, let the kind start empty by running this in the cluster's store: delete from chartmesh_history where ${row}`;
+    'Pass that database and schema to entities(cluster, kind, { store }), or move the kind ' +
+    'from there with `chartmesh move`. If that database is lost, let the kind start empty ' +
+    `by running this in the cluster's store: delete from chartmesh_history where ${row}`;
   return new StoreSetupError(given.name, 'moved', problem, hint);
 }

@@ -57,8 +57,7 @@ export class AddressAlarm extends Part<AddressAlarmParts> {
     if (config.advertiseHost !== undefined || config.advertisePort !== undefined) {
       return 'Correct advertiseHost and advertisePort';
     }
-    if (this.#isHidden)
-      return "Set host to '0.0.0.0', or to an address of this machine in its network";
+    if (this.#isHidden) return "Set host to '0.0.0.0', or to one of this host's network addresses";
     return `Set advertiseHost to an address that leads to this node, which listens on ${bracketed(boundHost)}, and open its port in the firewall`;
   }
 }

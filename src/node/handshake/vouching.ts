@@ -64,6 +64,6 @@ export function proofProblem(failure: ConnectReason, link: Link, hasSpace: boole
   const meddling = link.channelBinding ? 'decrypts the link' : 'changes the messages';
   const space = hasSpace
     ? 'The secret of this node ends with white space'
-    : 'White space at the end of a secret counts';
+    : 'Trailing white space is part of a secret';
   return `${detail}: the secrets differ, or a machine between them ${meddling}. ${space}`;
 }

@@ -111,7 +111,10 @@ export function isMessage(given: unknown): given is Message {
 /** @throws InvalidShardingOptionError for a value that `message` did not make */
 export function checkMessage(given: unknown): void {
   if (isMessage(given)) return;
-  throw new InvalidShardingOptionError("a message type is the result of message('name')", given);
+  throw new InvalidShardingOptionError(
+    "a message type must be the result of message('name')",
+    given,
+  );
 }
 
 /** The handler of one message type, for `messageHandler`. */

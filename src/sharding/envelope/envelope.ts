@@ -129,7 +129,7 @@ export class Envelope {
   validate(): void {
     const { shard, type, data, ttlMs, createdAtMs } = this;
     if (!Number.isInteger(shard) || shard < 0 || shard >= MAX_SHARDS) {
-      throw new InvalidEnvelopeError('the shard must be a whole number from 0', shard);
+      throw new InvalidEnvelopeError('the shard must be a non-negative integer', shard);
     }
     checkType(type);
     if (!isBytes(data)) throw new InvalidEnvelopeError('the data must be bytes');

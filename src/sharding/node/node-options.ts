@@ -117,7 +117,7 @@ function givenRole(options: GivenShardsOptions, host: ShardAssignmentHost): Role
   for (const shard of given) checkShard(shard);
   if (host.adopter)
     throw new InvalidShardingOptionError(
-      'handOver needs shards that move: use a meshTransport, and pass numShards without shards',
+      'handOver needs shards that are assigned automatically: use a meshTransport, and pass numShards without shards',
     );
   const shards = [...new Set(given)].sort((a, b) => a - b);
   let { handle } = host;
@@ -128,7 +128,9 @@ function givenRole(options: GivenShardsOptions, host: ShardAssignmentHost): Role
     if (outOfRange !== undefined) throw new InvalidShardError(outOfRange, numShards);
     handle = shardScheme(numShards, seed ?? '').checked(handle);
   } else if (seed !== undefined) {
-    throw new InvalidShardingOptionError('seed needs numShards, as in the clients');
+    throw new InvalidShardingOptionError(
+      'seed needs numShards: pass the same value as the clients',
+    );
   }
   return [nodeId, givenShards(shards, transport, { ...host, handle })];
 }
@@ -141,7 +143,8 @@ function liveRole(options: LiveShardsOptions, host: ShardAssignmentHost): Role {
     throw new InvalidShardingOptionError(text);
   }
   if (nodeId !== undefined) {
-    const text = 'nodeId needs shards, since a node with numShards has the id of its cluster node';
+    const text =
+      'nodeId can be set only together with shards, because a node with only numShards uses the id of its cluster node';
     throw new InvalidShardingOptionError(text);
   }
   if (numShards === 0) throw new InvalidShardingOptionError('numShards must be 1 or more');

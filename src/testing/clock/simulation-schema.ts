@@ -65,7 +65,7 @@ export const OWN_ADDRESS = v.pipe(
   anyAddress,
   v.check(
     (value) => !isWildcard(value) && !isLoopback(value),
-    'must be an address that other machines can dial',
+    'must be an address that other hosts can dial',
   ),
 );
 
@@ -111,11 +111,11 @@ const config = v.optional(
     ),
     v.check(
       (value) => !['nodeName', 'host', 'seeds'].some((name) => Object.hasOwn(value, name)),
-      'must not hold nodeName, host or seeds: set the name, address and seeds in `nodes`',
+      'must not contain nodeName, host or seeds: set the name, address and seeds in `nodes`',
     ),
     v.check(
       (value) => [undefined, false].includes(Reflect.get(value, 'tls')),
-      'must not hold tls: links in memory are plain; leave it out, and test TLS on real sockets',
+      'must not contain tls, because simulated links do not use it; leave it out, and test TLS on real sockets',
     ),
   ),
 );
@@ -133,8 +133,8 @@ const nodeCount = count(MAX_NODES, ', or a list of nodes');
 
 const nodeList = v.pipe(
   v.array(node),
-  v.minLength(1, 'must hold at least one node'),
-  v.maxLength(MAX_NODES, `must hold at most ${MAX_NODES} nodes`),
+  v.minLength(1, 'must contain at least one node'),
+  v.maxLength(MAX_NODES, `must contain at most ${MAX_NODES} nodes`),
 );
 
 const simulationOptions = options({

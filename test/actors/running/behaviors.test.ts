@@ -42,8 +42,8 @@ describe('the options of a behavior', () => {
   });
 
   test.each([
-    [null, 'the options are null'],
-    [{ restart: 5 }, 'restart must be an object, and is 5'],
+    [null, 'the options must be an object, got null'],
+    [{ restart: 5 }, 'restart must be an object, got 5'],
     [{ retry: {} }, 'unknown option "retry"; known are schema, restart'],
     [
       { restart: { max: 1 } },
@@ -74,7 +74,7 @@ test.each([
     const error = refusal({}, behavior);
     expect(error).toBeInstanceOf(InvalidBehaviorError);
     const rule =
-      'a behavior is XState logic, a function, or a server with init, handleCall and handleCast';
+      'a behavior must be XState logic, a function, or a server with init, handleCall and handleCast';
     expect(error).toMatchObject({ behavior: 'counter', reason: `${rule}; this is ${text}` });
   },
 );

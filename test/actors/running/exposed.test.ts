@@ -253,7 +253,7 @@ describe('expose', () => {
     const mute = { send: () => {}, getSnapshot: () => ({ status: 'active' }) };
     for (const wrong of [null, 7, {}, () => 1, mute]) {
       expect(() => actors.expose(wrong as unknown as AnyActorRef)).toThrow(
-        new TypeError('expose takes an XState actor'),
+        new TypeError('expose() takes an XState actor'),
       );
     }
     expect(() => actors.expose(ref as unknown as AnyActorRef)).toThrow(TypeError);

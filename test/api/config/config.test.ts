@@ -260,8 +260,8 @@ describe('the error for an invalid cluster configuration', () => {
     ],
     [
       { seeds: `${process.env.NOT_SET}:4369` },
-      'seeds is not name@host:port or host:port ' +
-        '(host is the word "undefined": a variable has no value), got "undefined:4369"',
+      'seeds is not name@host:port or host:port (host is the word "undefined": a variable is ' +
+        'probably unset), got "undefined:4369"',
     ],
     [{ seeds: ['a@h:1', 7] }, 'seeds[1] must be a string, name@host:port or host:port, got 7'],
     [
@@ -434,7 +434,7 @@ describe('the configuration of a node with a store', () => {
       'host must be a loopback address for a node with a store and no secret, got "0.0.0.0": give all nodes the same clusterSecret, or certificates',
     );
     expect(refusal({ store: { options: {} } })).toBe(
-      'store must be postgresStore(pool), sqliteStore(file) or memoryStore(), of chartmesh/durable, got a value of type object',
+      'store must be postgresStore(pool), sqliteStore(file) or memoryStore(), from chartmesh/durable, got a value of type object',
     );
   });
 });

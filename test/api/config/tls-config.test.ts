@@ -69,15 +69,15 @@ describeCertificates('the option tls', () => {
     ],
     [
       { ...issued, key: issued.cert },
-      'tls.key holds no private key that can be read: pass a whole PEM file, as openssl writes it',
+      'tls.key contains no readable private key: pass a whole PEM file, as openssl writes it',
     ],
     [
       { ...issued, ca: [authority.cert, authority.cert.slice(0, 200)] },
-      'tls.ca[1] holds no certificate that can be read: pass a whole PEM file, as openssl writes it',
+      'tls.ca[1] contains no readable certificate: pass a whole PEM file, as openssl writes it',
     ],
     [
       { ...issued, cert: foreign.cert },
-      'tls.cert does not belong to tls.key: pass those of one node',
+      'tls.cert does not match tls.key: pass the certificate and the key of the same node',
     ],
     ...['nonsense', '/etc/ssl/ca.crl'].map((crl): [object, string] => [
       { ...issued, crl },
@@ -86,21 +86,21 @@ describeCertificates('the option tls', () => {
     ...[authority.cert, list.slice(0, 200), list.replace(/\n.{8}/, '\n!!!!!!!!')].map(
       (crl): [object, string] => [
         { ...issued, crl },
-        'tls.crl holds no list of revoked certificates that can be read: pass a whole PEM file, as openssl writes it',
+        'tls.crl contains no readable list of revoked certificates: pass a whole PEM file, as openssl writes it',
       ],
     ),
     [
       { ...issued, crl: [list, list + list.replace(/\n.{8}/, '\n!!!!!!!!')] },
-      'tls.crl[1] holds no list of revoked certificates that can be read: pass a whole PEM file, as openssl writes it',
+      'tls.crl[1] contains no readable list of revoked certificates: pass a whole PEM file, as openssl writes it',
     ],
     ...[cutOff, shortEnd, withHeader].flatMap((spoil): [object, string][] => [
       [
         { ...issued, crl: list + spoil(other.revocationList()) },
-        'tls.crl holds no list of revoked certificates that can be read: pass a whole PEM file, as openssl writes it',
+        'tls.crl contains no readable list of revoked certificates: pass a whole PEM file, as openssl writes it',
       ],
       [
         { ...issued, ca: authority.cert + spoil(other.cert) },
-        'tls.ca holds no certificate that can be read: pass a whole PEM file, as openssl writes it',
+        'tls.ca contains no readable certificate: pass a whole PEM file, as openssl writes it',
       ],
     ]),
     ...['serverAuth', 'clientAuth'].map((usage): [object, string] => [

@@ -47,7 +47,7 @@ describe('the warning about a refused handshake, which may leave the node withou
 
   it.each([
     ['wrong_peer', 'correct or remove the name in the seed b@h:1'],
-    ['protocol', 'if this lasts, correct the port of the seed b@h:1'],
+    ['protocol', 'if this persists, correct the port of the seed b@h:1'],
   ] as const)('is printed for %s at a seed, with a remedy', (reason, remedy) => {
     const { all, said } = alarms();
     all.check({ ...refused(reason, 'outbound'), seed: 'b@h:1' });

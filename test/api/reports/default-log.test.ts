@@ -142,7 +142,7 @@ describe('a node without a `logger` prints one line with the cause and the remed
       expect.stringMatching(
         /^chartmesh \[ATTEMPT_FAILED] entity orders\/o-1: attempt 1 of the step call failed: Error: bank down\. The next attempt is at \d{4}-.*Z; if it keeps failing, fix the cause\.$/,
       ),
-      'chartmesh [LAST_ATTEMPT_FAILED] entity orders/o-1: attempt 2 of the step call failed: Error: bank down. It is not retried: `onError` gets the error, or the entity halts.',
+      "chartmesh [LAST_ATTEMPT_FAILED] entity orders/o-1: attempt 2 of the step call failed: Error: bank down. It is not retried. The entity halts, unless `onError` or the step's `mayFail` handles the error.",
     ]);
     const key = expect.stringMatching(/^orders\/o-1\//);
     const failed = { type: 'step.failed', entity: 'orders/o-1', step: 'call', key };

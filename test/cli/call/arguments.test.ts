@@ -36,7 +36,8 @@ test('an event argument is parsed as JSON, and a bare word is taken as the event
 });
 
 test('a usage error exits with code 2 and says what is missing, before connecting', async () => {
-  const missing = 'chartmesh: name a node by --seed HOST:PORT, or in CHARTMESH_SEEDS';
+  const missing =
+    'chartmesh: pass the address of a node with --seed HOST:PORT, or set CHARTMESH_SEEDS';
   expect(await mistake('members')).toBe(missing);
   expect(await mistake()).toBe('chartmesh: name a command, such as members');
   expect(await mistake('member')).toBe('chartmesh: there is no command member');
@@ -53,7 +54,9 @@ test('a usage error exits with code 2 and says what is missing, before connectin
   expect(await mistake('page', '--port', '99999')).toContain('takes a number up to 65535');
   expect(await mistake('members', '--port', '80')).toContain('are for the command page');
   const seed = ['--seed', '127.0.0.1:4369'];
-  expect(await mistake('members', ...seed, '--key', 'k')).toContain('belong together');
+  expect(await mistake('members', ...seed, '--key', 'k')).toContain(
+    'pass all of --cert, --key and --ca, or none',
+  );
   expect(await mistake('members', ...seed, '--secret-file', '/none')).toContain('ENOENT');
   expect(await mistake('members', '--seed', '127.0.0.1:99999')).toContain('seeds');
 });

@@ -31,7 +31,7 @@ test('`doctor` names a step with failed attempts and its latest error, and exits
   const { code, stdout } = await doctor();
   expect(stdout.replace(/\d+ s\b/g, 'N s').split('\n', 2)).toEqual([
     'mails: 2 failed attempts of the step send in the last N s; the latest, N s ago: 401 for token=[hidden] (mails/m-2)',
-    '  Fix the cause if it lasts. See whether another attempt follows with: chartmesh show mails/m-2',
+    '  Fix the cause if it persists. To see whether another attempt follows, run: chartmesh show mails/m-2',
   ]);
   expect(code).toBe(0);
   expect(await doctor('--strict')).toMatchObject({ code: 1 });

@@ -52,7 +52,7 @@ test('`ls` and `doctor` report halted entities, and fail for them only with `--s
   tags: 'slow',
 }, async () => {
   const { cli, node } = await shopOn();
-  const remedy = 'Remove the cause, then run: chartmesh retry orders --halted';
+  const remedy = 'Fix the cause, then run: chartmesh retry orders --halted';
   const stderr = `chartmesh: orders: 1 halted: no currency: EURO\n${remedy}\n`;
   expect(await cli('ls')).toMatchObject({ code: 0, stderr });
   const stdout = [

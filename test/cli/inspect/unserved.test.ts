@@ -72,7 +72,7 @@ describeSqlite('when no node serves a kind of jobs', () => {
         '  k1: only messages (1 new in the inbox)',
         '  k2: only messages (1 new in the inbox)',
         '  k10: only messages (1 new in the inbox)',
-        expect.stringContaining('Start nodes with these kinds'),
+        expect.stringContaining('Start nodes that serve these kinds'),
       ];
       const ls = await cli('ls', '--strict');
       expect(ls.stderr.split('\n')).toEqual([`chartmesh: ${says}`, ...rest, '']);

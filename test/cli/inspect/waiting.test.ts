@@ -26,7 +26,7 @@ const CARRIER = [
   `N s ago: halted: ${CAUSE}`,
   'to try again: chartmesh retry carriers/a',
   'if you know the outcome: chartmesh resolve carriers/a book --output JSON, or --error TEXT',
-  "  so that it ends no later call, add: --idempotency-key 'carriers/a/KEY'",
+  "  to avoid resolving a later call by mistake, add: --idempotency-key 'carriers/a/KEY'",
   'to cancel it with an event: chartmesh retry carriers/a --event EVENT',
 ];
 

@@ -136,7 +136,7 @@ test.for(['bills/b', 'bills --halted --yes'])(
   async (args) => {
     const { world, bill, cli } = await haltedBill();
     expect((await cli('show bills/b')).stdout).toContain(
-      'no second call: chartmesh retry bills/b --outputs use',
+      'reuse the output: chartmesh retry bills/b --outputs use',
     );
     expect([(await cli(`retry ${args} --outputs use`)).code, world.charges]).toEqual([1, 1]);
     world.isFixed = true;

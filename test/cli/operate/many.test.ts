@@ -7,7 +7,7 @@ import { callProgram } from '../../support/call-program.ts';
 import { openShop, typed } from '../shop.ts';
 
 const BEGUN =
-  'Done means that the work has restarted. It may halt again: see `ls entities --halted`.\n';
+  '"Done" means that the work has restarted. It may halt again: see `ls entities --halted`.\n';
 
 const keys = (count: number, prefix = 'o') =>
   Array.from({ length: count }, (_, at) => `${prefix}-${at}`);
@@ -128,11 +128,11 @@ test('for a halted entity, a failed bulk `send` advises a rerun with the same `-
   await halt(['o-0'], '503');
   const args = ['send', 'orders', 'order:note', '--halted', '--yes'];
   expect((await cli(...args, '--once', 'n')).stderr).toContain(
-    'Remove the cause, then run the command again, with the same --once.',
+    'Fix the cause, then run the command again, with the same --once.',
   );
-  expect((await cli(...args)).stderr).toContain('only for those that lack the event');
+  expect((await cli(...args)).stderr).toContain('only for the entities that did not get the event');
   expect((await cli('ask', 'orders/o-0', 'order:note')).stderr).toContain(
-    'For the ways to resume it, run: chartmesh show orders/o-0',
+    'To see how to resume it, run: chartmesh show orders/o-0',
   );
 });
 
@@ -183,11 +183,11 @@ test('`forget` spares an entity that was created during the prompt', async () =>
 test.each([
   [['retry', 'orders/o-00'], 'there is no entity "orders/o-00"'],
   [['retry', 'orders/o-0\r'], 'there is no entity "orders/o-0\\r"'],
-  [['retry', 'orders/*'], 'A key is not a pattern.'],
+  [['retry', 'orders/*'], 'Keys do not support wildcards.'],
   [['retry', 'orders/o-0'], 'orders/o-0 is not halted'],
   [['retry', 'orders/o-0', '--restart'], 'orders/o-0 runs no invocation'],
   [['retry', 'orders', '--state', 'open', '--yes'], '1 entity needed no retry'],
-  [['retry', 'orders', '--state', 'open', '--yes'], 'or a node has failed after it had retried'],
+  [['retry', 'orders', '--state', 'open', '--yes'], 'or a node retried them and then failed'],
   [['forget', 'orders/o-00', '--yes'], 'there is no entity "orders/o-00"'],
 ])('the command %j warns that it has no effect, and exits with 0', async (args, warning) => {
   const { cli } = await shopWith(1);
@@ -298,6 +298,6 @@ test('a bulk `retry --event` does not claim that the work has restarted', {
   await expect.poll(() => mails.count({ status: 'halted' })).toBe(1);
   const abort = '{"type":"cancel","abort":true}';
   expect((await cli('retry', 'mails', '--halted', '--event', abort, '--yes')).stdout).toMatch(
-    /^1 of 1 entity done\nDone means that the entity has taken the event\./,
+    /^1 of 1 entity done\n"Done" means that the entity has accepted the event\./,
   );
 });

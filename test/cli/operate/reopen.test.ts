@@ -83,8 +83,8 @@ test('`reopen` needs `guestsMayManage`', async () => {
 });
 
 test.for([
-  [['bills', '--to', 'charge'], 'name the final state by --from'],
-  [['bills', '[]', '--from', 'a', '--to', 'b'], 'CHANGES is an object'],
+  [['bills', '--to', 'charge'], 'pass the final state with --from'],
+  [['bills', '[]', '--from', 'a', '--to', 'b'], 'CHANGES must be a JSON object'],
   [['bills', '--from', 'a', '--from', 'b', '--to', 'b'], 'more than once'],
 ] as const)('`reopen` with the arguments %j is a usage error', async ([args, text]) => {
   const stderr = expect.stringContaining(text);

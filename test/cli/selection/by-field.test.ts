@@ -94,7 +94,7 @@ test('`--where` can select by secret values only with `--reveal`', async () => {
   expect(await ls('--where', 'context.input.email=ada@example.com')).toMatchObject({
     code: 2,
     stdout: '',
-    stderr: expect.stringContaining('To select by it, pass --reveal.'),
+    stderr: expect.stringContaining('To filter by this field, pass --reveal.'),
   });
   expect(await found(`context.input.url=${url}`)).toEqual([]);
   expect(await found(`context.input.url=${url}`, '--reveal')).toEqual(['a']);

@@ -224,7 +224,7 @@ describeSqlite('a job queue', () => {
   });
 
   test.for([
-    ['--failed', 'with --halted in place of --failed'],
+    ['--failed', 'with --halted instead of --failed'],
     ['--cause=504', 'select failed jobs with --failed'],
   ] as const)(
     'in which `retry %s` selects nothing gets a hint about the difference between failed and halted jobs',

@@ -135,7 +135,8 @@ test('`ls` and `doctor` report a stored kind that no node serves, if a node serv
   const cli = (...args: readonly string[]) => callProgram([...args, '--seed', node.id]);
   await claims.stop();
   const says = 'claims: 3 in the store, and no node serves them\n';
-  const remedy = 'Their delays and messages wait. Start a node with this kind.\n';
+  const remedy =
+    'Their delays and messages are not processed. Start a node that serves this kind.\n';
   expect(await cli('ls')).toMatchObject({ code: 0, stderr: `chartmesh: ${says}${remedy}` });
   expect(await cli('doctor', '--strict')).toMatchObject({
     code: 1,

@@ -57,7 +57,7 @@ describeSqlite('with a file of SQLite', () => {
       '  warning: 2 lack the field `guests`, which the context of a new entity has',
       '    keys: "1", "2"',
       "    remedy: add to migrate[1]: context: (old) => ({ ...old, 'guests': VALUE })",
-      'tables, version 1: none is stored for the cluster "default"; see the name of the kind, and --cluster-name',
+      'tables, version 1: none is stored for the cluster "default"; check the name of the kind, and --cluster-name',
       '',
     ]);
     expect(code).toBe(1);
@@ -142,7 +142,7 @@ describeSqlite('with a file of SQLite', () => {
     const { code, stdout } = await callProgram(['doctor', '--store', await storedRooms()]);
     expect(code).toBe(3);
     expect(stdout).toContain('the nodes of the sqlite store: none is listed there\n');
-    expect(stdout).toContain('name the store that they pass to Cluster.start');
+    expect(stdout).toContain('pass the store that they give to Cluster.start');
   });
 
   test.each(['check', 'migrate'])('`%s` shows its progress on standard error', async (command) => {
@@ -169,7 +169,7 @@ describeSqlite('with a file of SQLite', () => {
       const { code, stdout } = await callProgram([command, MODULE, '--cluster-name', 'inn'], env);
       expect(stdout.split('\n')).toEqual([
         'rooms, version 2: none is stored for the cluster "inn", but some are for "default"; pass the right --cluster-name',
-        'tables, version 1: none is stored for the cluster "inn"; see the name of the kind, and --cluster-name',
+        'tables, version 1: none is stored for the cluster "inn"; check the name of the kind, and --cluster-name',
         '',
       ]);
       expect(code).toBe(1);
@@ -196,10 +196,10 @@ describeSqlite('with a file of SQLite', () => {
 });
 
 test.each([
-  [['check', MODULE], 'name the store by --store, or in CHARTMESH_STORE'],
+  [['check', MODULE], 'name the store with --store, or in CHARTMESH_STORE'],
   [['migrate'], 'usage: chartmesh migrate MODULE'],
   [['check', 'none.mjs', '--store', MODULE], 'there is no file'],
-  [['check', WITHOUT_KINDS, '--store', MODULE], 'exports no kind of defineKind()'],
+  [['check', WITHOUT_KINDS, '--store', MODULE], 'exports no kind from defineKind()'],
 ])('the invalid call %j exits with code 2', async (args, message) => {
   const { code, stderr } = await callProgram(args);
   expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });

@@ -16,7 +16,7 @@ test('the message for a timeout without a cause suggests `doctor` or a longer `-
 test.each([
   [
     'the node does not know this request: its release may be older',
-    'Update the nodes of this kind',
+    'Upgrade the nodes that serve this kind',
   ],
   ['the store is away', 'Start a node that calls entities()'],
 ])(

@@ -61,7 +61,7 @@ test('the quotes and backslashes that Windows shells pass on are stripped', asyn
   const { code, stderr } = await callProgram(['send', 'orders/o-1', '{type:pay}']);
   expect(code).toBe(2);
   expect(stderr).toContain(
-    "Windows shells remove the double quotes: there, name a file as '@event",
+    "Windows shells remove the double quotes. On Windows, pass a file, such as '@event",
   );
 });
 

@@ -187,7 +187,7 @@ describe('onError of `runEntity`', slow, () => {
   test("names the mistake if the child's input is not wrapped in `input`", async () => {
     const { ends } = await started(orderOf({ sku: 'tea' }));
     expect(await ends()).toEqual([
-      expect.stringContaining('is { key, input }, but has an unknown'),
+      expect.stringContaining('must be { key, input }, but has an unknown'),
     ]);
   });
 });

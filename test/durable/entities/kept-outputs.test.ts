@@ -398,7 +398,7 @@ test("`outputs: 'discard'` is refused for an atMostOnce step, whose output stays
 
 test.for([
   [{ outputs: 'keep' }, "outputs must be 'use' or 'discard'"],
-  [{ outputs: 'use', event: { type: 'cancel' } }, 'either an event or outputs'],
+  [{ outputs: 'use', event: { type: 'cancel' } }, 'event cannot be combined with outputs'],
 ] as const)('retry refuses %j', async ([options, text]) => {
   const { command } = await halted();
   expect(await command('retry', options)).toMatchObject({

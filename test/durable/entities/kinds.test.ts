@@ -395,8 +395,8 @@ describe('mistakes in defining or serving a kind', () => {
   const counter = defineKind({ name: 'counters', machine: fromTransition(() => 0, 0) });
 
   test.each([
-    [define({ machine: undefined }), 'machine must be a machine of XState'],
-    [define({ store: memoryStore() }), 'a kind has no store'],
+    [define({ machine: undefined }), 'machine must be an XState machine'],
+    [define({ store: memoryStore() }), 'store is not an option of a kind'],
     [define({ schema: {} }), 'schema must be a Standard Schema'],
     [define({ shema: v.any() }), 'did you mean "schema"'],
     [() => counter.provide({} as never), 'provide() needs a machine'],

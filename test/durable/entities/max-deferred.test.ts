@@ -377,7 +377,7 @@ test('`defineKind` refuses a wrong limit, and a type that is too long for a queu
   const type = 'x'.repeat(250);
   const machine = createMachine({ meta: { defer: [type] }, on: { [type]: { actions: () => {} } } });
   expect(() => defineKind({ name: 'desks', machine, maxDeferred: 0 })).toThrow(
-    'maxDeferred must be a whole number from 1, got 0',
+    'maxDeferred must be a positive integer, got 0',
   );
   expect(() => defineKind({ name: 'desks', machine, maxDeferred: 500 })).toThrow(
     /with maxDeferred, the name of the queue .* must have at most 255 bytes/,

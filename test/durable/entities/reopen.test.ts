@@ -151,7 +151,7 @@ test.for([
   [{ to: [] }, 'reopen(): to must be'],
   [{ accept: 'charge' }, 'reopen(): accept must be'],
   [{ acept: [] }, 'accept'],
-  [{ changes: { token: '[hidden]' } }, 'only a placeholder'],
+  [{ changes: { token: '[hidden]' } }, 'the placeholder'],
 ] as const)('`reopen` refuses the options %j', async ([options, text]) => {
   const { reopen, history } = await declinedOrder();
   expect(await reopen({ ...AGAIN, ...options })).toHaveProperty(

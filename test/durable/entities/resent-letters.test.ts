@@ -115,9 +115,9 @@ test('only the named dead letters are discarded, and a second call finds none', 
 });
 
 test.each([
-  ['discard', {}, 'name the dead letters by one of'],
-  ['discard', { key: undefined }, 'name the dead letters by one of'],
-  ['discard', { key: 'a', all: true }, 'name the dead letters by one of'],
+  ['discard', {}, 'select the dead letters with one of'],
+  ['discard', { key: undefined }, 'select the dead letters with one of'],
+  ['discard', { key: 'a', all: true }, 'select the dead letters with one of'],
   ['resend', { ids: ['7'] }, 'is not a dead letter id'],
   ['resend', { key: 7 }, 'a key must be a string'],
   ['deadLetters', { limit: 1_001 }, 'limit must be a whole number from 1 to 1000'],

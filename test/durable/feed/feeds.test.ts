@@ -347,7 +347,9 @@ describe('a feed consumer', () => {
       return () => Reflect.apply(Reflect.get(on, 'feed'), on, args);
     };
     expect(call(served, 'sale', never)).toThrow(/sale.* is not among the `feeds` of 'tills'/);
-    expect(call(served, 'sales', never)).toThrow('already, and each entry goes to one handler');
+    expect(call(served, 'sales', never)).toThrow(
+      /already consumes .*, and each entry goes to one handler/,
+    );
     expect(call(served, 'other')).toThrow('feed() needs a function');
     expect(call(served, 'other', never, { timeoutMs: 0 })).toThrow('from 100 to 600000');
     expect(call(served, 'other', never, { timeout: 500 })).toThrow('the options of feed()');

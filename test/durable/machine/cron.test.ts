@@ -59,9 +59,9 @@ test.each([
 
 test.each([
   ['30 0 3 * * *', 'the seconds, must be 0'],
-  ['0 18 * * ? *', 'the year of AWS'],
+  ['0 18 * * ? *', 'year fields'],
   ['0 0 18 ? * 6', 'write weekdays as names'],
-  ['0 0 18 * * * 2030', 'the year'],
+  ['0 0 18 * * * 2030', 'year fields'],
   ['CRON_TZ=UTC 0 3 * * *', 'the second argument'],
   ['', 'must have five fields'],
 ])('the error for the cron pattern %j says how to correct it', (pattern, remedy) => {

@@ -6,34 +6,37 @@ import { type LimitOptions, limit, type StepOptions, step } from '../../../src/m
 import { tick } from '../executor/world.ts';
 
 test.each<[string, unknown, string]>([
-  ['', { concurrency: 1 }, 'the name of a limit has 1 to 100'],
-  ['a', undefined, 'the options of limit are an object'],
-  ['a', {}, "the limit 'a' needs concurrency, rate, perGroup or groupRate"],
+  ['', { concurrency: 1 }, 'the name of a limit must consist of 1 to 100'],
+  ['a', undefined, 'the options of limit() must be an object'],
+  ['a', {}, "the limit 'a' needs at least one of concurrency, rate, perGroup, groupRate"],
   ['a', { concurency: 1 }, 'concurrency'],
-  ['a', { concurrency: 0 }, 'concurrency must be a number from 1'],
-  ['a', { perGroup: 1.5 }, 'perGroup must be a number from 1, without a fraction'],
-  ['a', { perNode: 0 }, 'perNode must be a number from 1'],
-  ['a', { perNode: 1.5 }, 'perNode must be a number from 1, without a fraction, got 1.5'],
-  ['a', { perNode: '2' }, 'perNode must be a number from 1'],
-  ['a', { perNode: Number.NaN }, 'perNode must be a number from 1'],
-  ['a', { rate: 5 }, 'the settings of rate are an object'],
-  ['a', { rate: { count: 5 } }, 'rate.perMs must be a number from 1'],
+  ['a', { concurrency: 0 }, 'concurrency must be a whole number of at least 1'],
+  ['a', { perGroup: 1.5 }, 'perGroup must be a whole number of at least 1'],
+  ['a', { perNode: 0 }, 'perNode must be a whole number of at least 1'],
+  ['a', { perNode: 1.5 }, 'perNode must be a whole number of at least 1, got 1.5'],
+  ['a', { perNode: '2' }, 'perNode must be a whole number of at least 1'],
+  ['a', { perNode: Number.NaN }, 'perNode must be a whole number of at least 1'],
+  ['a', { rate: 5 }, 'the settings of rate must be an object'],
+  ['a', { rate: { count: 5 } }, 'rate.perMs must be a whole number from 1'],
   ['a', { rate: [] }, 'rate must have 1 to 5 windows'],
-  ['a', { rate: [{ count: 0, perMs: 1 }] }, 'rate.count must be a number from 1'],
+  ['a', { rate: [{ count: 0, perMs: 1 }] }, 'rate.count must be a whole number of at least 1'],
   [
     'a',
     { groupRate: { count: 1, perMs: 10_001 } },
-    'groupRate.perMs must be a number from 1 to 10000',
+    'groupRate.perMs must be a whole number from 1 to 10000',
   ],
   ['a', { concurrency: 1, pauseOnRetryAfter: 1 }, 'pauseOnRetryAfter must be true or false'],
-  ['a', { concurrency: 1, graceMs: 100 }, 'graceMs must be a number from 3000'],
+  ['a', { concurrency: 1, graceMs: 100 }, 'graceMs must be a whole number from 3000'],
 ])('limit(%j, %j) is refused', (name, options, message) => {
   expect(() => limit(name, options as LimitOptions)).toThrow(message);
 });
 
 test.each<[unknown, string]>([
   [{ limit: { name: 'a', concurrency: 1 } }, 'limit must come from limit(name, options)'],
-  [{ limit: limit('a', { concurrency: 1 }), concurrency: 1 }, 'either limit or concurrency'],
+  [
+    { limit: limit('a', { concurrency: 1 }), concurrency: 1 },
+    'cannot have both limit and concurrency',
+  ],
   [{ limit: limit('a', { perGroup: 1 }) }, 'so the step needs a group'],
   [
     { limit: limit('a', { groupRate: { count: 1, perMs: 1 } }) },

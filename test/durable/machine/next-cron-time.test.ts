@@ -22,5 +22,5 @@ test.for([undefined, null, '2027', Number.NaN, new Date(Number.NaN), -1, 9e15])(
 
 test('`nextCronTime` refuses an invalid pattern or zone', () => {
   expect(() => nextCronTime('0 0 31 2 *', 'UTC', 0)).toThrow('never matches');
-  expect(() => nextCronTime('0 6 * * *', 'Mars', 0)).toThrow('IANA zone');
+  expect(() => nextCronTime('0 6 * * *', 'Mars', 0)).toThrow('IANA time zone');
 });

@@ -103,16 +103,16 @@ test.each([
   [{ timeoutMs: Number.POSITIVE_INFINITY }, 'timeoutMs must be'],
   [{ minDelayMs: Number.NaN }, 'minDelayMs must be'],
   [{ minDelayMs: 9, maxDelayMs: 8 }, 'maxDelayMs must be at least'],
-  [null, 'are an object'],
+  [null, 'must be an object'],
 ])('step refuses the options %o', (options, text) => {
   expect(() => step(async () => {}, options as object)).toThrow(text);
 });
 
 test('`step`, `entity` and `askEntity` refuse invalid arguments immediately', () => {
-  expect(() => step('charge' as never)).toThrow('step takes a function');
+  expect(() => step('charge' as never)).toThrow('step() takes a function');
   expect(() => at('shows', undefined)).toThrow('must be a string, got undefined');
   expect(() => at('shows/gig', 'a')).toThrow('without a slash');
-  expect(() => ask('shows', 'xstate.init')).toThrow('an event of your own');
+  expect(() => ask('shows', 'xstate.init')).toThrow('one of your own event types');
 });
 
 test('in plain XState, `askEntity` fails and suggests replacing it with `machine.provide`', async () => {

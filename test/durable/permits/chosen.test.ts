@@ -115,7 +115,7 @@ function broken(): never {
 }
 
 const WRONG: readonly [() => unknown, string][] = [
-  [broken, 'the function limit of the step call has thrown: no such provider'],
+  [broken, 'the limit function of the step call has thrown: no such provider'],
   [() => undefined, 'must return a limit(), got undefined'],
   [() => ({ name: 'a', concurrency: 1 }), 'must return a limit(), got'],
   [() => limit('a', { perGroup: 1 }), "the limit 'a' has perGroup, so the step needs a group"],

@@ -272,7 +272,7 @@ test('a bad query is refused at once, with the reason', async () => {
     [{ limit: 0 }, 'limit must be a whole number from 1 to 1000'],
     [{ limit: 1_001 }, 'limit must be'],
     [{ limit: 1.5 }, 'limit must be'],
-    [{ after: 7 }, 'after is a key'],
+    [{ after: 7 }, '`after` must be a string'],
     [{ orderBy: 'since' }, 'unknown option "orderBy"'],
     ['open', 'the filter must be a plain object'],
   ];

@@ -65,7 +65,7 @@ test('a cursor of another sort is refused, and one of release 0.3.0 is accepted'
   expect(first?.matches('open')).toBe(true);
   await expect(
     page(shop, { sort: 'own', where: { customer: 1 }, after: first?.cursor }),
-  ).rejects.toThrow('after is a cursor of the sort "total", not of "own"');
+  ).rejects.toThrow('`after` is a cursor of the sort "total", not of "own"');
   expect(await keys(shop, { after: first?.cursor })).toBe('c b d a');
   expect(await keys(shop, { after: '3febffffffffffff:x~y' })).toBe('c b d a');
 });
@@ -143,7 +143,7 @@ test('a wrong query is refused with its cause', async () => {
     [{ sort: 'total', after: 'a' }, 'after must be the cursor of an item'],
     [{ sort: 'total', from: new Date(0) }, 'from must be a number'],
     [{ sort: 'total', below: Number.NaN }, 'below must be a number'],
-    [{ from: 1 }, 'it needs sort'],
+    [{ from: 1 }, 'it needs the option sort'],
     [{ descending: 'yes' }, 'descending must be true or false'],
   ] as const) {
     expect(await shop.outcome(Reflect.apply(shop.orders('n2').list, null, [query]))).toMatchObject({

@@ -73,7 +73,8 @@ test(
     const { entities } = JSON.parse(site.tables.readRetention(['orders']).rows[0]?.body ?? '');
     const { since } = entities.shortening;
     const [start, end] = [since, since + DAY_MS].map((at) => new Date(at).toISOString());
-    const remedy = 'If that is a mistake, roll back: a node with the longer value cancels it.';
+    const remedy =
+      'If that is a mistake, roll back: starting a node with the longer value cancels the deletion.';
     const both = [
       `the kind orders: forgetAfterMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes finished entities that are older, with their history: the most recent from ${start} on, and all from ${end} on. ${remedy}`,
       `the kind orders: history.keepMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes all history entries that are older from ${end} on. ${remedy}`,

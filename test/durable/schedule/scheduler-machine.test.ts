@@ -173,7 +173,7 @@ test.for(['n1', 'n2', 'n3'])(
 test('a `schedule` that is a plain string is refused, and `check` notes a schedule without `forgetAfterMs`', async () => {
   const { site, kind, kindOf } = await hourly();
   expect(() => kindOf(undefined, { schedule: '0 * * * *' })).toThrow(
-    'schedule must be a result of cron',
+    'schedule must be the result of cron',
   );
   expect(await site.run(check(kind, { store: site.sim.store }))).toMatchObject({
     ok: true,

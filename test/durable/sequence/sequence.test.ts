@@ -247,7 +247,7 @@ test.for<[string, unknown[], string]>([
   ['each', ['b', [1], nothing], "'b' takes a function"],
   ['invoke', ['b', step(async () => {}), nothing], 'invoke(name, (data) => input, logic)'],
   ['invoke', ['b', nothing, createMachine({})], 'use runEntity'],
-  ['invoke', ['b', nothing, fromPromise(async () => {})], 'runs step()'],
+  ['invoke', ['b', nothing, fromPromise(async () => {})], 'must run step()'],
   ['invoke', ['b', nothing, step(async () => {}), { retries: 1 }], 'retries'],
   ['sleep', ['b', '1d'], 'takes milliseconds'],
   ['sleep', ['b', 1, { ifpassed: undefined }], 'ifPassed'],

@@ -448,7 +448,7 @@ test('a finding of `check` names the count, the state and the missing part, and 
       keys: ['charging'],
       text: '1 in `charging` waits for an invocation of `charge` that is gone',
       remedy:
-        "give its invoke the stored id, lead `states` to the state of that invoke, or raise version to 2, with migrate: { 1: { actors: { 'charge': 'NEW_NAME' } } }, or null for NEW_NAME to drop it",
+        "give its invoke the stored id, use `states` to map the old state to the state of that invoke, or raise version to 2, with migrate: { 1: { actors: { 'charge': 'NEW_NAME' } } }, or null for NEW_NAME to drop it",
     },
   ]);
   expect(about('a new delay')).toMatchObject([

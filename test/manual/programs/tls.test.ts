@@ -88,7 +88,7 @@ test('the program of docs/cluster/tls.md survives half-written certificates, and
   await orders.until(/taken/);
 
   write('orders.key', after.key);
-  await orders.until(/keeping the old certificates: .*tls\.cert does not belong to tls\.key/);
+  await orders.until(/keeping the old certificates: .*tls\.cert does not match tls\.key/);
   rmSync(`${folder}/orders.crt`);
   await orders.until(/keeping the old certificates: .*ENOENT/);
   write('orders.crt', after.cert);

@@ -23,9 +23,9 @@ it('a node warns once if its `host` is a name that resolves to a loopback addres
   own.listening();
   own.listening();
   expect(told).toEqual([
-    'CHARTMESH_ADDRESS other machines cannot dial this node: machine-1 is the loopback address ' +
-      "127.0.1.1 on this machine. Set host to '0.0.0.0', or to an address of this machine in its " +
-      'network',
+    'CHARTMESH_ADDRESS other machines cannot dial this node: machine-1 is the loopback ' +
+      "address 127.0.1.1 on this machine. Set host to '0.0.0.0', or to one of this host's " +
+      'network addresses',
   ]);
 });
 

@@ -152,8 +152,8 @@ describe('`Envelope.validate`', () => {
     ],
     ['no type', { type: '' }, 'the type must be a well-formed, non-empty string'],
     ['a long type', { type: 'x'.repeat(256) }, 'the type has 256 bytes, and the limit is 255'],
-    ['half a shard', { shard: 0.5 }, 'the shard must be a whole number from 0, got 0.5'],
-    ['a shard below 0', { shard: -1 }, 'the shard must be a whole number from 0, got -1'],
+    ['half a shard', { shard: 0.5 }, 'the shard must be a non-negative integer, got 0.5'],
+    ['a shard below 0', { shard: -1 }, 'the shard must be a non-negative integer, got -1'],
     ['a TTL below 0', { ttlMs: -1 }, 'the TTL must be 0 ms or more, got -1'],
     [
       'data that another thread was given',

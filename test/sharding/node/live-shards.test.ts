@@ -148,7 +148,8 @@ test('invalid combinations of options are refused', async () => {
     reason: 'shards or numShards is required, got undefined',
   });
   expect(make({ nodeId: 'x' })).toMatchObject({
-    reason: 'nodeId needs shards, since a node with numShards has the id of its cluster node',
+    reason:
+      'nodeId can be set only together with shards, because a node with only numShards uses the id of its cluster node',
   });
   expect(make({ transport: memoryTransport() })).toMatchObject({
     reason: 'numShards without shards needs a meshTransport; list the shards for other transports',

@@ -51,7 +51,7 @@ describe('`createSimulation` throws an error that names the mistake', () => {
       { nodes: Number.NaN },
       'nodes must be an integer from 1 to 10000, or a list of nodes, got NaN',
     ],
-    [{ nodes: [] }, 'nodes must hold at least one node'],
+    [{ nodes: [] }, 'nodes must contain at least one node'],
     [{ nodes: ['n1'] }, 'nodes[0] must be an object, got "n1"'],
     [{ nodes: [{}] }, 'nodes[0].name is required, got undefined'],
     [named({}, { adress: '10.0.0.9' }), 'nodes[1].adress is unknown; did you mean "address"?'],
@@ -61,7 +61,7 @@ describe('`createSimulation` throws an error that names the mistake', () => {
     ],
     [
       named({ address: '127.0.0.1' }),
-      'nodes[0].address must be an address that other machines can dial, got "127.0.0.1"',
+      'nodes[0].address must be an address that other hosts can dial, got "127.0.0.1"',
     ],
     [named({}, { name: 'n1' }), 'two nodes have the name n1: give each its own'],
     [
@@ -70,13 +70,13 @@ describe('`createSimulation` throws an error that names the mistake', () => {
     ],
     [
       { config: { tls: true } },
-      'config must not hold tls: links in memory are plain; leave it out, and test TLS on real ' +
-        'sockets',
+      'config must not contain tls, because simulated links do not use it; leave it out, and ' +
+        'test TLS on real sockets',
     ],
     [
       named({ config: { host: '10.0.0.7' } }),
-      'nodes[0].config must not hold nodeName, host or seeds: set the name, address and seeds in ' +
-        '`nodes`',
+      'nodes[0].config must not contain nodeName, host or seeds: set the name, address and ' +
+        'seeds in `nodes`',
     ],
     [{ network: { loss: 2 } }, 'network.loss must be a probability, a number from 0 to 1, got 2'],
     [{ network: { los: 0.5 } }, 'network.los is unknown; did you mean "loss"?'],
@@ -146,7 +146,7 @@ describe('a simulation refuses an invalid call:', () => {
     [...run('setAddresses', null, ['10.0.0.9']), 'the host must be a host name, got null'],
     [
       ...run('changeAddress', 'n1', '127.0.0.1'),
-      'the address must be an address that other machines can dial, got "127.0.0.1"',
+      'the address must be an address that other hosts can dial, got "127.0.0.1"',
     ],
     [...run('changeAddress', 'n1', '10.0.0.2'), 'n2 has the address 10.0.0.2'],
     [...run('onEvent', null), 'the watcher must be a function, got null'],
@@ -161,7 +161,7 @@ describe('a simulation refuses an invalid call:', () => {
       'n2 is running: stop or kill it to start it with other options',
     ],
     [...run('start', 'n2', { adress: '10.0.0.9' }), 'adress is unknown; did you mean "address"?'],
-    [...run('start', 'n2', { config: { tls: true } }), 'config must not hold tls'],
+    [...run('start', 'n2', { config: { tls: true } }), 'config must not contain tls'],
   ] as [string, (sim: Simulation) => unknown, string][])(
     '%s throws `invalid_argument`, with the time and the seed in the message',
     (_name, act, message) => {

@@ -225,7 +225,7 @@ test.each([
   [{ kinds: [carts, carts] }, {}, "two kinds have the name 'carts'"],
   [{ allways: {} }, {}, 'is unknown'],
   [{}, { faults: -1 }, 'must be an integer from 0'],
-  [{}, { replay: 'x' }, 'must be the token of an ExploreError'],
+  [{}, { replay: 'x' }, 'must be the replay token of an ExploreError'],
 ])(
   '`explore` refuses an invalid scenario or option, and says what is wrong (%#)',
   async (changes, options, text) => {

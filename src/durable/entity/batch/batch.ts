@@ -228,7 +228,7 @@ export class Batch implements Settlement {
       const path = paths.get(request.id);
       const where =
         path === undefined ? 'has kept or passed on its replyTo' : `keeps its replyTo at ${path}`;
-      const advice = 'answer it, leave it out of what the machine keeps, or use send()';
+      const advice = 'reply to it, do not keep the replyTo in the machine, or use send()';
       caller.notify('yes', `the event is stored, and the machine ${where}: ${advice}`);
     }
   }

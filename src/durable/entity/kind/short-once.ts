@@ -13,6 +13,6 @@ import type { EntityKind } from './kind.ts';
 export function shortOnceWarningsOf({ name, onceForMs }: EntityKind): readonly NotDurableError[] {
   if (onceForMs >= DURABLE.shortOnceForMs) return [];
   const fact = `The kind '${name}' remembers an idempotency key for only ${onceForMs} ms, so a later retry runs its event again`;
-  const remedy = `Give onceForMs in milliseconds, and at least ${DURABLE.shortOnceForMs}. The default is a day.`;
+  const remedy = `onceForMs is in milliseconds, and should be at least ${DURABLE.shortOnceForMs}. The default is a day.`;
   return [new NotDurableError(fact, remedy)];
 }

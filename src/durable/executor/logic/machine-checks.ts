@@ -54,7 +54,7 @@ export function checkMachine(machine: AnyStateMachine, name: string): void {
     const { stuckAfterMs = 0 } = fieldsOf(state.meta);
     if (!isStuckAfterMs(stuckAfterMs)) {
       throw new UnstorableMachineError(
-        `meta.stuckAfterMs of state '${name}${path}' must be a number of milliseconds, from 0 on`,
+        `meta.stuckAfterMs of state '${name}${path}' must be a non-negative number of milliseconds`,
       );
     }
     for (const src of invokedBy(state)) {

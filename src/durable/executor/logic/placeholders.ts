@@ -99,7 +99,7 @@ export function endedActor(
     const whole = resolvedAt(root.getSnapshot()?.machine, sources, value, actor);
     if (whole) return whole;
     const what = `${method}() of the ended child '${id}' finds nothing, since its machine or its last state is gone`;
-    warn(new NotDurableError(what, 'Look at its `status` first.'));
+    warn(new NotDurableError(what, 'Check its `status` first.'));
     return undefined;
   };
   const ofMachine = endedMachineFields(state, resolved);

@@ -9,9 +9,12 @@ import type { PlainResult } from './plain-result.ts';
 const RESULT_TEXTS = {
   converted: [
     'is converted to plain data',
-    'Later parts get the value of `toJSON` or the fields, whatever the type says. Return plain data, such as `result.rows` or `price.toString()`.',
+    'Later parts get the result of its `toJSON`, or only its fields, regardless of its TypeScript type. Return plain data, such as `result.rows` or `price.toString()`.',
   ],
-  dropped: ['is dropped', 'No part reads it, so await the call and return nothing.'],
+  dropped: [
+    'is dropped',
+    'No part of the sequence reads the result, so await the call and return nothing.',
+  ],
   refused: [
     'cannot be stored',
     'Await all work, throw if it has failed, and return plain data, such as `result.rows`. `retry` calls the step again, and `resolve` does not.',
@@ -67,7 +70,7 @@ export function warnOfChangedInput(host: EffectHost, step: string, path: string)
     step,
     'input',
     `The step '${step}' changes ${path} in place, so a retry and later steps may get the changed value`,
-    'Change a copy, as from structuredClone(), or save the progress with `report`.',
+    'Modify a copy, such as one from structuredClone(), or save the progress with `report`.',
   );
 }
 

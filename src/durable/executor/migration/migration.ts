@@ -185,13 +185,13 @@ export function checkMigrations(migrate: unknown): void {
   const isEntry = (entry: unknown) => isFunction(entry) || isTable(entry);
   // An array is accepted too, as an object with numeric keys.
   if (typeof migrate !== 'object' || !Object.values(migrate ?? {}).every(isEntry)) {
-    const rule = 'an object with a function for each other version, or with a migration for it';
+    const rule = 'an object with a migration, or a function, for each other version';
     throw wrong('migrate', rule, migrate);
   }
   for (const [version, entry] of Object.entries(migrate ?? {})) {
     if (isFunction(entry)) continue;
     if (!/^[1-9]\d*$/.test(version)) {
-      throw wrong('each key of migrate', 'the version that its migration leaves', version);
+      throw wrong('each key of migrate', 'the version that its migration starts from', version);
     }
     checkMigration(entry, `migrate[${version}]`, []);
   }

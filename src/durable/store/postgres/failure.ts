@@ -61,8 +61,9 @@ export function failureOf(error: unknown): StoreError {
 const POOLER_IS_FULL = /max_client_conn|max client connections|max clients reached/i;
 
 const FEWER_CONNECTIONS =
-  'Give postgresStore a `pg` pool with `max: 5`, so that a node with a feed opens five connections, ' +
-  'and leave room for a further node during a deploy. Or raise the limit.';
+  'Give postgresStore a `pg` pool with `max: 5`, so that a node with a feed opens five ' +
+  "connections, and leave room for one extra node during a deploy. Or raise the database's " +
+  'connection limit.';
 
 /** True if the server or a pooler has refused a connection because it has too many. */
 export function isOutOfConnections(error: unknown): boolean {

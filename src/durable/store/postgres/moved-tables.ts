@@ -54,8 +54,8 @@ export async function checkSequence(connections: Connections, schema: string): P
       'postgres',
       'sequence',
       `the sequence ${sequence} is behind the waiting messages, so new ones would overtake them`,
-      'Logical replication copies no sequence. Run as the owner of the tables: ' +
-        `select setval(pg_get_serial_sequence(tableoid::regclass::text, 'id'), id) from ${table} ` +
+      'Logical replication does not copy sequences. Run as the owner of the tables: select ' +
+        `setval(pg_get_serial_sequence(tableoid::regclass::text, 'id'), id) from ${table} ` +
         'order by id desc limit 1',
     );
   } catch (error) {

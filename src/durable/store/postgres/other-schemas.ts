@@ -35,9 +35,10 @@ export async function warnOfOtherSchema(connections: Connections, cluster: strin
   for (const [schema] of await rowsOf(READABLE_SCHEMAS)) {
     if (!schema || (await rowsOf(anyEntityIn(schema), cluster)).length === 0) continue;
     process.emitWarning(
-      `The store creates new, empty tables, but the schema ${quoted(schema)} has entities of the ` +
-        `cluster ${preview(cluster)}. To use these, pass { schema: ${JSON.stringify(schema)} } to ` +
-        'postgresStore. Without that option, ?schema= counts in a URL, but not in a pool.',
+      `The store creates new, empty tables, but the schema ${quoted(schema)} has entities of ` +
+        `the cluster ${preview(cluster)}. To use these, pass { schema: ` +
+        `${JSON.stringify(schema)} } to postgresStore. Without that option, ?schema= applies ` +
+        'only if you pass a URL, and not if you pass a pool.',
       { code: 'CHARTMESH_STORE_SCHEMA' },
     );
     return;

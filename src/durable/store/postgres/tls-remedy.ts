@@ -32,8 +32,8 @@ export function tlsRemedy(error: unknown): string | undefined {
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return (
-      'Put a host name of the certificate into the URL. To check only the CA of sslrootcert, ' +
-      'set sslmode=verify-ca&uselibpqcompat=true.'
+      'In the URL, use a host name that the certificate lists. To check only the CA of ' +
+      'sslrootcert, set sslmode=verify-ca&uselibpqcompat=true.'
     );
   }
   // The only files that `pg` reads without catching errors are those of the TLS parameters.

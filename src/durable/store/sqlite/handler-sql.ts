@@ -32,7 +32,9 @@ export function withNames(
     hasEnded ||= token === ';' && (!TRIGGER.test(given) || last.toLowerCase() === 'end');
     last = token;
     if (token === ':' || token === '@' || token === '$') {
-      throw new TypeError('tx.query() takes the parameters ? and $1, and none with a name');
+      throw new TypeError(
+        'tx.query() supports the placeholders ? and $1, but not named parameters',
+      );
     }
     if (!token.startsWith('?') && !token.startsWith('$')) return token;
     const number = token === '?' ? highest + 1 : Number(token.slice(1));

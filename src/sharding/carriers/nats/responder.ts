@@ -109,7 +109,7 @@ export class NatsResponder {
   dropped(cause: Error): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const text = `NATS drops the answers of this node: ${cause.message}. Let its user publish there`;
+    const text = `NATS drops the answers of this node: ${cause.message}. Allow the node's NATS user to publish to that subject`;
     process.emitWarning(text, { code: 'CHARTMESH_ANSWERS_DROPPED' });
   }
 

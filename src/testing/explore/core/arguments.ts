@@ -41,7 +41,7 @@ const SCENARIO = options({
 const integerFrom = (min: number) =>
   v.optional(number(`must be an integer from ${min}`, (n) => Number.isInteger(n) && n >= min));
 
-const TOKEN_RULE = 'must be the token of an ExploreError';
+const TOKEN_RULE = 'must be the replay token of an ExploreError';
 const ONLY_RULE = 'must be a list of the names of faults and choices';
 
 const OPTIONS = options({
@@ -77,7 +77,7 @@ export function checkTestOptions(given: object): Faked {
 
 /** @throws SimulationError `invalid_argument` */
 export function checkWillOptions(given: unknown): WillOptions<unknown> {
-  if (given !== undefined) assertValid('the options of will', WILL_OPTIONS, given);
+  if (given !== undefined) assertValid('the options of will()', WILL_OPTIONS, given);
   return given ?? {};
 }
 

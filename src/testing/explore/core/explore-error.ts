@@ -6,10 +6,10 @@ const ADVICE = {
     violation:
       'Read the trace, in which "!" marks each fault and "?" each choice, and fix the machine.',
     incomplete:
-      'Nothing is proven. Raise the bound that the message names, or shrink the scenario.',
+      'The search did not finish, so it proves nothing. Raise the bound that the message names, or shrink the scenario.',
     missing_fake: 'Name the logic in setup({ actors }), and add a fake of that name to `steps`.',
     not_deterministic:
-      'Keep all that the fakes remember in `world`, use now(self) for the date, and avoid random values, real timers and I/O.',
+      'Keep all state of the fakes in `world`, use now(self) for the date, and avoid random values, real timers and I/O.',
     stale_replay:
       'The machines or the scenario have changed: search again without `replay` and `only`.',
     scenario_failed: 'Fix the function of the scenario that the message names.',

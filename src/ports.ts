@@ -13,7 +13,10 @@ export interface Clock {
   now(): number;
   /** The value of `now` when the host booted, which is the same moment for all its processes. */
   readonly machineStartedAt: number;
-  /** The host's wall-clock time in milliseconds since 1970. It may jump. */
+  /**
+   * The host's wall-clock time in milliseconds since 1970. It may jump forwards or backwards, as
+   * when the system clock is set.
+   */
   wallNow(): number;
   /** How long the event loop has run code instead of waiting, in total. Missing if unknown. */
   readonly busyMs?: (() => number) | undefined;
@@ -26,7 +29,8 @@ export interface Clock {
    */
   endOfTurn(run: () => void): void;
   /**
-   * Calls `run` after all readable data has been handled. Only then may a peer be judged silent.
+   * Calls `run` after all readable data has been handled. A node waits for this before it decides
+   * that a peer is silent.
    */
   afterPoll(run: () => void): void;
 }

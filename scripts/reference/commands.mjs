@@ -33,8 +33,8 @@ export function commandTables(source) {
       `## ${name}`,
       rows.map(([usage, effect]) => `- ${usage}: ${effect}`).join('\n'),
       names.length > 0 &&
-        `Its own [flags](#flags): ${names.map((each) => code(`--${each}`)).join(', ')}.`,
-      links.length > 0 && `Rules: ${links.join(', ')}.`,
+        `Besides the general [flags](#flags), it takes ${names.map((each) => code(`--${each}`)).join(', ')}.`,
+      links.length > 0 && `For its exact rules, see ${links.join(', ')}.`,
     );
   });
   const notes = help

@@ -17,7 +17,7 @@ export function errorSection(ts, source, { reflection, declaration, entries }, d
       const comment = source.commentOf(declarations.get(field)).replace(/\s+/g, ' ');
       return `- ${code(field.name)}${comment && `: ${comment}`}`;
     });
-  const from = entries.map(code).join(' and ');
+  const from = new Intl.ListFormat('en-GB').format(entries.map(code));
   return blocks(
     `## ${reflection.name}`,
     `${errorCode ? `${code(errorCode)}, from` : 'From'} ${from}. ${source.commentOf(declaration)}`.trim(),

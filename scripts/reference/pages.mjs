@@ -59,7 +59,7 @@ function importsOf(exports) {
   const others = exports.filter(({ entries }) => !entries.includes(main));
   const exceptions = [...new Set(others.map(({ entries }) => entries[0]))].map((entry) => {
     const names = others.filter(({ entries }) => entries[0] === entry);
-    return ` Import ${names.map(({ reflection }) => code(reflection.name)).join(', ')} from ${code(entry)} instead.`;
+    return ` These come from ${code(entry)} instead: ${names.map(({ reflection }) => code(reflection.name)).join(', ')}.`;
   });
   return `Import from ${code(main)}.${exceptions.join('')}`;
 }

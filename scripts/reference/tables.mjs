@@ -99,7 +99,7 @@ export function metricTables(source) {
     const declaration = source.declaration('src/telemetry/catalog.ts', name);
     const rows = source.propertiesOf(declaration).map((metric) => {
       const { unit, description, attributes } = source.valueOf(metric);
-      const meaning = `${description}. ${source.commentOf(metric)}`.trim();
+      const meaning = source.commentOf(metric) || description.replace(/\.?$/, '.');
       return [code(metric.name.text), code(unit), attributes.map(code).join(', '), meaning];
     });
     const head = ['Metric', 'Unit', 'Attributes', 'Meaning'];

@@ -12,7 +12,8 @@ import type { Ref } from './refs/ref.ts';
  * on every node, as long as the actor is a member.
  *
  * 'roundRobin' and 'leastPending' skip the members on suspect nodes, which have missed heartbeats,
- * while the group has another member. `key` does not: it moves only when its member has left.
+ * while the group has another member. `key` does not skip them: a key is assigned to another member
+ * only when its member has left the group.
  */
 export type MemberChoice = 'roundRobin' | 'leastPending' | { readonly key: string };
 

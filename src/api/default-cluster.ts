@@ -16,21 +16,23 @@ import { systemPorts } from './config/cluster-ports.ts';
  *
  * - XState logic takes events. It replies with the action `reply(...)`, or with `sendTo` to
  *   `event.replyTo`. Its snapshot has the status, context and output. Long delays work, such as an
- *   `after` of 30 days, which plain XState would fire at once. To forward an ask to other XState
- *   logic, use `sendTo(other, ({ event }) => event)`. When an invoked actor throws, its own
- *   children keep running, so handle `onError`.
- * - A function (`Handler`) takes any value. To forward an ask, it returns `other.ask(message)`.
- *   Unless it declares `replyTo`, a result of `undefined` is its reply.
+ *   `after` of 30 days, which plain XState would fire immediately because `setTimeout` overflows.
+ *   To forward an ask to other XState logic, use `sendTo(other, ({ event }) => event)`. When an
+ *   invoked actor throws, its own children keep running, so handle `onError`.
+ * - A function (`Handler`) takes any value. To forward an ask, it returns `other.ask(message)`. If
+ *   the function does not declare the parameter `replyTo`, it replies even when it returns
+ *   `undefined`.
  * - A `Server` takes any value, one at a time. Its snapshot is its state. Return a new object for a
  *   new state, since `snapshots$` misses changes inside the same object.
  *
  * `chartmesh/machine` exports the same `reply`, for machines that a browser imports too.
  *
- * An exception ends XState logic or a server. A function keeps running: its exception fails the
- * ask, or makes a dead letter of a sent message.
+ * An exception ends XState logic or a server. A function keeps running: if it throws, the ask
+ * fails, or the message becomes a dead letter if it came from `send`.
  *
- * A restarted actor keeps its reference. A server first gets 30 s for `terminate`. Links, names,
- * groups and the `down` of monitors see only the final end.
+ * A restarted actor keeps its reference. Before a server is restarted, its `terminate` function
+ * gets up to 30 s to finish. A restart does not affect links, names or groups, and monitors receive
+ * `down` only when the actor ends for good.
  *
  * @example
  * ```ts

@@ -54,7 +54,10 @@ export class Group<TMessage = unknown> {
     );
   }
 
-  /** The known members, in the same order on every node. Empty while the node does not run. */
+  /**
+   * The members that this node knows of. Every node sorts them in the same order. Empty while the
+   * node does not run.
+   */
   get members(): readonly Ref<TMessage>[] {
     return this.#naming.directory?.groups.members(this.name) ?? [];
   }
@@ -108,15 +111,16 @@ export class Group<TMessage = unknown> {
    *
    * If the member's node is stopping, it refuses the ask with the reason `stopping`. The call then
    * asks another member, within the same timeout, so do not modify `message` until the call has
-   * settled. It does the same after `node_down` with `delivered: 'no'`, as when a guest dials a
-   * node that has just stopped, unless a `key` still belongs to that member.
+   * settled. It also asks another member after `node_down` with `delivered: 'no'`, which happens
+   * when a guest dials a node that has just stopped. The exception is an ask whose `key` still maps
+   * to the failed member.
    *
-   * An ask without a `key` also passes a member that is `busy`, because it is restarting or its
-   * mailbox is full. It asks at most four busy members, and then never one on a suspect node. No
-   * other failure is retried.
+   * An ask without a `key` also moves on to another member if the first one is `busy`, because it
+   * is restarting or its mailbox is full. It gives up after four busy members. After a busy member,
+   * it never tries one whose node has missed heartbeats. No other failure is retried.
    *
-   * A stopping node has left its groups. While a group has no other member, that node still asks
-   * its own former members, so that the work it is finishing can use them.
+   * When a node begins to stop, its actors leave their groups. If that leaves a group empty, asks
+   * from the stopping node still go to its own former members, so that it can finish its work.
    *
    * @throws EmptyGroupError, AskError, NotSerializableError, OverloadedError, InvalidArgumentError
    */

@@ -48,22 +48,25 @@ export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
 
 /**
  * Joins a cluster as a guest (a client). A guest reaches actors, names, groups, keys and entities
- * like a node, but no node dials, reports or awaits a guest. A guest keeps a link to one node, and
- * opens more links for messages to further nodes. Resolves once the guest knows all nodes and
- * names. It also resolves while no node runs, if the cluster has served entities from the `store`:
- * the guest can then post. The returned object has the members of `Cluster`.
+ * just as a node does. However, nodes never connect to a guest, report it as up or down, or wait
+ * for it. A guest keeps a link to one node, and connects to other nodes when it has messages for
+ * them. Resolves once the guest knows all nodes and names. If you pass a `store` from which the
+ * cluster has served entities before, it resolves even while no node runs, so that the guest can
+ * post events. The returned object has the same methods and properties as `Cluster`.
  *
- * The first link goes to a random seed, so name several. Over it the guest learns of all nodes,
- * names, groups and shards. If that node ends, the guest links to another at once; if it freezes,
- * the guest first waits for the heartbeat timeout. Additional links close after a minute without
- * use. `getNodes` lists all nodes, but `nodeUp$` and `getConnectedNodes` show only the linked ones.
+ * The guest connects to a random seed, so list several. Over that link the guest learns of all
+ * nodes, names, groups and shards. If that node ends, the guest links to another at once; if it
+ * freezes, the guest first waits for the heartbeat timeout. Additional links close after a minute
+ * without use. `getNodes` lists all nodes, but `nodeUp$` and `getConnectedNodes` show only the
+ * linked ones.
  *
- * With `store`, the guest reads the addresses of the nodes whenever it has no link. It adds no
- * entry and creates no table.
+ * With `store`, the guest reads the addresses of the nodes whenever it has no link. It does not add
+ * itself to the store's list of nodes, and does not create tables.
  *
- * A guest serves no keys or entities. It may run actors without names, and then keeps a link to
- * every node. To start, stop, name or link actors on a node, or to retry, repair or forget its
- * entities, that node needs the option `guestsMayManage`.
+ * A guest serves no keys or entities. It may run actors, but cannot register names for them. A
+ * guest that runs actors keeps a link to every node. A guest can start, stop, name or link actors
+ * on a node, or retry, repair or forget its entities, only if that node has
+ * `guestsMayManage: true`.
  *
  * @example
  * ```ts

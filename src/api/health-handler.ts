@@ -37,18 +37,20 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
  * JSON. Other requests go to `next`, or get 404 if there is no `next`.
  *
  * `/livez` fails only if the process needs a restart. `/readyz` fails while `cluster.ready()`
- * reports that the node is not ready. With `stopOnSignals`, it fails from the signal on, although
- * the node stays ready for the requests that are still running.
+ * reports that the node is not ready. With `stopOnSignals`, it fails as soon as the signal arrives,
+ * although the node keeps serving the requests that are still running.
  *
- * Call `entities` before `start`, or the node is ready before its entities are. A node is ready
- * even if its seeds do not answer, because the first node of a cluster gets no answer. The body of
- * `/readyz` has `isReady`, `detail` and one of these values of `reason`:
+ * Call `entities` before `start`, because otherwise the node reports that it is ready before it can
+ * serve its entities. A node is ready even if its seeds do not answer, because the first node of a
+ * cluster has no other node to reach. The body of `/readyz` has `isReady`, `detail` and one of
+ * these values of `reason`:
  *
  * - `starting`, `stopped`: the node is not running.
  * - `stopping`: `stop` was called, or a signal is stopping the process.
- * - `alone`: the node is refused or isolated, or a guest has no link.
+ * - `alone`: other nodes refuse this node or cannot be reached, or a guest is not connected to any
+ *   node.
  * - `store`: the store has not answered for 3 s.
- * - `entities`, `shards`: these are starting or stopping on this node.
+ * - `entities`, `shards`: entities or shards are starting or stopping on this node.
  * - `broken`: the node has failed, and needs a new process.
  *
  * @example

@@ -9,20 +9,24 @@ import type { ClusterPorts } from './config/cluster-ports.ts';
  * once and in order. If any may have been lost, `gaps$` reports a gap. Nothing is stored or sent
  * again.
  *
- * Subscriptions may precede `start`, and survive a restart. They emit only while the node is
- * `running`: a starting node buffers 1,000 messages for them, and reports further ones as a gap.
+ * You can subscribe before `start`, and subscriptions survive a restart of the node. They emit only
+ * while the node is `running`: a starting node buffers 1,000 messages for them, and reports further
+ * ones as a gap.
  */
 export interface Topic<T = unknown> {
   /**
    * Sends a copy of the message to every connected node, whether or not it has a subscriber. Local
-   * subscribers get their copy asynchronously. Values and sizes have the limits of a message to an
-   * actor. Nodes of 0.6.0 and earlier ignore the message.
+   * subscribers get their copy asynchronously. A message has the same limits on its values and size
+   * as a message to an actor. Nodes of release 0.6.0 and earlier ignore the message.
    *
-   * It never waits. If `limits.maxDataQueueBytes` are queued for a node, that node gets a gap
-   * instead, and this node warns with `CHARTMESH_TOPIC_OVERFLOW`. Asks use the same queue.
+   * The call returns immediately, without waiting for delivery. If `limits.maxDataQueueBytes` are
+   * queued for a node, the message is dropped for that node, its `gaps$` reports the loss, and this
+   * node warns with `CHARTMESH_TOPIC_OVERFLOW`. Asks to that node share this queue with the
+   * messages of topics.
    *
-   * In a stop, `connectedNodes$` emits its empty list, and actors run their cleanup, too late to
-   * publish. Check there that `getStatus()` is `running`.
+   * During a stop, it is already too late to publish when `connectedNodes$` emits its empty list
+   * and when actors run their cleanup. In such code, check that `getStatus()` is `running` before
+   * you publish.
    *
    * @throws NotSerializableError, after which no node gets the message
    * @throws ClusterNotStartedError before the port is bound, and from the status `stopping` on
@@ -35,18 +39,21 @@ export interface Topic<T = unknown> {
    */
   readonly messages$: Observable<T>;
   /**
-   * Emits the id of a node whose messages this node may have missed. A gap applies to all topics,
-   * may be spurious, and may follow later messages of that node. It is reported:
+   * Emits the id of a node whose messages this node may have missed. A gap applies to all topics.
+   * It may be reported although nothing was lost, and may arrive after newer messages from that
+   * node. It is reported:
    *
    * - when a replaced link, a full send queue or the publisher's stop has dropped messages;
    * - when this node connects to a node that has published before;
-   * - when a node is lost without a goodbye, and again when it or its next run connects;
-   * - after a restart of this node, for itself and for its former peers;
-   * - when a peer loses a publisher that this node has never met. The gap has that peer's id.
+   * - when a node disappears without a graceful stop, and again when it reconnects or restarts;
+   * - after a restart of this node, once with its own id and once for each of its former peers;
+   * - when a peer loses its connection to a publisher that this node has never been connected to.
+   *   In that case, the id of the peer is emitted.
    *
-   * A graceful stop that has delivered all messages causes none. During an outage, a gap can take
-   * until the node is reported as down. If a publisher stays unreachable for good, no further gap
-   * reports its later messages, so give cached data an expiry.
+   * A graceful stop that has delivered all messages causes no gap. During an outage, the gap may
+   * not be reported until the publisher is reported as down. If a publisher stays unreachable for
+   * good, no further gaps are reported for the messages that it publishes later, so give cached
+   * data an expiry.
    */
   readonly gaps$: Observable<NodeId>;
 }

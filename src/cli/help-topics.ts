@@ -18,8 +18,8 @@ export const HELP_TOPICS: readonly HelpTopic[] = [
     title: 'Connecting',
     text: `
 Options such as --seed override the environment variables, and CHARTMESH_SEEDS overrides
-CHARTMESH_STORE. The store does not hold the cluster's secret, so you need that with --store
-too.
+CHARTMESH_STORE. The store does not hold the cluster's secret, so you must supply the secret even if
+you pass --store.
 
 --store also takes ~/shop.db, file:shop.db, sqlite:shop.db and postgresql:// URLs. A URL needs
 the package pg, and may contain pg's connection parameters. Add ?schema=NAME if the store has a
@@ -30,17 +30,17 @@ A secret file may be in UTF-16, and may have a final line break or a byte order 
 nodes refuse the decoded secret, the command tries the raw bytes, since a node may have read
 it that way.
 
-Most commands go through the nodes, and so reach a kind in any database. Commands that read a
-store directly, such as \`check\` and \`migrate\`, need the --store that contains the kind.
+Most commands go through the nodes, so they work whichever database stores the kind. Commands that
+read a store directly, such as \`check\` and \`migrate\`, need the --store that contains the kind.
 `,
   },
   {
     title: 'Output and exit codes',
     text: `
 A command that has no effect, such as a \`send\` that the machine ignores, prints a warning and
-exits with 0, or with 1 under --strict. A command whose output pipe is closed, as by \`head\`,
-keeps its own exit code. In a narrow terminal, the columns of a table are shortened, but keys
-never are.
+exits with 0, or with 1 under --strict. If its output pipe is closed early, for example by \`head\`,
+a command still exits with its usual code. In a narrow terminal, the columns of a table are
+shortened, but keys never are.
 `,
   },
   {
@@ -61,8 +61,8 @@ never are.
     ],
     text: `
 Commands that manage entities or nodes work only on nodes with \`guestsMayManage: true\`. If no
-node lists a limit and you pass --store, \`pause\` and \`resume\` change the limit directly in
-the store.
+running node knows the limit and you pass --store, \`pause\` and \`resume\` change the limit
+directly in the store.
 `,
   },
   {
@@ -75,9 +75,9 @@ the store.
   '@event.json'          a file in UTF-8 or UTF-16, in any shell
   -                      standard input
 
-If an integer is so large that JavaScript would round it, write it as a string. Otherwise the
-event is refused. The history records the sender as chartmesh:USER, with the user name from the
-shell's variables.
+If an integer is so large that JavaScript would round it, write it as a string. Otherwise the event
+is refused. The history records the sender as chartmesh:USER, with the user name from the
+environment.
 `,
   },
   {
@@ -87,10 +87,10 @@ shell's variables.
 \`ls\` counts the instances of each machine by state, and names their problems. An instance
 is stuck if it stays in a state for longer than the \`meta.stuckAfterMs\` of that state.
 
-\`ls entities\` and \`ls actors\` start with the instance that has been in its state for the
-longest time. Instances of \`fromTransition\` are listed as active. \`ls names\` includes
-functions and servers, which have no states. Nodes that do not answer, and kinds that no node
-serves, are named on standard error.
+\`ls entities\` and \`ls actors\` start with the instance that has been in its state for the longest
+time. Instances of \`fromTransition\` are listed as active. \`ls names\` includes functions and
+servers, which have no states. Nodes that do not answer, and kinds that no node serves, are reported
+on standard error.
 `,
   },
   {
@@ -99,8 +99,8 @@ serves, are named on standard error.
     text: `
 An instance is selected if it matches all given filters. \`--older 0s\` selects all.
 
---state selects the state and those inside it. It matches the end of a state's path, so
-\`failed\` also selects \`refund.failed\`, and a command says so before it acts. To select one
+--state selects the state and those inside it. It matches the end of a state's path, so \`failed\`
+also selects \`refund.failed\`, and the command reports such matches before it acts. To select one
 state, start with the machine's id, as in \`order.failed\`.
 
 --halted and --cause also select unreadable entities, but not those that only wait for a
@@ -112,14 +112,15 @@ and the error of each, and --cause then matches that text.
 --key-prefix selects entities by the beginning of their key, and lists them in key order.
 Case matters.
 
---status queued, running and delayed select the active entities that wait for a permit, have
-started work, or wait for a delay or a retry. A command checks each of them again just before it
-acts. The list is in key order. It omits jobs whose creation still waits in the inbox.
+--status queued selects the active entities that are waiting for a permit of a limit, --status
+running those that have started work, and --status delayed those that are waiting for a delay or a
+retry. A command checks each of them again just before it acts. The list is in key order. It omits
+jobs that do not exist yet because the request to create them is still in the inbox.
 
---where needs a kind. The value 17 matches both the number and the string. Such a list is sorted
-by key. In a list that is in key order, the nodes do not report \`due\` and \`node\`: these
-columns show "unknown" in a terminal, are empty in a pipe, and are null in JSON. \`show\` prints
-both. Only --status delayed reports \`due\`, in a terminal and in JSON.
+--where needs a kind. A value such as 17 matches both the number 17 and the string "17". A list with
+--where is sorted by key. In a list that is in key order, the nodes do not report \`due\` and
+\`node\`: these columns show "unknown" in a terminal, are empty in a pipe, and are null in JSON.
+\`show\` prints both. Only --status delayed reports \`due\`, in a terminal and in JSON.
 
 If a filter other than --where is repeated, \`ls\` takes the last value and warns, and a
 command that changes entities is refused.
@@ -129,21 +130,22 @@ command that changes entities is refused.
     title: 'Renamed states',
     commands: ['ls', 'retry', 'send', 'reopen', 'forget'],
     text: `
---state follows migrations. After \`states: { open: 'unpaid' }\`, \`--state unpaid\` also
-selects the entities that are still stored as \`open\`. Counts use the new name, while rows
-show the stored name until the entity is written again. With --where, only the new name is
-known, and rows show it.
+--state takes into account the states that a migration renames. After
+\`states: { open: 'unpaid' }\`, \`--state unpaid\` also selects the entities that are still stored
+as \`open\`. Counts use the new name, while rows show the stored name until the entity is written
+again. With --where, --state accepts only the new name, and rows show it.
 
-If the migration is a function, the totals of \`ls\` count unmigrated entities under their
-stored name. Only --state loads their records, and is slower while the node migrates each in
-memory. If a migration gives an old name to another state, \`ls\` scans all entities with that
-name until they are migrated. A node on SQLite is blocked during each part of that scan.
+If the migration is a function, the totals of \`ls\` count unmigrated entities under their stored
+name. Their records are loaded only if you pass --state, which is slower, because the node migrates
+each record in memory. If a migration reuses the old name of one state for a different state, \`ls\`
+scans all entities with that name until they are migrated. With SQLite, the node's event loop is
+blocked during each batch of that scan.
 
 During a deploy, commands use the state names of the highest version that a node serves. A state
 name that this version lacks selects only the entities that are still stored under it, and the
-command says so. With --where, the names are those of whichever node answers, and the command
-warns. After a rollback, the old name misses the entities that the newer version has stored,
-without a warning.
+command says so. With --where, the names are those of whichever node answers, and the command warns.
+After a rollback, the old name does not select the entities that the newer version has stored under
+the new name, and there is no warning.
 `,
   },
   {
@@ -153,9 +155,10 @@ without a warning.
 1. The command counts the entities and asks for confirmation. Without --yes and without a terminal,
    it does nothing and exits with 2.
 2. It acts on 32 entities at a time, and on at most 1,000,000. It skips the entities that no longer
-   match or were not counted.
-3. It reports how many were done, were unaffected or failed, with the ten most common of the first
-   20,000 different errors. A failure does not stop the other entities, and makes the exit code 1.
+   match the filters, and those that were not part of the confirmed count.
+3. It reports for how many entities the action succeeded, had no effect or failed. It also prints
+   the ten most common errors, out of the first 20,000 distinct ones. A failure does not stop the
+   other entities, and makes the exit code 1.
 
 You can repeat an interrupted command. If \`send\` has the same --once both times, within the
 \`onceForMs\` of the kind, no entity gets the event twice.
@@ -176,19 +179,19 @@ its machines by state.
 For a job, \`show\` also prints its trace: when it was created, who cancelled it, and the attempts,
 idempotency key and last error of the last five steps that have had a failed attempt.
 
-\`show\` follows each askEntity and runEntity to the entity that it waits for, and on to what
-that one waits for, up to 5 levels and 100 entities. It prints the state and the pending work of
-each, and names a halted or unreadable one in its second line. It says so if an entity is
-missing, is not served, cannot be read, or is part of a cycle. With --json, \`work\` contains
-this tree, and \`blockers\` lists the halted entities. \`show\` does not follow the work of a
-halted entity.
+\`show\` follows each askEntity and runEntity to the entity that it waits for, and on to what that
+one waits for, up to 5 levels and 100 entities. It prints the state and the pending work of each. If
+one of them is halted or unreadable, the second line of the output says which. It says so if an
+entity is missing, is not served, cannot be read, or is part of a cycle. With --json, \`work\`
+contains this tree, and \`blockers\` lists the halted entities. \`show\` does not follow the work of
+a halted entity.
 
 For a child entity, \`show\` names the parent. The last lines list the halts, retries and
 resolutions since the last transition, if the kind keeps a history.
 
-A node remembers the last 8 transitions of an entity until the entity sleeps, moves or
-fails. After an entity has slept or moved, the age of its child machines counts from its
-last write.
+A node remembers the last 8 transitions of an entity until the entity sleeps (is unloaded from
+memory), moves to another node, or fails. After an entity has slept or moved, the time that its
+child machines have spent in their states is measured from its last write.
 
 When the state changes quickly, \`watch\` prints up to 7 states in a row without their context.
 The states just before an actor ends may be missing.
@@ -198,10 +201,10 @@ The states just before an actor ends may be missing.
     title: 'Notes in the history',
     commands: ['history'],
     text: `
-Lines without a \`seq\` are notes: (halted) with the cause, and (retried) and (resolved STEP)
-with the author. Between two transitions, the last 20 notes are kept. Secrets in their errors
-are removed before they are stored, so --reveal cannot show them. In the entry for the result of
-a child entity, \`by\` names that child.
+Lines without a \`seq\` are notes, and not transitions. A (halted) note shows the cause, and
+(retried) and (resolved STEP) show who did it. Between two transitions, the last 20 notes are kept.
+Secrets in their errors are removed before they are stored, so --reveal cannot show them. In the
+entry for the result of a child entity, \`by\` names that child.
 
 With --json, each line is a transition, and its \`notes\` are those before it. The notes after
 the last transition are then only in \`show --json\`.
@@ -212,10 +215,10 @@ the last transition are then only in \`show --json\`.
     commands: ['ls', 'show', 'watch', 'history', 'snapshot', 'ask', 'resolve', 'repair'],
     text: `
 \`ls\`, \`show\`, \`watch\` and \`history\` hide the values of fields such as password, token and
-email. The nodes' option \`secretNames\` adds names. In error messages they also hide the
-value after such a name, as in token=abc, and anything that looks like the password of a
-URL, a bearer token, an API key, a card number or an email address. Any other secret stays
-visible.
+email. To hide further fields, add their names to the nodes' option \`secretNames\`. In error
+messages they also hide the value after such a name, as in token=abc, and anything that looks like
+the password of a URL, a bearer token, an API key, a card number or an email address. Any other
+secret stays visible.
 
 \`snapshot\` and \`ask\` hide nothing.
 `,
@@ -225,9 +228,9 @@ visible.
     commands: ['ls', 'show', 'history'],
     text: `
 With --store, \`ls\`, \`ls entities\`, \`show\` and \`history\` read the store when no node answers,
-and say so. The store holds no machines, so they cannot show awaited events or old versions,
-do not apply \`secretNames\`, and refuse --where. \`show\` cannot follow an awaited entity
-into another store.
+and say so. The store does not contain the machines' code, so these commands then cannot show
+awaited events or old versions, do not apply \`secretNames\`, and refuse --where. \`show\` cannot
+follow an awaited entity into another store.
 
 Without a node, --state does not recognize the custom ids of states. In \`--state a.b\` it
 treats \`a\` as the id of the machine, unless some entity is in a state named \`a\`.
@@ -250,19 +253,20 @@ it, a command that has timed out is not safe to repeat.
     title: 'Retrying',
     commands: ['retry'],
     text: `
-\`retry\` succeeds once the work has started again, so the entity may halt again afterwards. If
-it halts again before the command gets its answer, the retry counts as failed. A halted step
-gets one more attempt, or with --reset-attempts all its retries. An \`atMostOnce\` step is
-repeated only if its error has halted the entity, and only by a retry of that ENTITY without
---event, --restart or --reset-attempts. The command shows the call and asks in a terminal, even
-with --yes. It repeats nothing if the entity has halted again meanwhile.
+\`retry\` succeeds once the work has started again, so the entity may halt again afterwards. If it
+halts again before the command gets its answer, the retry counts as failed. A halted step gets one
+more attempt, or with --reset-attempts all its retries. An \`atMostOnce\` step is repeated only if
+its error has halted the entity, and only by a retry of that ENTITY without --event, --restart or
+--reset-attempts. In that case the command shows the call and asks for confirmation in a terminal,
+even with --yes. The call is not repeated if the entity has halted again while the command was
+asking.
 
-When an entity halts, it keeps the output of each step that has succeeded, and \`show\` prints
-it. After a fix of the machine, pass --outputs use: the step is not called again, even under
-another version, and the entity stays halted if the machine throws. After a fix of what the step
-returns, pass --outputs discard, which calls the step again. That fails for an \`atMostOnce\`
-step, which needs \`resolve\`. Without --outputs, the output is used, unless the machine throws
-on it again or has another version. The step then gets another attempt, and the node warns with
+When an entity halts, it keeps the output of each step that has succeeded, and \`show\` prints it.
+If you have fixed the machine, pass --outputs use: the step is not called again, even under another
+version, and the entity stays halted if the machine throws. If you have fixed what the step returns,
+pass --outputs discard, which calls the step again. That fails for an \`atMostOnce\` step, which
+needs \`resolve\`. Without --outputs, the output is used, unless the machine throws on it again or
+has another version. In those two cases the step gets another attempt, and the node warns with
 OUTPUT_DISCARDED.
 
 With --failed, a failed job continues at the step that failed, with the same idempotency key and
@@ -274,10 +278,10 @@ job again under a new idempotency key.
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.
 
---now ends the backoff of a step, even a backoff that an error's \`retryAfterMs\` has requested.
-The attempt has the same idempotency key, does not count against \`retries\`, and still waits
-for a permit of its limit. A \`sleep\` is not shortened. An entity is refused while a call of
-its step has timed out and is still running. With filters, such as --status delayed, the command
+--now ends the backoff of a step, even a backoff that an error's \`retryAfterMs\` has requested. The
+attempt has the same idempotency key, does not count against \`retries\`, and still waits for a
+permit of its limit. A \`sleep\` is not shortened. The command refuses an entity whose step has a
+call that has timed out but is still running. With filters, such as --status delayed, the command
 skips halted entities, unless --halted or --cause selects them. --now cannot be combined with
 --event, --outputs or --restart.
 
@@ -303,16 +307,15 @@ The history records each retry, with chartmesh:USER as its author.
   chartmesh resolve orders/o-17 charge --output '{"id":"ch-7"}'
   chartmesh resolve orders o-17 charge --error 'no such payment'
 
-\`resolve\` records how a step has ended, and resumes the entity if it is halted. First look the
-call up at the provider, by the idempotency key that \`show\` prints. The command asks for
-confirmation, and succeeds once the new state is stored. The resolution is applied once, before
-the entity handles its inbox, its delays or any further attempt. The history records it, with
-chartmesh:USER as its author.
+\`resolve\` records how a step has ended, and resumes the entity if it is halted. First find out
+from the provider (the external service) what happened to the call, using the idempotency key that
+\`show\` prints. The command asks for confirmation, and succeeds once the new state is stored. The
+resolution is applied once, before the entity handles its inbox, its delays or any further attempt.
+The history records it, with chartmesh:USER as its author.
 
-With --output the machine takes \`onDone\`. The value is any JSON, '@FILE', or - for standard
-input, and is not compared with the type of the step. Pass null for a step without an output.
-With --error the machine takes \`onError\`, with an error that satisfies the guard
-\`isDefiniteFailure\`.
+With --output the machine takes \`onDone\`. The value is any JSON, '@FILE', or - for standard input,
+and is not checked against the output type of the step. Pass null for a step without an output. With
+--error the machine takes \`onError\`, with an error that satisfies the guard \`isDefiniteFailure\`.
 
 The command resolves only the call that it shows, and not a later call of the same step.
 In a script, pass the key that you have looked up as --idempotency-key.
@@ -337,31 +340,32 @@ error.
 other value replaces the present one. The command prints a plan and asks for confirmation.
 The history and the feeds record an event chartmesh.repair with the changes.
 
-A repair changes no state, no delay, and no message that has been sent. An overdue delay
-fires at once, and an \`always\` sees the change only with the next event. An unreadable
-entity is changed before its migration, so give the values in the form of the old version.
-No value is converted: a string in place of a Date or BigInt stays a string, and the plan
-says so. A value that contains [hidden] is refused.
+A repair does not change the entity's state, its delays, or messages that it has already sent. An
+overdue delay fires at once, and an \`always\` sees the change only with the next event. The changes
+to an unreadable entity are applied before it is migrated, so give the values in the shape that the
+old version uses. No value is converted: a string in place of a Date or BigInt stays a string, and
+the plan says so. A value that contains the placeholder [hidden] is refused.
 
 All actions of the last stored transition run again, including those before the one that
 threw. A repeated \`ask\` with \`once\` still gets the answer from before the repair.
 
 Exit code 0 means that the change is stored and the work has started again. If the entity halts
-again before the answer, or a node or the store fails, the command exits with 1 and says whether
-the repair is or may be stored. Check with \`show\` before you repeat the command, especially if
-it has --new-key.
+again before the command gets its answer, or a node or the store fails, the command exits with 1 and
+says whether the repair was stored, or that this is unknown. Check with \`show\` before you repeat
+the command, especially if it has --new-key.
 `,
   },
   {
     title: 'Inputs and keys in a repair',
     commands: ['repair'],
     text: `
-The plan shows the input with which each unfinished invocation will run. If the input function
-reads only the context, the input is computed again. The repair is refused until you give
---input if that function reads the event, throws, or does not give the stored input for the old
-context. You also need --input for a spawned actor, for several invokes with one id, for a child
-machine whose input would change, and for the other computed values that the plan names. The
-history records the value under \`inputs\`. To change only an input, give '{}' for the context.
+The plan shows the input with which each unfinished invocation will run. If the input function reads
+only the context, the input is computed again. You must pass --input if that function reads the
+event, throws, or does not reproduce the stored input from the old context. Otherwise the repair is
+refused. You also need --input for a spawned actor, for several invokes with one id, for a child
+machine whose input would change, and for the other computed values that the plan names. The history
+records each --input value in the field \`inputs\`. To change only an input, give '{}' for the
+context.
 
 --input and --new-key may be repeated. Their NAME is one of these:
 
@@ -378,9 +382,9 @@ An invocation keeps its idempotency key, and a call that failed here may have su
 the provider. The provider would then repeat its old answer or refuse the new input. Look
 the key up at the provider first, and use --new-key only if you want a new call.
 
-The input of an askEntity that has been sent cannot be changed. --input hold='{}' keeps the
-request and its answer. --new-key hold asks again, and undoes nothing that the first request
-did.
+The input of an askEntity cannot be changed once its request has been sent. For an invocation named
+hold, --input hold='{}' keeps that request and uses its answer. --new-key hold sends a new request,
+but does not undo the first one.
 `,
   },
   {
@@ -390,15 +394,17 @@ did.
   chartmesh reopen orders/o-17 --from declined --to charging --accept charge
   chartmesh reopen envelopes '{"validDays":30}' --from expired --to pending --key-prefix eu-
 
-A KIND selects all its entities in the state --from, and filters narrow that. The optional
-JSON is merged into each context. --to takes a path such as paying.charging, the name of a
-part of a sequence, or one path for each parallel region, separated by commas.
+If you pass a KIND, the command selects all its entities that are in the state given by --from.
+Filters narrow the selection. The optional JSON is merged into each context. --to takes a path such
+as paying.charging, the name of a part of a sequence, or one path for each parallel region,
+separated by commas.
 
 The command prints the number of entities and the plan for one of them, and then asks for
-confirmation. It changes an entity only if --accept names every risk in that entity's plan;
---yes does not accept any risk. The risks are the invocations and started entities that the
-machine can reach, skipped entry actions, stopped children, a deadline that has passed, a
-parent, and each field of the JSON that the context lacks, such as new:context.validDayz.
+confirmation. It changes an entity only if --accept names every risk in that entity's plan; --yes
+does not accept any risk. A plan lists these risks: invocations that may run again, entities that
+may be started again, entry actions that are skipped, children that stay stopped, a deadline that
+has passed, and a parent that gets no second output. It also lists each field of the JSON that the
+context lacks, such as the misspelt new:context.validDayz.
 
 Repeating the command within 90 days does not reopen an entity a second time, even if it has
 finished again. So the command is safe to repeat. To reopen the same entities again on purpose,
@@ -430,11 +436,11 @@ a dead letter unless its work is still wanted.
     title: 'Backfilling a feed',
     commands: ['backfill'],
     text: `
-The feed gets one entry chartmesh.snapshot for each stored entity, with its state and context.
-The command waits while the feed has a backlog of 2,000 entries, and until all nodes of the kind
-declare the feed. It fails if it makes no progress for the time of --timeout. Run it again to
-continue after any interruption, or with --restart to start over. It exits with 1 if some
-entities could not be read, and lists the first 20.
+The feed gets one entry chartmesh.snapshot for each stored entity, with its state and context. The
+command waits while the feed has a backlog of 2,000 entries, and until all nodes of the kind declare
+the feed. It fails if it makes no progress within --timeout. Run it again to continue after any
+interruption, or with --restart to start over. It exits with 1 if some entities could not be read,
+and lists the first 20.
 `,
   },
   {
@@ -491,33 +497,36 @@ and --json lists all of them as \`unencryptedLinks\`.
     title: 'Services and groups',
     commands: ['doctor', 'ls'],
     text: `
-\`ls services\` prints a row for each replica. \`calls\` counts from the replica's start, and \`failed\`
-covers the last 5 minutes. A call has failed if its method threw anything but a ServiceError, if
-its reply could not be sent, if its caller gave up, or if the method had too many running calls.
-The status is ok, failing, or unknown if the node does not answer.
+\`ls services\` prints a row for each replica. \`calls\` is the number of calls since the replica
+started, and \`failed\` is the number that failed in the last 5 minutes. A call has failed if its
+method threw anything but a ServiceError, if its reply could not be sent, if its caller gave up, or
+if the method had too many running calls. The status is ok, failing, or unknown if the node does not
+answer.
 
-\`ls services NAME\` prints a row for each method. Its status may also be missing, which means that
-calls find no replica with that method. A replica reports at most 10 failing methods, and its other
-methods are then unknown. \`ls groups\` lists the groups of \`actors.group\`.
+\`ls services NAME\` prints a row for each method. A method may also have the status \`missing\`,
+which means that calls find no replica with that method. A replica reports at most 10 failing
+methods, and if it has that many, its other methods have the status \`unknown\`. \`ls groups\` lists
+the groups of \`actors.group\`.
 
-\`doctor\` reports the following problems, and \`ls services\` warns of the first three. Those change
-the exit code only with --strict, and the last never does. In \`doctor --json\`, \`trouble\` is:
+\`doctor\` reports the following problems, and \`ls services\` warns of the first three. The first
+three change the exit code only with --strict, and the fourth never changes it. In
+\`doctor --json\`, \`trouble\` is:
 
   failing_replica   the latest calls of a replica, or of one of its methods, have all failed
   no_replica        a service is called, but no node serves it
   no_method         a method is called, but no replica that the caller reaches has it
   empty_group       a group is asked, but has no member
 
-The last three are reported by the calling node, until a member appears, or for 5 minutes after
-the last call. Guests and nodes up to release 1.0.0 do not report their calls.
+The last three are reported by the calling node, until a replica or a group member appears, or for 5
+minutes after the last call. Guests and nodes up to release 1.0.0 do not report their calls.
 `,
   },
   {
     title: 'Problems of kinds',
     commands: ['doctor', 'ls'],
     text: `
-\`doctor\` and \`ls\` count the problems of each kind. These change the exit code only with
---strict, and the last three never do. With --json, \`trouble\` is:
+\`doctor\` and \`ls\` count the problems of each kind. These problems change the exit code only with
+--strict, except for the last three in the list, which never change it. With --json, \`trouble\` is:
 
   unserved          no node serves the kind of these entities or messages
   retention         a shorter forgetAfterMs or history.keepMs will delete older data
@@ -545,38 +554,40 @@ the last call. Guests and nodes up to release 1.0.0 do not report their calls.
 \`ls\` also warns of the last two problems, and so exits with 1 for them under --strict.
 
 A node keeps the latest five different NOT_DURABLE warnings for as long as it serves the kind.
-\`doctor\` names the steps that have lengthened the lease by blocking the event loop. That
-does not change its exit code either.
+\`doctor\` lists the steps that have blocked the event loop for so long that the nodes extended
+their leases. That does not change its exit code either.
 
-\`ls\` counts each final state up to 10,000. Above that it prints 10000+, and --json adds
-\`isCapped\`. If the store of a kind does not answer, both commands say so, and fail.
+\`ls\` counts at most 10,000 entities in each final state. Above that it prints 10000+, and --json
+adds \`isCapped\`. If the store of a kind does not answer, both commands say so, and fail.
 
-The counts are cached and bounded in the same way as the gauges of \`telemetry\`. A failed
-attempt counts until two minutes after its last retry was due, or until the node restarts.
+The counts are cached and bounded in the same way as the gauges of \`telemetry\`. A failed attempt
+is reported until two minutes after its last retry was due, or until the node restarts.
 
-\`doctor\` shows up to 20 causes. It groups the 2,000 most frequent errors of the 100,000
-entities that have been in their state for the longest time. Errors count as one cause if they
-differ only in keys, ids and numbers other than 400 to 599.
+\`doctor\` shows up to 20 causes. To find them, it reads the errors of the 100,000 entities that
+have been in their state the longest, and groups the 2,000 most frequent errors. Errors count as one
+cause if they differ only in keys, ids and numbers. Numbers from 400 to 599 are kept apart, because
+they may be HTTP status codes.
 
-If no node serves any kind of a store, its kinds are found only if you pass it as --store. To
-retire a kind without an \`unserved\` warning, \`forget\` its entities while a node still serves
-it.
+If no node serves any of the kinds in a store, the commands find those kinds only if you pass that
+store with --store. To retire a kind without an \`unserved\` warning, \`forget\` its entities while
+a node still serves it.
 `,
   },
   {
     title: 'Checking and migrating',
     commands: ['check', 'migrate'],
     text: `
-Both commands take the same options, and handle each kind that MODULE exports, also in arrays
-and plain objects. Importing MODULE must not start a node or a server. With --json, the report
-of each kind is one line. Progress goes to standard error. If the kinds are in several
-databases, run the command for each database, and name its kinds with --kind.
+\`check\` and \`migrate\` take the same options, and handle each kind that MODULE exports, including
+kinds inside exported arrays and plain objects. Importing MODULE must not start a node or a server.
+With --json, the report of each kind is one line. Progress goes to standard error. If the kinds are
+in several databases, run the command for each database, and name its kinds with --kind.
 
-They exit with 1 if an entity would be unreadable or stranded, or if only other clusters in the
-store have entities of a kind, which suggests a wrong --cluster-name. With --strict they also do
-so for a warning in a report, and for a kind without entities. If any entity is stored with
-another version, --strict turns two notes into warnings: work that will not start, and a
-finished entity in an active state. Other notes never change the exit code.
+They exit with 1 if an entity would be unreadable or stranded (left in a state that it can never
+leave), or if only other clusters in the store have entities of a kind, which suggests a wrong
+--cluster-name. With --strict they also do so for a warning in a report, and for a kind without
+entities. If any entity is stored with another version, --strict turns two notes into warnings: that
+new work will not start for an existing entity, and that a finished entity is in a state that is not
+final. Other notes never change the exit code.
 
 \`check --strict\` also fails if it reads finished entities whose \`forgetAfterMs\` is shortened to
 less than a minute. With --skip-finished it reads none.
@@ -584,9 +595,9 @@ less than a minute. With --skip-finished it reads none.
 To detect a wrong database, check a kind that is never empty with --kind and --require-entities.
 
 If a kind has migrations, \`migrate\` reads its entities twice. Before it writes, it prints the
-fields that the migrations empty or remove to standard error, except with --json. With --strict
-it writes nothing to a kind whose migration empties a field. It does not migrate stranded
-entities.
+fields that the migrations empty or remove to standard error, except with --json. With --strict it
+writes nothing to a kind whose migration turns a value into \`undefined\` or \`NaN\`. It does not
+migrate stranded entities.
 
 With --skip-finished, both commands take time in proportion to the unfinished entities. Finished
 entities keep their version, so run \`migrate\` once without that option before you remove a
@@ -602,7 +613,7 @@ messages, feed backlogs, dead letters, histories, indexes and paused limits. It 
 addresses of nodes, the permits and rate windows of limit(), and your application's tables.
 The tables of the target must have no rows. The URL may also be in CHARTMESH_STORE.
 
-\`copy\` refuses a file with a running node, but cannot detect a node whose process is
+\`copy\` refuses a file that a running node uses, but cannot detect a node whose process is
 suspended. After a node was killed, it waits for that node's \`leaseMs\`.
 
 The command locks the file against writers, writes one transaction, and verifies each table
@@ -620,29 +631,29 @@ letters, feed backlogs, deferred events and waiting messages. The target may hol
 but no data of this one. Run it as the owner of the tables.
 
 Stop the kind on all nodes first; other kinds keep running. After a node was killed, the command
-waits for that node's \`leaseMs\`. A node whose process was only suspended can write no entity
-afterwards, but may repeat feed entries if it wakes during the move.
+waits for that node's \`leaseMs\`. A node whose process was only suspended can no longer write
+entities, but may deliver feed entries a second time if it resumes during the move.
 
-The command copies and verifies all rows, then deletes them from the source, page by page. No
-node can serve the kind until the command ends, and afterwards nodes can serve it only from the
-target. After an interruption, run it again. Until it begins to delete, --cancel gives the kind
-back to the source instead. If the target is lost or unreachable, pass --cancel without --to;
-the copied rows then remain in the target.
+The command copies and verifies all rows, then deletes them from the source, page by page. No node
+can serve the kind until the command ends, and afterwards nodes can serve it only from the target.
+After an interruption, run it again. As long as it has not begun to delete rows, you can instead
+pass --cancel, which leaves the kind in the source. If the target is lost or unreachable, pass
+--cancel without --to; the copied rows then remain in the target.
 
 The plan estimates the downtime from the number of rows and the round trips to both databases.
 If the kind is still running, the command refuses to move it, and prints the same estimate.
 
 Messages that are sent during the move keep their order. If the source is the store of
-Cluster.start, a node fetches the messages that arrive in the source later. It does so before it
-serves the kind, before the next post of a process that has posted there, and otherwise within
-15 s. Such a node also refuses to serve the kind from a store that the kind was not moved to.
-From any other source, late messages are forwarded by a node that serves some kind from there,
-or by running the command again. A post to the target can overtake those messages. It can also
-overtake a post that SQL or another process writes to the source once the target is served.
-Messages that the kind has sent to other databases stay in the source until a node forwards
-them, so the command warns if any wait there.
+Cluster.start, the nodes fetch any messages that still arrive there after the move. A node fetches
+them before it starts to serve the kind, before a process that has posted to the source posts again,
+and otherwise within 15 s. Such a node also refuses to serve the kind from a store that the kind was
+not moved to. If the source is any other store, such late messages are forwarded by a node that
+serves some kind from there, or by running the command again. A post to the target can overtake
+those messages. It can also overtake a post that SQL or another process writes to the source after
+the kind has started on the target. Messages that the kind has sent to other databases stay in the
+source until a node forwards them, so the command warns if any wait there.
 
-Each database counts the permits and rates of a limit() by itself. All limits that are paused in
+Each database counts the permits and rates of a limit() separately. All limits that are paused in
 the source are paused in the target too, since the store does not know which of them the kind uses.
 `,
   },
@@ -651,7 +662,8 @@ the source are paused in the target too, since the store does not know which of 
     commands: ['adopt'],
     text: `
 Stop the nodes of the store first. Without an ENVIRONMENT, \`adopt\` removes the name of the
-environment from the store. The next node that starts with an \`environment\` stores its own.
+environment from the store. The next node that starts with an \`environment\` records that name in
+the store.
 `,
   },
 ];

@@ -9,10 +9,10 @@ Inspect:
   chartmesh console              the console in a browser: charts, states, problems
   chartmesh page                 the same as console
   chartmesh ls                   how many actors and entities are in which state
-  chartmesh ls services [NAME]   replicas with their calls and last bug; with NAME, its methods
+  chartmesh ls services [NAME]   replicas, their calls and last exception; with NAME, the methods
   chartmesh ls groups [NAME]     groups of actors, with the number and the nodes of their members
-  chartmesh ls actors [KIND]     rooms and machines of \`spawn\`, with state, age and node
-  chartmesh ls entities [KIND]   entities, asleep or awake, with state, age and node
+  chartmesh ls actors [KIND]     rooms and spawned machines, with state, age and node
+  chartmesh ls entities [KIND]   entities, in memory or not, with state, age and node
   chartmesh ls dead-letters      dead letters with their ids; add a KIND or an ENTITY to filter
   chartmesh ls letters           the same as ls dead-letters
   chartmesh ls shards [KIND]     how many of the 256 shards of a kind each node serves
@@ -40,7 +40,7 @@ Manage dead letters, feeds and limits:
   chartmesh discard KIND [ID]    deletes the dead letters of a KIND or an ENTITY, or one by its ID
   chartmesh backfill KIND FEED   adds the current state of each stored entity to a feed
   chartmesh drop-feed KIND FEED  removes a feed that the kind no longer declares
-  chartmesh pause LIMIT          keeps the steps of a limit from starting; with --for, for a time
+  chartmesh pause LIMIT          keeps the steps of a limit from starting; --for sets a duration
   chartmesh resume LIMIT         ends a pause, including one caused by a provider's Retry-After
 
 Deploy:
@@ -57,9 +57,9 @@ TARGET is the name of an actor, or an ENTITY: its kind and key, such as orders/o
   It may also be an id from \`ls actors\`: cart/16, or cart/16@NODE if several nodes have that number.
 With a filter, \`retry\`, \`send\` and \`forget\` take a KIND: chartmesh retry orders --halted
 NODE is the name of a node, its address or its whole id.
-MODULE is a JavaScript or TypeScript file that exports kinds of defineKind(). It needs --store.
-EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
-  '@FILE' reads it from a file and - from standard input, which also suits Windows shells.
+MODULE is a JavaScript or TypeScript file that exports kinds from defineKind(). It needs --store.
+EVENT is JSON, such as '{"type":"pay","cents":20}', or only the type, such as pay.
+  To read it from a file or from standard input, as on Windows, pass '@FILE' or a dash (-).
 
 Connection options:
   --seed HOST:PORT       any node of the cluster; may be repeated. Default: $CHARTMESH_SEEDS
@@ -67,8 +67,8 @@ Connection options:
                          postgres://USER:PASSWORD@HOST/DATABASE. Default: $CHARTMESH_STORE
                          With it, \`ls\`, \`show\` and \`history\` also work while no node runs.
   --secret-file FILE     the clusterSecret. Default: the secret in $CHARTMESH_SECRET
-  --cluster-name NAME    for nodes with a clusterName
-  --tls                  for nodes with \`tls: true\`
+  --cluster-name NAME    the clusterName of the nodes, if they set one
+  --tls                  connects with TLS, to nodes that have \`tls: true\`
   --cert, --key, --ca    TLS files, for nodes with certificates; the certificate must name "guest"
   --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\` and \`backfill\`
 
@@ -81,7 +81,7 @@ Filters:
   --failed               jobs (sequences) that have ended as failed
   --cause TEXT           halted entities, or the selected failed jobs, whose error contains this
   --where FIELD=VALUE    entities of a KIND with this value in an index, or in a field such as
-                         context.input.team, which is scanned for; may be repeated
+                         context.input.team, which needs a scan; may be repeated
 
 Options for managing entities and limits:
   --once ID              idempotency key: the event runs once per entity, however often it is sent
@@ -95,7 +95,7 @@ Options for managing entities and limits:
   --idempotency-key KEY  \`resolve\` changes nothing unless the step has this key
   --input NAME=JSON      \`repair\` sets fields of the input NAME in its plan; {} accepts it as shown
   --new-key NAME         \`repair\` gives an invocation or action a new idempotency key
-  --from STATE           \`reopen\` takes entities from this final state
+  --from STATE           \`reopen\` selects the entities in this final state
   --to STATE|URL         the new state for \`reopen\`, or the new database for \`move\`
   --accept NAME,NAME     \`reopen\` accepts these risks listed in its plan, such as a second charge
   --purge                \`forget\` also erases the messages that wait for the entity
@@ -110,7 +110,7 @@ Options for deploys and stores:
 Options of \`console\`:
   --port, --host         where the console listens. Default: a port of 127.0.0.1
   --no-open              prints the address of the console, and opens no browser
-  --manage               lets the console act on entities; its address then has a token
+  --manage               lets the console act on entities; its URL then includes an access token
 
 General options:
   --yes                  skips the confirmation of bulk actions, resolutions, repairs and removals
@@ -121,7 +121,7 @@ General options:
   --help                 this summary; after a command, the exact rules of that command
   --version
 
-Joining the cluster may take 3 s, or 15 s with --store. --timeout sets that too, to at least 3 s.
+Connecting times out after 3 s (15 s with --store), or after --timeout, but never in under 3 s.
 Exit codes: 0 success, 1 failure or problem found, 2 usage error, 3 cannot connect to a node.
 `;
 

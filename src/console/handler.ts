@@ -42,8 +42,9 @@ export type ConsoleHandler<TExtra = unknown> = (
  * Serves the console: a web application that shows the entities, actors and nodes of a cluster, and
  * lets operators act on entities. Pass it every request below `basePath`.
  *
- * The handler keeps no state about a browser, so any node or guest can serve any request. On a
- * guest, all actions except `send` need nodes with `guestsMayManage`.
+ * The handler keeps no state about a browser, so any node or guest can serve any request. If the
+ * handler runs on a guest, all actions except `send` work only if the nodes have
+ * `guestsMayManage: true`.
  *
  * To draw the application's charts, the package `elkjs` must be installed. It runs in a worker
  * thread, so it does not block the node.

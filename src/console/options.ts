@@ -16,16 +16,17 @@ export interface ConsoleOptions<TExtra = unknown> {
    */
   readonly basePath: string;
   /**
-   * Authenticates each request, which is about one a second for each visible tab. Without a user,
-   * the response is 401 and has no data. If the function throws, or takes over 10 s, the response
-   * is 500 and the error is logged.
+   * Authenticates each request. It is called about once a second for each visible browser tab. If
+   * it returns no user, the response is 401 and has no data. If the function throws, or takes over
+   * 10 s, the response is 500 and the error is logged.
    */
   user(request: Request, extra: TExtra): Login | Promise<Login>;
   /** Shown in the navigation, to tell clusters apart, such as `staging`. Default: `Console`. */
   readonly title?: string | undefined;
   /**
-   * Gets a record for each action and each `reveal`, with the user, the target and the outcome, and
-   * the errors of `user`. Events and other values are not logged. Default: lines on standard error.
+   * Gets a record for each action and each `reveal`, with the user, the target and the outcome. It
+   * also gets the errors that the function `user` throws. Events and other values are not logged.
+   * Default: lines on standard error.
    */
   readonly logger?: Pick<Logger, 'info' | 'error'> | undefined;
 }

@@ -30,8 +30,9 @@ export interface DeadLetterCalls {
    *
    * The table `chartmesh_dead` keeps each for 14 days, or until its key is forgotten. The
    * receiver's node also logs it, and emits it on `Cluster.actors.deadLetters$`. It is stored but
-   * not emitted if that node dies during the write. If the node loses the entity before the write
-   * is confirmed, it emits `delivered: 'maybe'`, since the next node may still run the message.
+   * not emitted if that node dies during the write. If the entity moves to another node before the
+   * write is confirmed, the emitted dead letter has `delivered: 'maybe'`, since the new node may
+   * still run the message.
    *
    * Any node or guest can list dead letters while a node serves the kind. A guest can `resend` and
    * `discard` only if the nodes have `guestsMayManage`.
@@ -43,19 +44,21 @@ export interface DeadLetterCalls {
    * Moves dead letters back into the inbox, unchanged and in order. Resolves to how many were
    * moved.
    *
-   * Each goes back whole, with its `by` and its `once`, behind the events that are already waiting.
-   * It goes back once, even if two calls name it. If the store's response is lost, the count of
-   * `resend` or `discard` may be too low.
+   * Each event keeps its sender (`by`) and its idempotency key (`once`), and is queued behind the
+   * events that are already waiting. A dead letter is resent only once, even if two calls select
+   * it. If the store's response is lost, the number that `resend` or `discard` returns may be too
+   * low.
    *
    * - An event that is refused again becomes a new dead letter. A finished entity refuses
    *   everything, so discard those with the reason `finished`.
-   * - A refused event does not use up its `once`, so each refused repeat is a dead letter of its
-   *   own. When any event with that `once` runs, all of them are deleted, so a later `resend`
-   *   cannot run it twice.
+   * - The `once` key of a refused event is not remembered, so each repetition that is refused too
+   *   becomes a separate dead letter. When any event with that `once` runs, all these dead letters
+   *   are deleted, so a later `resend` cannot run it twice.
    * - A dead letter with the reason `once_conflict` reuses the `once` of a different event that has
-   *   run. Discard it unless its event is really new. `resend` runs it after `onceForMs` has
-   *   passed.
-   * - An entity whose `askEntity` was refused gets no second reply.
+   *   run. Discard it unless its event is really new. `resend` can run it only after `onceForMs`
+   *   has passed, when the key has expired.
+   * - If the event came from an `askEntity`, the asking entity has already received the refusal,
+   *   and gets no reply when the event is resent.
    *
    * @throws EntityError
    */

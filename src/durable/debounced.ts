@@ -101,8 +101,9 @@ const EVENT_SCHEMA: StandardSchema = {
  * Defines the kind `NAME.debounced`, which runs a job once after a burst of events. `job` is a kind
  * whose machine is a `sequence`. Serve both kinds, and post `{ type: 'run', input }` to any key.
  *
- * After each `run`, a job starts with that input or a later one. A key runs one job at a time, and
- * all events that arrive meanwhile cause one more.
+ * Every `run` event is followed by a job that has its input, or the input of a later `run`. Only
+ * one job runs at a time for each key. Any number of events that arrive while it runs cause one
+ * further job.
  *
  * See `docs/reference/kinds.md` for the order of events, halted jobs, refused inputs and deploys.
  *

@@ -20,7 +20,7 @@ export interface ReopenOptions extends AskOptions {
    * a sequence, it is the name of a part.
    */
   readonly to: string | readonly string[];
-  /** The names of the plan's `risks`. The call fails until it has them all. */
+  /** The names of the plan's `risks`. The call fails unless the list contains all of them. */
   readonly accept?: readonly string[] | undefined;
   /**
    * Fields to merge into the context. The context of a sequence has the fields `input` and

@@ -23,9 +23,10 @@ export type RepairErrorReason = keyof typeof REPAIR_ADVICE.hints;
 /**
  * A repair was refused, or its outcome is uncertain.
  *
- * Nothing has changed after `not_found`, `not_halted`, `unknown_invocation`, `undecided` (an input
- * may be out of date) and `changed` (the entity or its version has changed since the plan). After
- * `halted_again` and `unconfirmed` the repair may be stored.
+ * The entity is unchanged if the reason is `not_found`, `not_halted`, `unknown_invocation`,
+ * `undecided` (an input may be out of date) or `changed` (the entity or its version has changed
+ * since the plan). If the reason is `halted_again` or `unconfirmed`, the repair may have been
+ * stored.
  */
 export class RepairError extends ReasonError<RepairErrorReason> {
   readonly code = 'NOT_REPAIRED';

@@ -149,7 +149,7 @@ export const isAskReason = reasonIn(ASK_ADVICE);
  * The value of `delivered` depends on the reason:
  *
  * - `maybe` for `timeout`.
- * - `maybe` for `node_down` and `cancelled`, or `no` if the ask had not left yet.
+ * - `maybe` for `node_down` and `cancelled`, or `no` if the ask had not been sent yet.
  * - `yes` for `stopped`, or `no` if the ask still waited in the mailbox.
  * - `yes` for `failed`, `not_serializable` and `overloaded`.
  * - `no` for all other reasons.
@@ -191,7 +191,7 @@ export type SpawnReason = keyof typeof SPAWN_ADVICE.hints;
 
 export const isSpawnReason = reasonIn(SPAWN_ADVICE);
 
-/** `spawn` failed. If the actor starts anyway, it is stopped again. */
+/** `spawn` failed. If the actor still starts after the failure, it is stopped. */
 export class SpawnError extends ReasonError<SpawnReason> {
   readonly code = 'SPAWN_FAILED';
   readonly nodeId: string;

@@ -152,7 +152,8 @@ export class ActorEndedError extends ShardingError {
  * A handler sent a request to its own key, directly or through other keys. That would deadlock,
  * because a key handles one request at a time.
  *
- * This is detected for `serial` keys, if all requests of the chain use the same transport.
+ * This is detected only for handlers with `serial: true`, and only if all requests in the chain use
+ * the same transport.
  */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';

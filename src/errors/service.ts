@@ -7,7 +7,7 @@ const BRAND = Symbol.for('chartmesh.ServiceError');
 /**
  * An expected failure of a service's method, such as a missing record. The caller gets a
  * `ServiceError` with the same `code`, `message` and `data`. It is not logged, and does not count
- * against the replica.
+ * as a failure of the replica.
  *
  * A subclass arrives as a `ServiceError`, without its other fields or its `cause`. This error
  * belongs to the application, so it is not a `ClusterError`.

@@ -7,14 +7,17 @@ import { withGiven } from './short-text.ts';
 /**
  * An error of a keyed request. `delivered` says whether a handler may have seen the message.
  *
- * The error has the same class on both sides. `retryable` says whether another attempt may succeed.
- * Unless `delivered` is `no`, retry only idempotent requests.
+ * The error has the same class on the client as on the node where it occurred. `retryable` says
+ * whether another attempt may succeed. Unless `delivered` is `no`, retry only idempotent requests.
  */
 export abstract class ShardingError extends ClusterError {
   abstract readonly delivered: Delivered;
 }
 
-/** A key, a seed or a node id cannot be hashed, because its bytes are missing or ambiguous. */
+/**
+ * A key, a seed or a node id cannot be hashed, because it is not a well-formed string, or contains
+ * a NUL where none is allowed.
+ */
 export class UnhashableTextError extends ShardingError {
   readonly code = 'UNHASHABLE_TEXT';
   readonly hint = 'Use well-formed Unicode; seeds and node ids must not contain NUL.';
@@ -169,10 +172,10 @@ export class NoShardSubscriberError extends ShardingError {
 /**
  * Nodes or clients of one transport are configured with different shard counts or hash seeds.
  *
- * Calls fail with this error, and so does `run()` of a new node. Running nodes that meet later
- * continue, but warn with `CHARTMESH_SHARDS_DIFFER`. A node with `shards` and without `numShards`
- * cannot detect the difference. To change the values, stop all nodes first, or give the new
- * transports another `name`.
+ * Calls fail with this error, and so does `run()` of a new node. If nodes that are already running
+ * connect later, they keep running, but warn with `CHARTMESH_SHARDS_DIFFER`. A node with `shards`
+ * and without `numShards` cannot detect the difference. To change the values, stop all nodes first,
+ * or give the new transports another `name`.
  */
 export class ShardsDifferError extends ShardingError {
   readonly code = 'SHARDS_DIFFER';

@@ -54,7 +54,7 @@ const TEXTS: Record<StoreErrorReason, string> = {
  * - `read_only`: the address leads to a standby.
  * - `full`: the disk is full. Writes resume when there is space.
  * - `permission`: a privilege is missing, or row level security has no policy.
- * - `refused`: the encoding of the database lacks a character of a key or state.
+ * - `refused`: a key or a state contains a character that the database's encoding cannot represent.
  */
 export class StoreError extends ReasonError<StoreErrorReason> {
   readonly code = 'STORE_FAILED';
@@ -190,11 +190,13 @@ export const isTransactionReason = reasonIn(TRANSACTION_ADVICE);
  * The `tx` passed to `post` or `create` was refused. Unless the reason is `aborted`, the
  * transaction is still usable.
  *
- * A refused call has stored nothing. `not_open` also means that the transaction has ended, and
- * `permission` that it is read-only. `other_database` includes a copy of the store's database.
- * `no_store` means that `tx` is a SQLite database, and this node has not opened the kind's store.
- * `unknown_kind` means that the node has only the name of a kind that was never served from its
- * store. `aborted` stands for any of the other causes, on a `tx` whose results have no `rows`.
+ * A refused call has stored nothing. `not_open` is also the reason for a transaction that has
+ * already ended, and `permission` for one that is read-only. `other_database` is also the reason
+ * for a connection to a copy of the store's database. `no_store` means that `tx` is a SQLite
+ * database, and this node has not opened the kind's store. `unknown_kind` means that the node knows
+ * the kind only by its name, and that kind has never been served from the node's store. `aborted`
+ * replaces the other reasons if the results of `tx.query` have no `rows`, because chartmesh then
+ * cannot read the exact cause.
  */
 export class TransactionError extends ReasonError<TransactionErrorReason> {
   readonly code = 'TRANSACTION_REFUSED';

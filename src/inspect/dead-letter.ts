@@ -2,11 +2,15 @@
 import type { NodeId } from '../membership/node-id.ts';
 
 export type DeadLetterReason =
-  /** The run of the node in the reference is over or unknown. Nothing was sent. */
+  /**
+   * The reference points to a node that has since stopped or restarted, or that is unknown. Nothing
+   * was sent.
+   */
   | 'node_down'
   /**
-   * The message was still queued when the node was lost, or never arrived over a replaced link. In
-   * the second case the receiver reports the loss, and `count` includes messages of every kind.
+   * The message was still queued when the node was lost, or it was lost while the link was being
+   * replaced. In the second case the receiver reports the loss, and `count` includes messages of
+   * every kind.
    */
   | 'lost'
   /** The actor no longer exists. */
@@ -23,7 +27,10 @@ export type DeadLetterReason =
   | 'invalid'
   /** The actor threw while it handled the message: see `error`. */
   | 'threw'
-  /** The send queue was full for a reply, or for a machine's `sendTo`, which must not throw. */
+  /**
+   * The send queue was full. This applies to replies and to a machine's `sendTo`, which cannot
+   * throw as `send` does.
+   */
   | 'overloaded'
   /** An event for an entity failed: see `error`. */
   | 'entity'
@@ -32,8 +39,8 @@ export type DeadLetterReason =
 
 export interface DeadLetter {
   /**
-   * The target actor's reference as a string. For reason `lost`, only its node and process
-   * instance.
+   * The target actor's reference as a string. For the reason `lost`, it identifies only the
+   * target's node and process.
    */
   readonly target: string;
   /** The sending node. */
@@ -44,7 +51,10 @@ export interface DeadLetter {
    * the result of `typeof`. Null for reason `lost`.
    */
   readonly message: string | null;
-  /** The number of messages. Greater than 1 only for reason `lost`, which is reported in bulk. */
+  /**
+   * The number of messages. It is greater than 1 only for the reason `lost`, because lost messages
+   * are reported together.
+   */
   readonly count: number;
   /** The error that the actor threw, or the reason of the refusal. */
   readonly error?: unknown;

@@ -14,7 +14,7 @@ export type SessionCause =
   | 'silent'
   /** The peer read no bytes for the heartbeat timeout, or too many bytes were queued. */
   | 'stalled'
-  /** A record was forged, replayed or out of order, or does not follow the protocol. */
+  /** A frame of data was forged, replayed or out of order, or does not follow the protocol. */
   | 'tampered'
   /** A message was larger than `limits.maxMessageBytes` here. All nodes need the same value. */
   | 'too_large'
@@ -24,9 +24,12 @@ export type SessionCause =
   | 'left'
   /** A user called `disconnect`, here or on the peer. */
   | 'hangup'
-  /** A newer session with the same run of the peer replaced the session. */
+  /** A new connection to the same process has replaced this one. */
   | 'replaced'
-  /** This node's statechart for the peer did not adopt the session in time, or closed it. */
+  /**
+   * The statechart that tracks the peer on this node closed the session, or did not start using it
+   * in time.
+   */
   | 'released'
   /** The secret of the session is no longer accepted. */
   | 'secret_retired'
@@ -56,11 +59,12 @@ export interface FailedAttempt {
 }
 
 /**
- * What `events$` emits and a `logger` receives. Events never include the cluster's secret, and only
- * the type of a message.
+ * What `events$` emits and a `logger` receives. Events never include the cluster's secret. They
+ * include the type of a message, but not its content.
  *
- * Equal events about one address, and dead letters for one node and reason, are emitted once per
- * `limits.reportIntervalMs`, and `suppressed` counts the rest.
+ * Repeated events about the same address, and dead letters with the same node and reason, are
+ * emitted only once per `limits.reportIntervalMs`. The field `suppressed` counts those that were
+ * left out.
  */
 export type ClusterEvent =
   /** A node is connected. */
@@ -71,7 +75,7 @@ export type ClusterEvent =
   | { readonly type: 'guest.joined'; readonly nodeId: NodeId; readonly address: string }
   /** A guest has disconnected. The preceding `session.closed` event has the cause. */
   | { readonly type: 'guest.left'; readonly nodeId: NodeId }
-  /** An authenticated connection exists. */
+  /** An authenticated connection has been established. */
   | {
       readonly type: 'session.opened';
       readonly nodeId: NodeId;
@@ -98,7 +102,7 @@ export type ClusterEvent =
       readonly direction: 'inbound' | 'outbound';
       readonly reason: ConnectReason;
       readonly address: string;
-      /** The id that the peer claimed, usually not authenticated. */
+      /** The id that the peer claimed. Usually it has not been authenticated. */
       readonly nodeId: string | null;
       readonly detail: string;
       /** The configured seed that this node dialled, if the handshake was for a seed. */
@@ -123,7 +127,10 @@ export type ClusterEvent =
       readonly reason: 'connection_refused';
       readonly failure: ConnectReason;
     }
-  /** A peer's heartbeat is late. `peer.fresh` clears the suspicion, which is never gossiped. */
+  /**
+   * A peer's heartbeat is late. The event `peer.fresh` follows if the peer responds again. Other
+   * nodes are not told about the suspicion.
+   */
   | { readonly type: 'peer.suspect'; readonly nodeId: NodeId }
   /** The heartbeats of a suspected peer arrive again. */
   | { readonly type: 'peer.fresh'; readonly nodeId: NodeId }
@@ -134,7 +141,10 @@ export type ClusterEvent =
        */
       readonly type: 'link.fault';
       readonly nodeId: NodeId;
-      /** Connected nodes that received something from the node after this node asked them. */
+      /**
+       * The connected nodes that could still reach the affected node when this node asked them to
+       * check.
+       */
       readonly witnesses: readonly NodeId[];
     }
   | {
@@ -194,12 +204,12 @@ export type ClusterEvent =
   | {
       /**
        * An actor on this node has thrown a `TypeError`, `ReferenceError`, `RangeError` or
-       * `SyntaxError`, or any error while it handled a message of `send`. Within
+       * `SyntaxError`, or any error while it handled a message that was sent with `send`. Within
        * `limits.reportIntervalMs`, this is emitted once for each location, and at most 8 times for
        * a behavior.
        */
       readonly type: 'actor.threw';
-      /** The name of the behavior, or `exposed` for an actor of `expose`. */
+      /** The name of the behavior, or `exposed` for an actor that was passed to `expose`. */
       readonly behavior: string;
       /** The actor's `Ref.number`. */
       readonly number: number;
@@ -258,7 +268,7 @@ export type ClusterEvent =
     }
   /**
    * An attempt of a step has failed. `entity` is kind and key, like `orders/o-17`. The commands
-   * `doctor` and `ls` and the web console count retried attempts until two minutes after the last
+   * `doctor` and `ls` and the web console report a failed attempt until two minutes after the last
    * retry was due, or until the node restarts.
    */
   | ({ readonly type: 'step.failed'; readonly entity: string } & FailedAttempt)
@@ -272,8 +282,8 @@ export type ClusterEvent =
   /** The store is available again after `store.failed`, and its entities resume. */
   | { readonly type: 'store.recovered'; readonly store: string }
   /**
-   * The store has lost commits, as after a restore or an asynchronous fail-over. Entities continue
-   * from the stored state, which may lack acknowledged events.
+   * The store has lost commits, for example after a restore or an asynchronous fail-over. Entities
+   * continue from the stored state, which may lack acknowledged events.
    */
   | { readonly type: 'store.rewound'; readonly store: string }
   /**
@@ -300,7 +310,10 @@ export type ClusterEvent =
     }
   /** A message reached no actor. `cluster.actors.deadLetters$` reports each of them. */
   | DeadLetterEvent
-  /** This process was paused or busy. The lost time does not count towards any peer's timeout. */
+  /**
+   * This process was paused or busy. That time is not counted towards the heartbeat timeout of any
+   * peer.
+   */
   | { readonly type: 'timer.late'; readonly lagMs: number }
   /** One of the application's callbacks or observers threw. */
   | { readonly type: 'observer.failed'; readonly observer: string; readonly error: unknown }

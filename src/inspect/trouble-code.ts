@@ -2,16 +2,16 @@ import { ClusterError, ReasonError } from '../errors.ts';
 
 /**
  * The codes of the event `entity.troubled`, which stay the same in later releases. Each is the
- * `code` of the event's `error`, for some followed by its `reason` in capitals. `error.hint` has
- * the remedy.
+ * `code` of the event's `error`. Some are followed by the error's `reason` in capitals.
+ * `error.hint` has the remedy.
  */
 export type TroubleCode =
   /** An async action has rejected. Use a `step`. */
   | 'ACTION_REJECTED'
   /**
    * The machine does something that cannot be stored, or has too many children. Change it as the
-   * message says. Equal events of one entity are emitted once per `limits.reportIntervalMs`, and an
-   * action that returns a promise is reported once for its kind.
+   * message says. Identical warnings about one entity are emitted once per
+   * `limits.reportIntervalMs`, and an action that returns a promise is reported once for its kind.
    */
   | 'NOT_DURABLE'
   /**
@@ -25,10 +25,13 @@ export type TroubleCode =
    * `create` if you want a further run.
    */
   | 'CREATIONS_DROPPED'
-  /** A debounced key has cancelled its halted `job` for a newer input. Fix the halt's cause. */
+  /**
+   * A debounced entity has cancelled its halted job, so that a newer input can run. Fix the halt's
+   * cause.
+   */
   | 'JOB_SUPERSEDED'
   /**
-   * A debounced key cannot cancel its `job`, so a newer input waits. If the job is halted, call
+   * A debounced entity cannot cancel its `job`, so a newer input waits. If the job is halted, call
    * `resolve`. If it is unreadable, deploy the missing part again, or `forget` the job.
    */
   | 'DEBOUNCE_BLOCKED'
@@ -51,7 +54,7 @@ export type TroubleCode =
   | 'STEP_FAILED_UNSETTLED'
   /**
    * A step keeps failing, but each attempt stores a new checkpoint and so does not count against
-   * `retries`. Store a checkpoint only when the work has advanced, and keep times out of it.
+   * `retries`. Store a checkpoint only when the work has advanced, and keep timestamps out of it.
    */
   | 'CHECKPOINT_ALWAYS_CHANGES'
   /**
@@ -59,34 +62,52 @@ export type TroubleCode =
    * `limit` throws or chooses too many or conflicting limits. Fix it as the message says.
    */
   | 'INVALID_ARGUMENT'
-  /** An `index` gives no valid value. Fix it, then call `migrateAll`. */
+  /**
+   * An `index` function has thrown, or returned an invalid value. Fix it, then call `migrateAll`.
+   */
   | 'INDEX_VALUE'
   /** A `cron` or `keepAwake` has changed. Add `reschedule` to a migration, or call `forget`. */
   | 'SCHEDULE_CHANGED'
-  /** A kind's `schedule` has skipped times, as after downtime. Send `run` for those that matter. */
+  /**
+   * A kind's `schedule` has skipped some runs, for example after downtime. To make up for one, send
+   * the scheduler a `run` event.
+   */
   | 'SCHEDULE_MISSED'
   /** A feed fails or lags. Fix or start its handler. */
   | `FEED_FAILED_${string}`
   /** Another node serves the kind without one of its feeds. Finish the deploy, then `backfill`. */
   | 'FEEDS_DIFFER'
-  /** A step has a limit with another name on another node, so each applies separately. */
+  /**
+   * A step's limit has a different name on another node, so the two limits count their permits
+   * separately.
+   */
   | 'LIMITS_DIFFER'
   /**
    * Only the machines of other nodes handle an event, so the event waits while its kind moves to
    * those nodes. Finish the deploy.
    */
   | 'NEW_EVENT'
-  /** No node takes the messages of a kind. Serve the kind, or fix its name. */
+  /**
+   * Messages for a kind are waiting, and no node is processing them. Serve the kind, or fix its
+   * name.
+   */
   | 'MESSAGES_WAIT'
   /** Deferred events are missing from their queue. Look at the dead letters. */
   | 'DEFERRED_MISSING'
   /** Entities wait because of `maxAwake`. Add nodes, or raise it. */
   | 'NO_PLACE'
-  /** A step ran while the event loop was blocked. Use a worker thread, or raise `leaseMs`. */
+  /**
+   * The event loop was blocked while a step was running. Use a worker thread, or raise `leaseMs`.
+   */
   | 'EVENT_LOOP_BLOCKED'
-  /** Processes died during this entity's work. Wait: the entity that causes it will be halted. */
+  /**
+   * Processes died during this entity's work. No action is needed yet: the entity that causes the
+   * crashes will be found and halted.
+   */
   | 'PROBATION'
-  /** The statements of one entity keep failing. End the transaction that locks its row. */
+  /**
+   * The database statements for one entity keep failing. End the transaction that locks its row.
+   */
   | `STORE_FAILED_${string}`
   /** Two nodes serve a kind from two stores. Give both the same store. */
   | 'STORES_DIFFER'

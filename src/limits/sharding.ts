@@ -1,26 +1,44 @@
 /** Defaults and limits of keyed requests. */
 export const SHARDING = {
-  /** Headers of one envelope. */
+  /** The maximum number of headers in one envelope. */
   maxHeaders: 64,
-  /** The names and values of all headers of an envelope, as UTF-8. */
+  /** The maximum size of the names and values of all headers of an envelope, as UTF-8. */
   maxHeaderBytes: 8_192,
-  /** The type of a message, as UTF-8. */
+  /** The maximum size of a message's type, in bytes of UTF-8. */
   maxTypeBytes: 255,
-  /** Payload size of a request or reply. Every carrier supports this size. */
+  /** The maximum payload size of a request or reply. Every transport supports this size. */
   maxPayloadBytes: 4_194_304,
-  /** Shards in an ownership table. Each node in the table costs 8 bytes per shard. */
+  /**
+   * The maximum number of shards in an ownership table. Each node in the table costs 8 bytes per
+   * shard.
+   */
   maxShards: 65_536,
-  /** Concurrent handlers of a transport. A handler counts until it actually finishes. */
+  /**
+   * The maximum number of handlers that a transport runs at once. A handler counts until it
+   * actually finishes.
+   */
   maxConcurrentHandlers: 100,
-  /** Concurrent handlers per shard. Unlimited, since few shards have requests at the same time. */
+  /**
+   * The maximum number of concurrent handlers per shard. It is unlimited by default, since few
+   * shards have requests at the same time.
+   */
   maxConcurrentPerShard: Number.POSITIVE_INFINITY,
-  /** Requests queued for a handler or a concurrency slot. The transport refuses more at once. */
+  /**
+   * The maximum number of requests queued for a handler or a concurrency slot. Further requests are
+   * refused immediately.
+   */
   maxWaitingRequests: 10_000,
-  /** Total payload of queued requests. Without it, 10,000 of the largest would take 40 GB. */
+  /**
+   * The maximum total payload of queued requests. Without this limit, 10,000 requests of the
+   * maximum size would take 40 GB.
+   */
   maxWaitingBytes: 67_108_864,
-  /** Unanswered requests of a transport. */
+  /** The maximum number of unanswered requests of a transport. */
   maxPendingRequests: 10_000,
-  /** Messages queued in a memory transport within one tick: twice `maxPendingRequests`. */
+  /**
+   * The maximum number of messages queued in a memory transport within one tick: twice
+   * `maxPendingRequests`.
+   */
   maxQueuedFrames: 20_000,
   /** The time a handler may take before its caller gets a `HandlerTimeoutError`. */
   handlerTimeoutMs: 30_000,
@@ -37,7 +55,10 @@ export const SHARDING = {
   closeTimeoutMs: 5_000,
   /** Size of the LRU cache of per-key handlers. */
   maxCachedKeys: 1_024,
-  /** Keys whose shard a client caches. Hashing a key takes about 5 microseconds. */
+  /**
+   * The maximum number of keys whose shard a client caches. Hashing a key takes about 5
+   * microseconds.
+   */
   maxKnownKeys: 10_000,
   /** Longer keys are hashed each time instead of cached, which bounds the cache's memory. */
   maxKnownKeyLength: 256,

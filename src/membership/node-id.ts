@@ -55,14 +55,20 @@ function components(id: string): NodeIdComponents {
   return parts;
 }
 
-/** Accepts only the canonical form. `App@HOST:1` can be parsed, but is not yet a `NodeId`. */
+/**
+ * Whether the value is a node id in its canonical form. `App@HOST:1` can be parsed, but is not yet
+ * a `NodeId`.
+ */
 export function isNodeId(value: unknown): value is NodeId {
   if (typeof value !== 'string') return false;
   return readCommon(value) !== null || NodeId.tryParse(value) === value;
 }
 
 export const NodeId = {
-  /** Returns the id in its canonical form. Throws an InvalidNodeIdError for anything else. */
+  /**
+   * Returns the id in its canonical form. Throws an InvalidNodeIdError if the value is not a valid
+   * node id.
+   */
   parse(value: unknown): NodeId {
     const parts = read(value);
     if (typeof parts === 'string') throw new InvalidNodeIdError(value, parts);

@@ -22,8 +22,9 @@ export interface NodeInfo {
   /** The node's uptime, as of its last heartbeat. */
   readonly uptimeMs: number;
   /**
-   * The node's option `metadata`, or its last `setMetadata`. Empty for a node known only by gossip,
-   * as a guest knows the nodes to which it has had no link.
+   * The node's option `metadata`, or its last `setMetadata`. It is empty if this process has only
+   * heard of the node from others. That is the case on a guest for nodes that it has never
+   * connected to.
    */
   readonly metadata: Readonly<Record<string, string>>;
 }

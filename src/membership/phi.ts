@@ -5,11 +5,14 @@
 
 /** The settings of the phi accrual failure detector, which the option `phiAccrual` enables. */
 export interface PhiOptions {
-  /** The suspicion at which a node is down. 8 means one mistake in 10^8 heartbeats. */
+  /**
+   * The suspicion level (phi) at which a node is reported as down. 8 means about one false alarm in
+   * 10^8 heartbeats.
+   */
   readonly threshold?: number;
   /**
-   * An allowance for pauses, which is added to the mean heartbeat interval before a silence raises
-   * the suspicion.
+   * An allowance for pauses, which is added to the mean heartbeat interval before the detector
+   * begins to suspect a silent peer.
    */
   readonly acceptablePauseMs?: number;
   /**

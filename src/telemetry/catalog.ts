@@ -3,8 +3,9 @@
 /** Durations on this node, in seconds. */
 export const HISTOGRAMS = {
   /**
-   * `to` is `actor`, `entity` or `shard`. `outcome` is `ok`, or the reason or code of the error,
-   * which is then also in `error.type`.
+   * The time from sending an ask on this node until its reply or failure. `to` is `actor`, `entity`
+   * or `shard`. `outcome` is `ok`, or the reason or code of the error, which is then also in
+   * `error.type`.
    */
   'chartmesh.ask.duration': {
     unit: 's',
@@ -16,17 +17,22 @@ export const HISTOGRAMS = {
     description: 'Round-trip time to a node, measured at each heartbeat',
     attributes: [],
   },
+  /** How long after its due time an entity's delay has fired. */
   'chartmesh.delay.lateness': {
     unit: 's',
     description: 'Between the due time of a delay of an entity and its event',
     attributes: ['entity'],
   },
-  /** `outcome` is `ok`, or the reason or code of the error, which is then also in `error.type`. */
+  /**
+   * The duration of a call to the store, including the time that it waits behind other calls.
+   * `outcome` is `ok`, or the reason or code of the error, which is then also in `error.type`.
+   */
   'chartmesh.store.duration': {
     unit: 's',
     description: 'Calls of the store of entities, with the wait for others',
     attributes: ['operation', 'outcome'],
   },
+  /** How long an attempt of a step has waited for its permit. */
   'chartmesh.step.wait': {
     unit: 's',
     description: 'The wait of an attempt for its permit',
@@ -50,26 +56,31 @@ export const RPC_HISTOGRAMS = {
 
 /** Totals of this node. */
 export const COUNTERS = {
+  /** Transitions of the statecharts with which this node tracks its peers. */
   'chartmesh.peer.transitions': {
     unit: '{transition}',
     description: 'Transitions of the peer charts',
     attributes: ['from', 'to'],
   },
+  /** Bytes exchanged with other nodes, not counting the overhead of TLS. */
   'chartmesh.link.bytes': {
     unit: 'By',
     description: 'Bytes between nodes, without TLS',
     attributes: ['direction'],
   },
+  /** Records (the frames that carry messages) exchanged with other nodes. */
   'chartmesh.link.records': {
     unit: '{record}',
     description: 'Records between nodes',
     attributes: ['direction'],
   },
+  /** Messages that could not be delivered to an actor, and became dead letters. */
   'chartmesh.message.dead': {
     unit: '{message}',
     description: 'Messages without a receiver',
     attributes: ['reason'],
   },
+  /** Messages from a later release that this node does not understand, and has skipped. */
   'chartmesh.message.unknown': {
     unit: '{message}',
     description: 'Skipped messages of later releases',
@@ -80,7 +91,7 @@ export const COUNTERS = {
     description: 'Answers dropped because a queue was full',
     attributes: [],
   },
-  /** `outcome` is `retried` or `final`. */
+  /** Failed attempts of steps on this node. `outcome` is `retried` or `final`. */
   'chartmesh.step.failures': {
     unit: '{attempt}',
     description: 'Failed attempts of steps on this node',
@@ -90,6 +101,7 @@ export const COUNTERS = {
 
 /** Current values of this node. */
 export const GAUGES = {
+  /** The number of other nodes that this node knows. */
   'chartmesh.node.count': {
     unit: '{node}',
     description: 'Known other nodes',
@@ -100,18 +112,24 @@ export const GAUGES = {
     description: 'Links to nodes through the store',
     attributes: [],
   },
+  /** The size of the messages that are queued for other nodes. */
   'chartmesh.outbox.bytes': {
     unit: 'By',
     description: 'Messages that wait for other nodes',
     attributes: [],
   },
-  /** A series has either `entity` or `service`. */
+  /**
+   * Shards that this node serves. Each time series has either the attribute `entity` or `service`.
+   */
   'chartmesh.shard.owned': {
     unit: '{shard}',
     description: 'Shards that this node serves',
     attributes: ['entity', 'service'],
   },
-  /** `queue` is the name of a `limit`, or of a step with `concurrency`. */
+  /**
+   * Steps that wait for a permit on this node. `queue` is the name of a `limit`, or of a step with
+   * `concurrency`.
+   */
   'chartmesh.step.queued': {
     unit: '{step}',
     description: 'Steps that wait for a permit on this node',
@@ -133,15 +151,15 @@ export const GAUGES = {
  * These gauges are counted in the store, so they include sleeping entities and survive restarts.
  * **Each node that serves a kind reports the same numbers: take their maximum, never their sum.**
  *
- * A node caches a count for twenty times as long as its query took, and for at most 30 s. This also
- * applies to `doctor`, `ls` and the page. `late` and `stuck` look at no more than 100,000 entities
- * and 10,000 messages, and leave out halted and unreadable entities.
+ * A node caches a count for twenty times as long as its query took, and for at most 30 s. The same
+ * holds for the counts of `doctor`, `ls` and the console. `late` and `stuck` look at no more than
+ * 100,000 entities and 10,000 messages, and leave out halted and unreadable entities.
  */
 export const STORE_GAUGES = {
   /**
-   * An entity in `keepAwake` that fails to start is counted from 10 s after its kind has started.
-   * It has no record, so no list finds it. `doctor` names one such key, and `retry` for that key
-   * prints the error.
+   * Entities that have halted after an error. An entity in `keepAwake` that fails to start is
+   * counted from 10 s after its kind has started. It has no record, so no list finds it. `doctor`
+   * names one such key, and `retry` for that key prints the error.
    */
   'chartmesh.entity.halted': {
     unit: '{entity}',
@@ -149,23 +167,25 @@ export const STORE_GAUGES = {
     attributes: ['entity'],
   },
   /**
-   * An entity is counted only after a node has tried to load it. To find all of them, run
-   * `chartmesh check`.
+   * Records that are incompatible with their machine. An entity is counted only after a node has
+   * tried to load it. To find all of them, run `chartmesh check`.
    */
   'chartmesh.entity.unreadable': {
     unit: '{entity}',
     description: 'Records that are incompatible with their machine',
     attributes: ['entity'],
   },
+  /** Messages that entities have refused, and that the store keeps as dead letters. */
   'chartmesh.entity.dead_letters': {
     unit: '{message}',
     description: 'Refused messages',
     attributes: ['entity'],
   },
   /**
-   * A delay is late when it is 10 s overdue, and a message or post when it has waited for a minute.
-   * The gauge misses the delays of an entity with an unfinished invocation. It includes a post from
-   * plain SQL whose `cluster` has never served a kind from the store.
+   * Entities with a late delay or message. A delay is late when it is 10 s overdue, and a message
+   * or post when it has waited for a minute. The gauge misses the delays of an entity with an
+   * unfinished invocation. It also counts a post from plain SQL with a wrong `cluster` column, that
+   * is, one that names a cluster which has never served a kind from the store.
    */
   'chartmesh.entity.late': {
     unit: '{entity}',
@@ -173,8 +193,9 @@ export const STORE_GAUGES = {
     attributes: ['entity'],
   },
   /**
-   * This count needs a scan of the kind, which runs only if its `version` is 2 or higher. The gauge
-   * is missing until the first scan ends, and may be many minutes old with a million entities.
+   * Entities that are still stored with an older version of their machine. This count needs a scan
+   * of the kind, which runs only if its `version` is 2 or higher. The gauge is missing until the
+   * first scan ends, and may be many minutes old with a million entities.
    */
   'chartmesh.entity.outdated': {
     unit: '{entity}',
@@ -182,9 +203,10 @@ export const STORE_GAUGES = {
     attributes: ['entity'],
   },
   /**
-   * Finished entities are left out. An entity whose state value exceeds 2,000 bytes of JSON, some
-   * 50 parallel regions, is in no count by state and is never stuck: find it with `--state` and
-   * `--older`.
+   * Entities that have been in a state for longer than its `meta.stuckAfterMs`. Finished entities
+   * are left out. An entity whose state value exceeds 2,000 bytes of JSON (about 50 parallel
+   * regions) is left out of the counts by state, and never counts as stuck. Find it with `--state`
+   * and `--older`.
    */
   'chartmesh.entity.stuck': {
     unit: '{entity}',
@@ -202,8 +224,9 @@ export const STORE_GAUGES = {
     attributes: ['entity', 'feed'],
   },
   /**
-   * This gauge is reported by the nodes that serve other kinds of the same store. It is 1 for a
-   * kind with messages but no entities, such as a misspelt one.
+   * Stored entities of a kind that no node serves. This gauge is reported by the nodes that serve
+   * other kinds of the same store. It is 1 for a kind with messages but no entities, such as a
+   * misspelt one.
    */
   'chartmesh.entity.unserved': {
     unit: '{entity}',
@@ -211,9 +234,9 @@ export const STORE_GAUGES = {
     attributes: ['entity'],
   },
   /**
-   * This gauge is 1 if the store does not answer within 3 s, and the other gauges then keep their
-   * last values. A node that has stopped a kind, or was drained, reports 1 here, and 0 for the
-   * other gauges of that kind.
+   * Whether the counts of a kind are unavailable. This gauge is 1 if the store does not answer
+   * within 3 s, and the other gauges then keep their last values. A node that has stopped a kind,
+   * or was drained, reports 1 here, and 0 for the other gauges of that kind.
    */
   'chartmesh.entity.uncounted': {
     unit: '{kind}',

@@ -14,7 +14,7 @@ const NAME = 'chartmesh';
  * `@opentelemetry/api`. Call it after registering them: without an SDK it has no effect. Returns a
  * function that stops the export and sets the gauges to 0.
  *
- * Times are in seconds. Keys and contents never become attributes of metrics.
+ * Times are in seconds. Keys and the contents of messages never become attributes of metrics.
  *
  * See `docs/reference/metrics.md` for each metric, its attributes, and the spans of traces.
  *

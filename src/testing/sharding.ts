@@ -29,7 +29,10 @@ export interface TestNodes {
   stop(): Promise<void>;
 }
 
-/** Starts nodes on one transport and divides the shards among them. Resolves once all run. */
+/**
+ * Starts nodes on one transport and divides the shards among them. Resolves once all nodes are
+ * running.
+ */
 export async function createTestCluster(
   transport: ServerTransport,
   numNodes: number,

@@ -31,7 +31,10 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   /** The number of the asked actor. @internal */
   readonly by: number;
   readonly #ask: number;
-  /** The caller's timeout in milliseconds. Time in transit is not subtracted. */
+  /**
+   * The caller's timeout in milliseconds. The time that the message has spent in transit is not
+   * subtracted.
+   */
   readonly timeoutMs: number;
   #isDone = false;
   /** The ask ended without an answer. */

@@ -4,8 +4,9 @@ import type { Ref } from '../refs/ref.ts';
 
 /**
  * `normal`: the actor finished. `stopped`: a call stopped the actor. `error`: the actor failed.
- * `no_actor`: the actor does not exist, or has ended before. `node_down`: the actor's node has left
- * or is unreachable. An unreachable node may return with the actor, which then has its names again.
+ * `no_actor`: the actor does not exist, or had already ended. `node_down`: the actor's node has
+ * left or is unreachable. An unreachable node may reconnect with the actor still running, and the
+ * actor then gets its names back.
  */
 export type DownReason = EndReason | 'no_actor' | 'node_down';
 
@@ -19,7 +20,10 @@ export interface Down<TRef = Ref> {
   readonly output?: unknown;
 }
 
-/** An actor has ended and is being restarted by its behavior. A final end is reported as `Down`. */
+/**
+ * An actor has ended and is being restarted by its behavior. If the actor will not be restarted,
+ * `Down` is reported instead.
+ */
 export interface Restarting {
   /** The reference that was passed to `monitor`. */
   readonly ref: Ref;

@@ -10,9 +10,9 @@ export interface EntityAskOptions extends AskOptions {
    * An idempotency key, such as the id of a payment. The event runs once however often it is
    * retried with this key, and each retry gets the first reply.
    *
-   * It has at most 1,024 bytes, and identifies one event for one entity, whether asked or posted. A
-   * different event with the same key is refused as `once_conflict`. The key is remembered for the
-   * `onceForMs` of the kind.
+   * The key has at most 1,024 bytes, and identifies one event for one entity, whether it is sent
+   * with `ask` or with `post`. A different event with the same key is refused with the reason
+   * `once_conflict`. The key is remembered for the `onceForMs` of the kind.
    */
   readonly once?: string | undefined;
   /** Who caused the event, as recorded in the history. The machine does not see it. */
@@ -116,16 +116,16 @@ export class EntityRef<
   }
 
   /**
-   * Sends an event and waits for nothing, so the event can be lost. Prefer `ask` or `post`. It
-   * never throws.
+   * Sends an event without waiting for a confirmation, so the event can be lost. Prefer `ask` or
+   * `post`. It never throws.
    *
-   * A process that dies loses the events that are not stored yet. `Cluster.stop()` waits a second
-   * for them. An event that is refused, or not stored within 10 s, is logged and emitted on the
-   * sender's `Cluster.actors.deadLetters$`, but is not stored. After a timeout, its
-   * `error.delivered` says whether it may have run.
+   * A process that dies loses the events that are not stored yet. `Cluster.stop()` waits up to a
+   * second for them to be stored. An event that is refused, or not stored within 10 s, is logged
+   * and emitted on the sender's `Cluster.actors.deadLetters$`, but is not stored. After a timeout,
+   * its `error.delivered` says whether it may have run.
    *
-   * The name has other meanings elsewhere: `send` of `chartmesh/client` retries its event, and the
-   * command `send` waits until the entity has run the event.
+   * Other functions named `send` behave differently: the one in `chartmesh/client` retries its
+   * event, and the command `send` waits until the entity has run the event.
    */
   send(event: TMessage, options?: Pick<EntityAskOptions, 'once'>): void {
     this.#host.entities?.send(this.kind, this.key, event, options);
@@ -156,8 +156,8 @@ export class EntityRef<
    *
    * Posts to one entity are stored one after the other, in call order. On PostgreSQL, concurrent
    * posts to different entities share a statement. Without `tx`, a post that the database refuses
-   * fails no other. A process posts to about 500 entities at a time, and further posts wait as
-   * the calls of `create` do.
+   * does not make the other posts in that statement fail. A process posts to about 500 entities at
+   * a time, and further posts are queued in the same way as calls of `create`.
    *
    * @throws EntityError, NotSerializableError, TransactionError
    */
@@ -180,11 +180,12 @@ export class EntityRef<
 
   /**
    * Emits the stored state, then the latest state after each change. The subscription survives when
-   * the entity sleeps or moves to another node, and completes in a final state.
+   * the entity is unloaded from memory or moves to another node, and completes in a final state.
    *
-   * It also completes when the entity is deleted. All subscribers in a process share the objects,
-   * so do not modify them. If a write reaches the store late, after a failed hand-over, the
-   * subscription may miss it for up to 48 s.
+   * It also completes when the entity is deleted. All subscribers in a process receive the same
+   * state objects, so do not modify them. If the entity's move to another node fails, and a write
+   * of the old node reaches the store late, the subscription may not show that write for up to 48
+   * s.
    */
   get snapshots$(): Observable<TState> {
     return this.#router.snapshots(this.kind, this.key) as Observable<TState>;

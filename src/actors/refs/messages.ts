@@ -59,8 +59,9 @@ type WithoutReplyTo<TMessage> = TMessage extends { readonly replyTo?: unknown }
 
 /**
  * The reply to an ask: the result of the behavior, or the type that the message's `replyTo`
- * declares. The first condition is true only for `any`. TypeScript compares references with `any`,
- * and this makes every reference assignable to `Ref<unknown>`.
+ * declares. The first condition of this type is true only for `any`. TypeScript substitutes `any`
+ * when it compares reference types, so that condition makes every reference assignable to
+ * `Ref<unknown>`.
  */
 export type Answer<TMessage, TQuestion> = TQuestion extends typeof ANSWER
   ? unknown

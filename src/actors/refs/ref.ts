@@ -58,11 +58,15 @@ export function refCodec(host: RefHost, localNode: LocalNode): Foreign {
 
 /**
  * A reference to an actor on any node. References can be kept, compared and sent in messages. A
- * machine can use a reference as the target of `sendTo`. `TBehavior` types the snapshots.
+ * machine can use a reference as the target of `sendTo`. `TBehavior` determines the type of the
+ * snapshots.
  */
 export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
   readonly nodeId: NodeId;
-  /** Identifies the run of the actor's node. Each start of a node has a new uid. */
+  /**
+   * Identifies the particular start of the node on which the actor runs. Each start of a node has a
+   * new uid.
+   */
   readonly uid: string;
   readonly number: number;
   readonly #host: RefHost;
@@ -128,8 +132,8 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
   }
 
   /**
-   * Emits the actor's current state, then the latest state after each change. The next state is
-   * sent once the previous one has arrived; intermediate states are skipped. Completes after the
+   * Emits the actor's current state, then the latest state after each change. A state is sent only
+   * after the previous one has arrived, so intermediate states may be skipped. Completes after the
    * last state when the actor finishes or is stopped, and when this node stops.
    *
    * Fails with an AskError in all other cases: `node_down`, `failed` (with the actor's error as
@@ -143,7 +147,7 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
   }
 
   /**
-   * Ends the actor. Resolves to false when the actor had ended before. Rejects for an exposed
+   * Ends the actor. Resolves to false when the actor had already ended. Rejects for an exposed
    * child, which only its parent may stop.
    *
    * @throws AskError, OverloadedError

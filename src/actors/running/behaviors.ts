@@ -74,9 +74,9 @@ export interface BehaviorOptions {
    */
   readonly schema?: StandardSchema | undefined;
   /**
-   * Whether an actor is restarted when it ends. The restarted actor has the same number, the same
-   * input and its initial state. Until the restart, asks fail with the reason `busy`, and messages
-   * are dead letters. Default: never.
+   * Whether an actor is restarted when it ends. The restarted actor keeps its reference and its
+   * input, and starts from its initial state. Until the restart, asks fail with the reason `busy`,
+   * and messages are dead letters. Default: never.
    */
   readonly restart?: RestartOptions | undefined;
 }

@@ -3,18 +3,20 @@ import type { EndReason } from '../association/actor-table.ts';
 
 export interface RestartPolicy {
   /**
-   * When to restart. `always` includes a normal end. An actor that was stopped is never restarted.
+   * When to restart. `always` also restarts an actor that has finished normally. An actor that was
+   * stopped is never restarted.
    */
   readonly when: 'never' | 'onError' | 'always';
   /**
-   * Maximum restarts within `withinMs`; after that, the next end is final. 1 to 1,000, default 5.
+   * The maximum number of restarts within `withinMs`. If the actor ends again after that, it is not
+   * restarted. 1 to 1,000, default 5.
    */
   readonly maxRestarts: number;
   /** The period for `maxRestarts`, up to a day. Default 30,000. */
   readonly withinMs: number;
   /**
-   * The minimum backoff before a restart. The maximum is twice this for the first restart, and
-   * doubles with each further restart. Default 100.
+   * The minimum backoff before a restart. The actual backoff is random. Its upper bound is twice
+   * this value for the first restart, and doubles with each further restart. Default 100.
    */
   readonly minDelayMs: number;
   /** The upper limit of all delays, up to an hour. Default 5,000. */

@@ -49,7 +49,7 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
    * Returns the bind address to use if `host` is not set. If undefined, the usual default applies.
    */
   readonly defaultHost?: ((hasStore: boolean) => string) | undefined;
-  /** Returns an IPv6 address of this machine that other machines may reach. */
+  /** Returns an IPv6 address of this host that other hosts may reach. */
   readonly ipv6Host?: (() => string | undefined) | undefined;
   /** The store for entities if the option `store` is not set. It is not used for node discovery. */
   readonly storeOfKinds?: ClusterStore | undefined;

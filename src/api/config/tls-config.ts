@@ -11,10 +11,10 @@ export type Pem = string | Uint8Array;
 /**
  * Mutual TLS 1.3: every node has a certificate, and checks the certificates of its peers.
  *
- * Both sides check that the peer's certificate is valid today and belongs to that node. A refusal
- * has the reason `certificate`, also if only one side has certificates. `start` and `setTls` warn
- * with `CHARTMESH_TLS_CERTIFICATE` if this node's own certificate has expired, is not valid yet, or
- * is for another node.
+ * Both sides check that the peer's certificate is valid today and belongs to that node. Otherwise
+ * the connection is refused with the reason `certificate`. The same happens if only one side has a
+ * certificate. `start` and `setTls` warn with `CHARTMESH_TLS_CERTIFICATE` if this node's own
+ * certificate has expired, is not valid yet, or is for another node.
  */
 export interface TlsOptions {
   /**
@@ -25,8 +25,9 @@ export interface TlsOptions {
    */
   readonly key: Pem;
   /**
-   * The node's certificate as PEM, for servers and clients alike, followed by intermediates. It
-   * names the node's host, or has the URI `chartmesh://<clusterName>/<nodeName>`.
+   * The node's certificate as PEM, followed by any intermediate certificates. It is used for both
+   * incoming and outgoing connections. It must name the node's host, or contain the URI
+   * `chartmesh://<clusterName>/<nodeName>`.
    *
    * The host is a DNS name or an IP address, and the URI is percent-encoded. The `nodeName` of a
    * guest is `guest` by default. An `extendedKeyUsage` must allow `serverAuth` and `clientAuth`.
@@ -43,9 +44,10 @@ export interface TlsOptions {
   /**
    * Certificate revocation lists, as PEM.
    *
-   * Every CA in the chain then needs a current list, and `cRLSign` if it has `keyUsage`. With an
-   * expired list the node refuses all peers; `start` and `setTls` warn of that with
-   * `CHARTMESH_TLS_CRL`. `openssl crl -inform der -in ca.crl.der -out ca.crl` converts DER to PEM.
+   * If you set `crl`, it must contain a current list for every CA in the chain. A CA certificate
+   * that has `keyUsage` must include `cRLSign`. With an expired list the node refuses all peers;
+   * `start` and `setTls` warn of that with `CHARTMESH_TLS_CRL`.
+   * `openssl crl -inform der -in ca.crl.der -out ca.crl` converts DER to PEM.
    */
   readonly crl?: Pem | readonly Pem[] | undefined;
 }

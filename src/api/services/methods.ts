@@ -6,8 +6,8 @@ import { SERVICES } from '../../limits/services.ts';
 
 /**
  * The second argument of a method. Pass it as the options of the method's own asks, so that they
- * end when the caller gives up. A call of another service also carries its `meta`. To add an
- * option, spread it, as in `{ ...call, by: { key } }`.
+ * end when the caller gives up. If you pass it to a call of another service, its `meta` is
+ * forwarded too. To add an option, spread it, as in `{ ...call, by: { key } }`.
  */
 export interface ServiceCall<TMeta extends object = Record<string, unknown>> {
   /**
@@ -24,7 +24,9 @@ export interface ServiceCall<TMeta extends object = Record<string, unknown>> {
   readonly timeoutMs: number;
 }
 
-/** A function of a service. It gets the caller's input, and returns the reply or its promise. */
+/**
+ * A function of a service. It gets the caller's input, and returns the reply or a promise of it.
+ */
 export type ServiceMethod = {
   // TypeScript lets an implementation narrow the parameters of a method, but not of a function.
   method(input: unknown, call: ServiceCall): unknown;

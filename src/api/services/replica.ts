@@ -29,8 +29,9 @@ export class ServiceReplica {
 
   /**
    * Stops this replica while its node keeps running, and resolves once its calls have ended. Calls
-   * in transit still run, or go to another replica. A stopping node does this by itself. A running
-   * method of the last replica can no longer `ask` its own service, so let it call the function.
+   * in transit still run, or go to another replica. A stopping node stops its replicas
+   * automatically. Once the last replica is stopping, its running methods can no longer `ask` their
+   * own service, so they should call the other method directly as a function.
    *
    * Calls that are still running after `timeoutMs` (default 5,000) fail with the reason `stopped`.
    * Their signals are aborted, and the node warns with `CHARTMESH_DRAIN_TIMEOUT`.

@@ -16,13 +16,13 @@ import { checkServiceName, type ServiceMethod, type ServiceMethods } from './met
 import { readReply, writeRequest } from './protocol.ts';
 import { ReplicaHealth } from './replica-health.ts';
 
-/** The options of a call. A method's own `ServiceCall` is such an object too. */
+/** The options of a call. You can also pass the `ServiceCall` that a method has received. */
 export interface ServiceAskOptions extends AskOptions {
   /** Values that belong to the whole request, such as its user. The method gets `call.meta`. */
   readonly meta?: object | undefined;
   /**
-   * Which replica gets the call. Default 'roundRobin'. A key chooses the same replica for all
-   * methods that the replica has, and does not skip a broken replica.
+   * Which replica gets the call. Default 'roundRobin'. With `{ key }`, calls with the same key go
+   * to the same replica for all methods that it has, even if that replica keeps failing.
    */
   readonly by?: MemberChoice | undefined;
 }

@@ -20,12 +20,12 @@ type TypedSchema<TInput, TOutput> = StandardSchema & {
 
 /**
  * Returns a method for `actors.serve` that validates its input, and then calls `run` with the
- * schema's output. `schema` is a [Standard Schema](https://standardschema.dev), such as one of
+ * schema's output. `schema` is a [Standard Schema](https://standardschema.dev), such as one from
  * valibot or zod, and may be asynchronous.
  *
  * Bad input never reaches `run`. It fails the call with a `ServiceError` whose `code` is
  * `'invalid'`, and whose `data.issues` lists at most 100 issues, each as `{ message, path }`. If
- * the schema itself throws, that counts as a bug of the method.
+ * the schema itself throws, that is treated like an unexpected exception in the method.
  *
  * @example
  * ```ts

@@ -7,7 +7,7 @@ import { WEB } from '../../limits/web.ts';
 import { Refusal } from '../../web/refusal.ts';
 import { type ConsoleRight, type Link, RIGHTS, type Sender } from '../protocol/views.ts';
 
-/** A user of the console. Every user may read. */
+/** A user of the console. Every user has read access. */
 export interface ConsoleUser {
   /** Recorded as `by` in the history of entities, and in the log. At most 256 bytes. */
   readonly id: string;

@@ -13,8 +13,8 @@ import type { BackfillReport, Portion, PortionRequest } from './backfill-portion
 
 export interface BackfillOptions {
   /**
-   * If true, the call starts with the first entity even if an earlier call was interrupted, as you
-   * need after you have emptied your table. Default: false.
+   * If true, the call starts with the first entity even if an earlier call was interrupted. Use it
+   * after you have emptied the table that the handler fills. Default: false.
    */
   readonly restart?: boolean | undefined;
   /** Called after each page of entities, with the totals so far. */

@@ -13,50 +13,53 @@ export interface Rate {
 }
 
 export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
-  /** The most attempts that run at once. Default: no limit. */
+  /** The maximum number of attempts that run at once. Default: no limit. */
   readonly concurrency?: number | undefined;
   /**
-   * At most `count` attempts start within any window of `perMs`. Of a list with up to five windows,
-   * such as one for a second and one for a day, all apply. Default: no limit.
+   * At most `count` attempts start within any window of `perMs`. You can pass a list of up to five
+   * windows, such as one for a second and one for a day, and all of them apply. Default: no limit.
    *
-   * The rate is measured by the clock of the store. It holds through crashes and outages, because
-   * no attempt starts without the store. It allows up to 50 ms for a request to reach the provider.
-   * A backlog drains a few percent slower than the rate, and more so on a busy machine.
+   * The rate is measured by the clock of the store. It is enforced even during crashes and outages,
+   * because no attempt starts without the store. It includes a safety margin of up to 50 ms, for
+   * the time that a request takes to reach the provider. A backlog drains a few percent slower than
+   * the rate, and more so on a busy host.
    */
   readonly rate?: TRate | undefined;
   /**
-   * The most attempts that run at once on one node, over all kinds of a store. Each node applies
-   * its own value. Default: no limit.
+   * The maximum number of attempts that run at once on one node, across all kinds that use the same
+   * store. Each node applies its own value. Default: no limit.
    *
    * When a step has waited 250 ms on a node that is at this limit, a node with spare capacity takes
    * over the step's shard, and hands back an idle shard in exchange. So any entity of the kind may
    * change nodes between two steps or attempts. A shard does not move while one of its entities
    * runs a step, a promise, a callback or an observable. The parallel steps of an entity therefore
-   * run on one node. A step that `perGroup` or `groupRate` holds back causes no move, and does not
-   * reduce the spare capacity of its node.
+   * run on one node. A step that `perGroup` or `groupRate` holds back does not cause its shard to
+   * move, and does not reduce the spare capacity of its node.
    *
-   * While all nodes are at this limit, priorities and groups order only the queue of each node.
+   * While all nodes are at this limit, priorities and groups determine the order only within each
+   * node's queue, and not across nodes.
    */
   readonly perNode?: number | undefined;
-  /** The most attempts of one `group` that run at once. Default: no limit. */
+  /** The maximum number of attempts of one `group` that run at once. Default: no limit. */
   readonly perGroup?: number | undefined;
   /**
    * A rate for each `group`, with a window of at most 10 seconds. At most 256 groups start attempts
-   * within one window; further groups take turns with them. Default: no limit.
+   * within one window. If there are more groups, they are served in rotation. Default: no limit.
    */
   readonly groupRate?: Rate | undefined;
   /**
    * If true, an attempt that fails with a `retryAfterMs` pauses the whole limit for that long, on
    * all nodes. Running attempts finish. `limits(cluster).resume` ends the pause. Default: false.
    *
-   * The node logs each such pause. One of more than 15 minutes is a warning, and `doctor` reports
-   * it. A common cause is a date where `retryAfterMs` needs a duration.
+   * The node logs each such pause. A pause of more than 15 minutes is logged as a warning, and
+   * `doctor` reports it. A common cause is that `retryAfterMs` was set to a date instead of a
+   * duration.
    */
   readonly pauseOnRetryAfter?: boolean | undefined;
   /**
    * How long the permits of a node stay reserved after it has crashed or lost its connection to the
-   * store. Other nodes may use them afterwards. It is at least 3,000. Under faults, `concurrency`
-   * holds only for calls that are shorter than this. Default: 6 seconds.
+   * store. Other nodes may use them afterwards. It is at least 3,000. After such a failure,
+   * `concurrency` can be exceeded if a call runs for longer than this. Default: 6 seconds.
    */
   readonly graceMs?: number | undefined;
 }
@@ -95,8 +98,8 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * limit applies only within the process.
  *
  * An attempt of a step needs a permit from the limit, and waits in a queue until it gets one. While
- * nodes disagree about the settings of a limit, as during a deploy, the strictest ones apply,
- * except for `perNode`.
+ * nodes disagree about the settings of a limit, for example during a deploy, the strictest ones
+ * apply, except for `perNode`.
  *
  * See `docs/reference/limits.md` for the order of waiting steps, and how permits are released and
  * shared among nodes.

@@ -25,14 +25,15 @@ export const unattempted = new WeakSet<object>();
 export const IS_UNWRITTEN = Symbol.for('chartmesh.isUnwritten');
 
 /**
- * A guard that passes while the step with this `id` has never been attempted, as while it waits for
- * its first permit, or for an event that the previous state has deferred. A state's own transition
- * takes precedence over its deferral. So with this guard a `cancel` stops work that has not begun,
- * and waits for work that has.
+ * A guard that passes while the step with this `id` has never been attempted. That is the case
+ * while the step waits for its first permit, and when the machine handles an event that the
+ * previous state had deferred. If a state both defers an event and has an enabled transition for
+ * it, the transition is taken. So in a state that defers `cancel`, a `cancel` transition with this
+ * guard stops the step if it has not begun. Otherwise the event waits until the step has ended.
  *
  * `id` is that of an `invoke` or a `spawnChild` of the same machine. The guard does not pass during
- * a backoff, for a step that was stored as a promise, or if no step with this id is active. `check`
- * warns of an id that it cannot find.
+ * a backoff, for a step that was started as a `fromPromise` before a deploy, or if no step with
+ * this id is active. `check` warns of an id that it cannot find.
  *
  * @example
  * ```ts

@@ -34,9 +34,10 @@ export function storedAt(): number | undefined {
  * clock. On a node, it is never earlier than the deadline of a delay that has already fired,
  * even if the node's clock is a little behind.
  *
- * Guards, actions, inputs and delays of an entity or a room need no `self`. Pass `self` where
- * XState provides it, if the machine also runs in plain XState with a simulated clock. Without
- * either, as after an `await` in a step, it is the system's time.
+ * In the guards, actions, inputs and delays of an entity or a room, you can call it without the
+ * argument `self`. Pass `self` where XState provides it, if the machine also runs in plain XState
+ * with a simulated clock. Anywhere else, for example after an `await` in a step, a call without
+ * `self` returns the system time.
  *
  * @example
  * ```ts
@@ -58,15 +59,18 @@ export function now(self?: ActorRefLike): number {
 }
 
 /**
- * When the present event was stored, in milliseconds since 1970, if it is a post or a message from
+ * When the current event was stored, in milliseconds since 1970, if it is a post or a message from
  * another entity. For any other event, such as an `ask` or a delay, it is `now()`. Use it in a
- * guard that compares an event with a deadline: a timely post may run late, as after a deploy.
+ * guard that compares an event with a deadline, because an event that was posted in time may be
+ * processed late, for example after a deploy.
  *
- * It is the time that orders the event against delays, by the store's clock. Guards, `assign`,
- * inputs and delays can read it, also in the transitions that follow by `always` or `raise`. Other
- * actions run after the write and get `now()`, so pass the value as a parameter.
+ * The time comes from the store's clock. It is also what decides whether the event runs before or
+ * after a delay. Guards, `assign`, inputs and delays can read it, also in the transitions that
+ * follow by `always` or `raise`. Other actions run after the state is stored, when this function
+ * returns the same as `now()`, so pass them the value as a parameter.
  *
- * A deferred event keeps its time. A dead letter that is resent gets a new time.
+ * A deferred event keeps the time at which it was first stored. A dead letter that is resent gets a
+ * new time.
  *
  * @example
  * ```ts
@@ -94,8 +98,8 @@ export function receivedAt(self?: ActorRefLike): number {
  * of `now()` for the date of a scheduled run, which may start late after downtime. Before the first
  * delay, and outside an entity, it is the current time.
  *
- * Each later delay of the entity changes it, such as a pause between two steps. So copy it into the
- * context in the transition of the schedule.
+ * Each later delay that fires changes the value, even a short wait between two steps. So copy it
+ * into the context in the transition that the scheduled delay triggers.
  */
 export function scheduledAt(self?: ActorRefLike): number {
   return timeOf(self)?.firedAt || now(self);

@@ -21,8 +21,8 @@ import { isInternalEvent } from '../../xstate/logic.ts';
 
 /**
  * Maps each kind's name to its event type, for `entity` and `askEntity`. Applications extend it as
- * shown below. While it is empty, all names and events compile. Use the same type as the
- * machine's `types.events`, so that the two cannot differ. `runEntity` needs no entry.
+ * shown below. While it is empty, TypeScript accepts any kind name and any event. Use the same type
+ * as the machine's `types.events`, so that the two cannot differ. `runEntity` needs no entry.
  *
  *     declare module 'chartmesh/machine' {
  *       interface Kinds { shows: ShowEvent }
@@ -60,9 +60,9 @@ const NO_NODE = { entities: null };
  * The address of an entity, as a target for `sendTo`.
  *
  * The message is stored in the same write as the sender's new state, and the receiver removes it in
- * the same write as its own. So each message runs once, and the messages from one sender to one
- * receiver keep their order. Use the address only with `sendTo` and only in entities, because
- * elsewhere it drops events.
+ * the same write as its own new state. So each message runs once, and the messages from one sender
+ * to one receiver keep their order. Use the address only with `sendTo` and only in entities,
+ * because elsewhere it drops events.
  *
  * After a crash, it can take up to 15 s until a node finds a waiting message. Messages wait while
  * their receiver is halted, or while no node serves its kind. A node reports the latter as
@@ -113,16 +113,17 @@ const ASKED = Symbol.for('chartmesh.askEntity');
  * If the receiver keeps the `replyTo` and finishes without a reply, `onDone` gets its output. To
  * start a workflow and await its end, use `runEntity`.
  *
- * Its input is `{ key, payload }`, and it sends `{ ...payload, type }`, in order with the messages
- * of `sendTo`. `onDone` gets undefined if the receiver takes the event without a reply. `onError`
- * gets an `InvalidArgumentError` for an invalid `key` or `payload`, and after `timeoutMs` an error
- * with `delivered: 'maybe'`. A late reply is dropped. Without `onError` the caller halts, and the
- * refusal stays stored until you `resolve` the request or deploy a machine that handles it.
- * `snapshot().questions` lists the pending requests.
+ * Its input is `{ key, payload }`, and it sends `{ ...payload, type }`. That event keeps its order
+ * with the events that the machine sends with `sendTo`. `onDone` gets undefined if the receiver
+ * takes the event without a reply. `onError` gets an `InvalidArgumentError` for an invalid `key` or
+ * `payload`, and after `timeoutMs` an error with `delivered: 'maybe'`. A late reply is dropped.
+ * Without `onError` the caller halts, and the error is kept until you `resolve` the request or
+ * deploy a machine that handles it. `snapshot().questions` lists the pending requests.
  *
- * If the receiver passes the `replyTo` to another entity in a field of another name, the request
- * stays pending until it gets a reply, or fails as `forgotten` if that entity is deleted. The node
- * warns if that entity drops the `replyTo` or finishes, even if a third one will reply.
+ * If the receiver passes the `replyTo` to another entity in a field that is not named `replyTo`,
+ * the request stays pending until it gets a reply, or fails as `forgotten` if that entity is
+ * deleted. The node warns if that entity drops the `replyTo` or finishes, even if a third one will
+ * reply.
  *
  * @example
  * ```ts

@@ -13,7 +13,10 @@ import { now } from './now.ts';
 export type PresenceEvent =
   | {
       readonly type: 'presence';
-      /** The id of the reporting handler. Without it, the event only expires leases. */
+      /**
+       * The id of the reporting handler. Without it, the event only makes the machine check for
+       * handlers whose lease has expired.
+       */
       readonly from?: string;
       /** All callers who are present through that handler. */
       readonly callers?: readonly string[];
@@ -40,13 +43,13 @@ interface Tracked {
 
 /**
  * Returns the action for the event `presence`, at the root of a room's or an entity's machine. It
- * keeps the ids of the callers who pass the rule `present` of `expose` in `context.online`, in
- * their order of arrival. After updating that list, it raises `viewer.left` and `viewer.joined`,
- * with the caller's id as `by`. A caller with several tabs counts once.
+ * keeps `context.online` up to date with the ids of the callers for whom the rule `present` of
+ * `expose` passes, in their order of arrival. After updating that list, it raises `viewer.left` and
+ * `viewer.joined`, with the caller's id as `by`. A caller with several tabs counts once.
  *
- * The context must begin with `online: []`. The action keeps its leases in `context.presence`,
- * which a `view` should not show. The machine must never modify these two fields, not even when it
- * resets its context for a new game.
+ * The initial context must contain `online: []`. The action keeps its own bookkeeping in
+ * `context.presence`, which a `view` should not show. The machine must never modify these two
+ * fields, not even when it resets its context for a new game.
  *
  * See `docs/reference/machines.md` for the time until a caller counts as having left, and for
  * errors in these events.

@@ -25,7 +25,10 @@ type NoteOf<TTime> = { readonly at: TTime } & (
     }
 );
 
-/** A halt of an entity, or a call of `retry` or `resolve`. `by` is the option of that call. */
+/**
+ * A halt of an entity, or a call of `retry` or `resolve`. `by` is the value of the option `by` in
+ * that call.
+ */
 export type HistoryNote = NoteOf<Date>;
 
 /** A note with its time in milliseconds since 1970. */

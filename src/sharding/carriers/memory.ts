@@ -25,8 +25,8 @@ interface QueuedFrame extends RequestFrame {
 }
 
 /**
- * A transport for the nodes and clients of one process. Behaves like a transport between hosts:
- * data is copied, messages arrive after the call, and errors have the same classes.
+ * A transport for the nodes and clients of one process. It behaves like a transport between hosts:
+ * data is copied, messages arrive asynchronously, and errors have the same classes.
  *
  * @throws InvalidShardingOptionError
  */

@@ -27,7 +27,8 @@ export interface NatsTransportOptions extends TransportOptions, NatsServerOption
    * Create it with `maxReconnectAttempts: -1`, `ignoreAuthErrorAbort: true` and
    * `pingInterval: 5_000`. Otherwise the client gives up after ten attempts or two refused logins,
    * and needs minutes to notice a hanging server. Do not set `noEcho`, or the process cannot reach
-   * its own shards. Such a connection forgets the servers that are down when it starts.
+   * its own shards. Such a connection does not later try the servers that were down when it was
+   * created.
    */
   readonly connection?: NatsConnection | undefined;
 }

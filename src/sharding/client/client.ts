@@ -32,8 +32,9 @@ export interface ClientOptions {
   /** Default options for all messages. A scoped client or a single call can override them. */
   readonly envelopeOptions?: readonly EnvelopeOption[] | undefined;
   /**
-   * Default timeout for requests, in milliseconds. If not set: the remaining time of the handler
-   * passed as `within`, else the message's TTL, else 5,000.
+   * Default timeout for requests, in milliseconds. If it is not set, the timeout is the remaining
+   * time of the handler passed as `within`. Without such a handler it is the message's TTL, and
+   * without a TTL it is 5,000.
    */
   readonly timeoutMs?: number | undefined;
   /** The clock for message timestamps. Pass `node.clock` in a simulation. */
@@ -65,9 +66,10 @@ export class Client {
   readonly numShards: number;
   readonly seed: string;
   /**
-   * Emits each notify on this transport, by any client, that fails after the call has returned.
+   * Emits each one-way message (`notify`) that fails after its call has returned, from any client
+   * of this transport.
    *
-   * Without a subscriber, the first failure is a process warning.
+   * Without a subscriber, the first failure is reported as a process warning.
    */
   readonly failures$: Observable<NotifyFailure>;
   readonly #transport: ClientTransport;
@@ -194,7 +196,7 @@ export class Client {
     return trackCall(this.#transport.request(envelope, requestOptions(all)));
   }
 
-  /** Sends a notify on behalf of `ScopedClient`, which has already validated the shard. */
+  /** Sends a one-way message on behalf of `ScopedClient`, which has already validated the shard. */
   tell(message: EnvelopeInit, key: string | undefined, options: readonly ClientOption[]): void {
     this.#transport.notify(this.#envelope(message, key, this.#withDefaults(options)));
   }

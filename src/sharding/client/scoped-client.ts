@@ -132,8 +132,8 @@ export interface TypedRequest<Input, Output> {
 }
 
 /**
- * Binds a message type to a scope. Without a `Message`, `messageTypeOf` finds the type of each
- * input: `typedRequest<GetUser, User>(client.key('user-123'))`.
+ * Binds a message type to the client of one key or shard. Without a `Message`, `messageTypeOf`
+ * finds the type of each input: `typedRequest<GetUser, User>(client.key('user-123'))`.
  *
  * @throws InvalidShardingOptionError
  */

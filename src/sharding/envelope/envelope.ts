@@ -69,7 +69,10 @@ export class Envelope {
   /** The expiry time, on the monotonic clock. */
   readonly #expiresAt: number;
 
-  /** `leftMs` is the remaining TTL of a received envelope, which was created on another clock. */
+  /**
+   * `leftMs` is the remaining TTL of a received envelope, since its creation time comes from
+   * another host's clock.
+   */
   constructor(init: EnvelopeInit, dates: EnvelopeClock = systemClock, leftMs?: number) {
     const { ttlMs = 0, createdAtMs = 0 } = init;
     this.shard = init.shard;

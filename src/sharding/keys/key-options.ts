@@ -7,7 +7,7 @@ import { KEY_HEADER } from '../envelope/headers.ts';
 import type { ServerHandler } from '../transport/transport.ts';
 import type { KeyHandling, KeyLease } from './key-slot.ts';
 
-/** Creates the handler of a key. An error fails all waiting messages of the key. */
+/** Creates the handler of a key. If it throws, all messages that are waiting for the key fail. */
 export type CreateForKey = (
   key: string,
   lease: KeyLease,

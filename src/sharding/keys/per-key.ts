@@ -50,8 +50,8 @@ export class PerKey {
   }
 
   /**
-   * Runs a task after all earlier tasks of the key, and settles like the task. Rejects with the
-   * reason of the signal, or with `HandlerClosedError`.
+   * Runs a task after all earlier tasks of the key, and resolves or rejects with the task's result.
+   * Rejects with the reason of the signal, or with `HandlerClosedError`.
    */
   run<T>(key: string, task: () => T | PromiseLike<T>, { signal }: TaskOptions = {}): Promise<T> {
     return new Promise((resolve, reject: (error: unknown) => void) => {
@@ -89,7 +89,10 @@ export class PerKey {
     for (const job of waiting) job.refuse(error);
   }
 
-  /** Refuses new tasks. All calls share a promise, resolved once the accepted tasks end. */
+  /**
+   * Refuses new tasks. Every call returns the same promise, which resolves once the accepted tasks
+   * have ended.
+   */
   close(): Promise<void> {
     this.#closed ??= new Promise((resolve) => {
       this.#onEmpty = resolve;

@@ -32,7 +32,7 @@ interface CommonOptions {
   readonly logger?: Logger | undefined;
   /** The clock for timeouts. Pass `node.clock` in a simulation. */
   readonly clock?: Clock | undefined;
-  /** The source of a generated `nodeId`. Pass `node.random` in a simulation. */
+  /** The source of randomness for generating a `nodeId`. Pass `node.random` in a simulation. */
   readonly random?: Random | undefined;
 }
 
@@ -65,13 +65,16 @@ export interface LiveShardsOptions extends CommonOptions {
   readonly nodeId?: undefined;
   /** A `meshTransport`, which also reports which nodes share the shards. */
   readonly transport: LiveTransport;
-  /** Omit it: the node computes its own share. To list the shards, see `GivenShardsOptions`. */
+  /**
+   * Omit it: the node computes which shards are its own. To list the shards, see
+   * `GivenShardsOptions`.
+   */
   readonly shards?: undefined;
   /**
    * The total number of shards, the same on all nodes and clients.
    *
    * Use 256 for up to five nodes, and 1,024 for more; at most 65,536. With too few shards per node,
-   * the shares are noticeably unequal.
+   * the load is noticeably uneven.
    */
   readonly numShards: number;
   /** The seed for hashing keys to shards. Default: none. */

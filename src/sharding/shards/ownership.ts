@@ -7,7 +7,7 @@ import { SHARDING } from '../../limits/sharding.ts';
 import { checkPart, checkShardCount, type Hash64, hash64, seededText } from './hash.ts';
 
 /**
- * The owner of a shard, or undefined without nodes.
+ * The owner of a shard, or undefined if there are no nodes.
  *
  * It uses rendezvous hashing with BLAKE2b and an 8-byte digest, so every process computes the same
  * owner from the same nodes.
@@ -53,7 +53,10 @@ function checkList(nodeIds: unknown): void {
 
 type Member = Pick<Scorer, 'id' | 'score'>;
 
-/** The owners of all shards. `join` computes only the hashes of the new node, `leave` none. */
+/**
+ * The owners of all shards. `join` computes only the hashes of the new node, and `leave` computes
+ * no hashes.
+ */
 export class OwnershipTable {
   readonly numShards: number;
   readonly seed: string;

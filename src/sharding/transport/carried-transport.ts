@@ -44,16 +44,17 @@ export interface TransportOptions {
    */
   readonly maxConcurrentHandlers?: number | undefined;
   /**
-   * Maximum concurrent handlers per shard. A full shard delays no other shard. Default: no limit.
+   * Maximum concurrent handlers per shard. A shard that has reached this limit does not delay other
+   * shards. Default: no limit.
    */
   readonly maxConcurrentPerShard?: number | undefined;
   /**
-   * Maximum number of requests queued for a free handler or behind a serial key. Further requests
-   * fail with `ShardOverloadedError`. Default 10,000.
+   * Maximum number of requests queued for a free handler or behind an earlier request of the same
+   * key (`serial: true`). Further requests fail with `ShardOverloadedError`. Default 10,000.
    *
-   * All keys share this limit, so one busy serial key can use it up. If handlers call each other,
-   * keep it well below `maxPendingRequests`, and give `serial: true` to an `actorHandler` of
-   * servers.
+   * All keys share this limit, so one busy key with `serial: true` can use it up. If handlers call
+   * each other, keep it well below `maxPendingRequests`, and set `serial: true` on any
+   * `actorHandler` whose actors are servers.
    */
   readonly maxWaitingRequests?: number | undefined;
   /** Maximum total payload of the queued requests. Default 64 MiB. */
@@ -65,8 +66,9 @@ export interface TransportOptions {
   /**
    * Gets the outcome of each request sent or handled by this transport, for logs and metrics.
    *
-   * An outcome has no data of the request, though the message of an error may quote some. Callers
-   * choose the `type`, so use only types that you know as metric labels.
+   * An outcome does not contain the request's data, though the message of an error may quote some.
+   * Callers can send any `type`, so check it against your known types before you use it as a metric
+   * label.
    */
   readonly onOutcome?: ((outcome: RequestOutcome) => void) | undefined;
   /** The clock for timeouts. Pass `node.clock` in a simulation. */

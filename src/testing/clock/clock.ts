@@ -116,8 +116,8 @@ export class TestClock implements Clock {
   }
 
   /**
-   * Runs the end-of-tick callbacks after a node was used outside an event. Returns whether there
-   * were any.
+   * Runs the pending end-of-tick callbacks, which is needed after a test has called a node
+   * directly, outside a simulated event. Returns whether there were any.
    */
   settle(): boolean {
     // While an event is running, its end-of-tick callbacks have to wait until it ends.
@@ -177,7 +177,7 @@ export class TestClock implements Clock {
     return event;
   }
 
-  /** Makes a held event due now. Used by `NodeClock`. */
+  /** Makes an event that was held back for a frozen node due now. Used by `NodeClock`. */
   release(event: ClockEvent): void {
     event.atMs = this.#nowMs;
     event.order = this.#order++;
@@ -196,7 +196,10 @@ export class TestClock implements Clock {
     }
   }
 
-  /** Discounts `count` events of a stopped node, which will never run. Used by `NodeClock`. */
+  /**
+   * Subtracts `count` events of a stopped node, which will never run, from the number of pending
+   * events. Used by `NodeClock`.
+   */
   disown(count: number): void {
     this.#pending -= count;
   }

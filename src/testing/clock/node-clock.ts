@@ -85,7 +85,7 @@ export class NodeClock implements Clock {
     return this.#state === 'frozen';
   }
 
-  /** Number of the node's timers, without the deliveries of the network. */
+  /** The number of the node's pending timers, not counting pending network deliveries. */
   get pending(): number {
     return this.#timers;
   }

@@ -1,7 +1,10 @@
 import type { Random } from '../../ports.ts';
 
 export interface SeededRandom extends Random {
-  /** A separate stream for `label`, independent of the order of forks and of other draws. */
+  /**
+   * Returns a separate random source for `label`. Its values do not depend on the order of the
+   * forks, or on the values drawn from other sources.
+   */
   fork(label: string): SeededRandom;
 }
 

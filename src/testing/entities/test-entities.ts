@@ -14,13 +14,13 @@ export interface TestEntitiesOptions<TKinds extends AnyKind = AnyKind> {
   /** All kinds that take part. */
   readonly kinds: readonly TKinds[];
   /**
-   * A fake for each step and invoked promise, by its name in `setup({ actors })`, also in child
-   * machines. A step keeps its options, such as `retries` and `timeoutMs`, and a promise times out
-   * after a minute. For a callback or an observable, pass the logic that replaces it.
+   * A fake for each step and invoked promise, by its name in `setup({ actors })`, including those
+   * in child machines. A step keeps its options, such as `retries` and `timeoutMs`, and a promise
+   * times out after a minute. For a callback or an observable, pass the logic that replaces it.
    *
-   * A `TypeError`, a `ReferenceError` or a failed assertion in a fake fails the test's call. Any
-   * other error fails the attempt. Before virtual time passes, a fake gets one real second to
-   * settle. After that it counts as hanging, and its attempt can time out.
+   * A `TypeError`, a `ReferenceError` or a failed assertion in a fake makes the call that the test
+   * is awaiting reject. Any other error fails the attempt. Before virtual time passes, a fake gets
+   * one real second to settle. After that it counts as hanging, and its attempt can time out.
    */
   readonly steps?: NoInfer<Fakes<TKinds, []>>;
 }
@@ -34,13 +34,17 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
   extends Record<AsyncDispose, () => Promise<void>> {
   /**
    * The entities of a kind, with the same methods as in production. Each call resolves once the
-   * entities have done all that needs no waiting. `result()` also skips from deadline to deadline.
-   * It rejects with the `SimulationError` `not_in_time` if nothing more can happen, if each entity
-   * with work ahead has had 2,000 deadlines, or after about 20,000 deadlines of all entities. The
-   * permit of a rate is a deadline too.
+   * entities have done all the work that does not wait for a timer. `result()` also advances the
+   * clock from one deadline to the next, until the entity finishes. It rejects with the
+   * `SimulationError` `not_in_time` if nothing more can happen, if each entity that still has work
+   * has passed 2,000 deadlines, or after about 20,000 deadlines of all entities. Waiting for a
+   * limit's `rate` counts as a deadline too.
    */
   of<TKind extends TKinds>(kind: TKind): EntitiesOf<TKind>;
-  /** Lets virtual time pass. Each delay and each retry on the way happens at its time. */
+  /**
+   * Lets virtual time pass. Every delay and retry that falls due in that period runs at its
+   * scheduled time.
+   */
   skip(ms: number): Promise<void>;
   /** Ends the node. `await using` calls it too. */
   dispose(): Promise<void>;
@@ -51,8 +55,8 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
  * 1 January 2026, and does not advance between the calls of the test.
  *
  * Each awaited call takes virtual time, because it waits until the node is idle. A `create` takes
- * about 60 ms, so 1,000 awaited creations take a minute, in which a limit's `rate` admits further
- * attempts. To create jobs at one moment, await them together with `Promise.all`.
+ * about 60 ms, so 1,000 awaited creations take a minute, during which a limit's `rate` lets further
+ * attempts start. To create jobs at one moment, await them together with `Promise.all`.
  *
  * @example
  * ```ts

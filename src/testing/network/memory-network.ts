@@ -9,7 +9,7 @@ import { type MemoryLink, systemError } from './memory-link.ts';
 import { Path, type PathConditions } from './memory-path.ts';
 import { ReadPace } from './segment.ts';
 
-/** The conditions given here are the defaults for all paths between machines. */
+/** The conditions given here are the defaults for all paths between hosts. */
 export interface MemoryNetworkOptions extends PathConditions {
   /** The virtual clock on which packets travel. */
   readonly clock: TestClock;
@@ -18,7 +18,7 @@ export interface MemoryNetworkOptions extends PathConditions {
 }
 
 /**
- * Simulated machines with TCP connections, on a virtual clock, with the faults of real networks.
+ * Simulated hosts with TCP connections, on a virtual clock, with the faults of real networks.
  *
  * Lost packets are retransmitted as in Linux: data after 200 ms and a round trip, with a doubled
  * delay for each later attempt, and a SYN after 1 s, 2 s and 4 s. Traffic therefore resumes only
@@ -47,8 +47,9 @@ class SimulatedNetwork {
   }
 
   /**
-   * Creates a process on the machine with this IP address. Call this again for another process, or
-   * after a crash. `clock` delivers the received data, except while frozen.
+   * Creates a process on the host with this IP address. Call this again for another process, or
+   * after a crash. The process receives its data through `clock`, so it receives nothing while that
+   * clock is frozen.
    */
   host(address: string, clock: NodeClock = this.#clock.node()): Network {
     const machine = this.#machine(address);
@@ -62,7 +63,7 @@ class SimulatedNetwork {
     return process;
   }
 
-  /** Drops all packets between two machines. Open connections stay, and new connections hang. */
+  /** Drops all packets between two hosts. Open connections stay, and new connections hang. */
   cut(a: string, b: string): void {
     this.cutOneWay(a, b);
     this.cutOneWay(b, a);
@@ -76,7 +77,7 @@ class SimulatedNetwork {
     this.#interrupt(path);
   }
 
-  /** Ends the cuts between two machines, or all cuts without arguments. */
+  /** Ends the cuts between two hosts, or all cuts without arguments. */
   heal(a?: string, b?: string): void {
     if (a === undefined || b === undefined) {
       for (const path of this.#paths.values()) path.setCut(false);
@@ -93,7 +94,7 @@ class SimulatedNetwork {
     this.#interrupt(path);
   }
 
-  /** Ends a stall. The held packets continue. */
+  /** Ends a stall. The packets that were held back are delivered. */
   resume(from: string, to: string): void {
     this.#path(from, to).setStalled(false);
   }
@@ -108,7 +109,7 @@ class SimulatedNetwork {
     this.#path(from, to).setConditions({ ...this.#conditions, ...conditions });
   }
 
-  /** Resets all connections between two machines, as some firewalls do. */
+  /** Resets all connections between two hosts, as some firewalls do. */
   resetLinks(a: string, b: string): void {
     const [there, back] = [this.#path(a, b), this.#path(b, a)];
     for (const link of new Set([...this.#linksOf(there), ...this.#linksOf(back)])) {
@@ -117,8 +118,8 @@ class SimulatedNetwork {
   }
 
   /**
-   * Limits the read speed of a machine, for all its processes together. Needs a positive number;
-   * null removes the limit.
+   * Limits the read speed of a host, for all its processes together. Needs a positive number; null
+   * removes the limit.
    */
   slowReceiver(address: string, bytesPerSecond: number | null): void {
     if (bytesPerSecond !== null) assertValid('bytesPerSecond', BYTES_PER_SECOND, bytesPerSecond);
@@ -142,13 +143,13 @@ class SimulatedNetwork {
     process.machine.processes.delete(process);
   }
 
-  /** Ends all processes of a machine. The kernel resets their connections. */
+  /** Ends all processes of a host. The kernel resets their connections. */
   crash(address: string): void {
     this.#shutDown(this.#machine(address), true);
   }
 
   /**
-   * Cuts the power of a machine. No connection is reset, and new connections hang. A call of `host`
+   * Cuts the power of a host. No connection is reset, and new connections hang. A call of `host`
    * for the address restores the power.
    */
   vanish(address: string): void {
@@ -163,11 +164,12 @@ class SimulatedNetwork {
   }
 
   /**
-   * Gives a machine another address. Its processes continue, and listen there. The open connections
-   * of the machine hang, and so do new connections to the former address, until a call of `host`
-   * gives that address to another machine. Cuts and conditions stay with the addresses.
+   * Gives a host another address. Its processes continue, and listen there. The open connections of
+   * the host hang, and so do new connections to the former address, until a call of `host` gives
+   * that address to another host. Cuts and conditions still apply to the old address, and do not
+   * follow the host.
    *
-   * @throws SimulationError `invalid_argument` for the address of a machine with processes
+   * @throws [SimulationError] `invalid_argument` for the address of a host with processes
    */
   changeAddress(from: string, to: string): void {
     if (from === to) return;
@@ -185,7 +187,7 @@ class SimulatedNetwork {
     this.#machines.set(to, machine);
   }
 
-  /** Number of open connection ends of the machine's running processes. */
+  /** The number of connections that the host's running processes have open. */
   linkCount(address: string): number {
     return this.#machines.get(address)?.links.length ?? 0;
   }

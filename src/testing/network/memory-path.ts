@@ -6,7 +6,10 @@ import type { Random } from '../../ports.ts';
 import type { TestClock } from '../clock/clock.ts';
 
 export interface PathConditions {
-  /** One-way latency in ms, uniform for each packet. Default: 0.1 to 2, as in a data centre. */
+  /**
+   * One-way latency in ms, drawn uniformly from this range for each packet. Default: 0.1 to 2, as
+   * in a data centre.
+   */
   readonly latencyMs?: { readonly min: number; readonly max: number };
   /** Chance of losing a packet, from 0 to 1. Default 0. */
   readonly loss?: number;

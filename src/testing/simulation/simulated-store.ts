@@ -138,7 +138,10 @@ export class SimulatedStore implements EntityStore {
     return this.#store.onCommit(listener);
   }
 
-  /** Makes the store slow, or loses requests or replies. Missing values come from the options. */
+  /**
+   * Makes the store slow, or loses requests or replies. Values that you omit are taken from the
+   * simulation's option `store`.
+   */
   degrade(conditions: StoreConditions, names?: NodeNames): void {
     const { record, namesOf } = this.#environment;
     record.check('the conditions', STORE_CONDITIONS, conditions);

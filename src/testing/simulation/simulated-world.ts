@@ -118,8 +118,8 @@ export class SimulatedWorld {
   // ---- nodes ----------------------------------------------------------------------------------
 
   /**
-   * Starts stopped nodes, by default all. The nodes start as time passes. A stopping or frozen node
-   * starts as soon as possible. A killed node gets a new process.
+   * Starts stopped nodes, by default all. The nodes start only when you advance the clock. A
+   * stopping or frozen node starts as soon as possible. A killed node gets a new process.
    *
    * @throws SimulationError `invalid_argument` for options given to a running node
    * @throws InvalidClusterConfigError for an invalid configuration
@@ -138,14 +138,14 @@ export class SimulatedWorld {
     this.#settle();
   }
 
-  /** Stops nodes, by default all. Their processes continue. */
+  /** Stops nodes, by default all. Their simulated processes keep running. */
   stop(names: NodeNames = this.machines.names): void {
     this.#do(names, 'stop', (machine) => machine.stop());
   }
 
   /**
-   * Kills the processes of nodes, like SIGKILL. The kernels reset all connections. With `power:
-   * false` the machines lose their power, and no connection is reset.
+   * Kills the processes of nodes, like SIGKILL. The simulated operating system resets all their
+   * connections. With `power: false` the hosts lose their power, and no connection is reset.
    */
   kill(names: NodeNames, options: { readonly power?: boolean } = {}): void {
     this.record.check('the options', KILL, options);
@@ -155,7 +155,10 @@ export class SimulatedWorld {
     this.#do(dying, `kill ${power ? '' : 'without power'}`, (machine) => machine.kill(power));
   }
 
-  /** Freezes processes, like SIGSTOP. The kernels of their machines continue. */
+  /**
+   * Freezes processes, like SIGSTOP. The operating systems of their hosts keep running, so
+   * connections stay open.
+   */
   freeze(names: NodeNames): void {
     this.#do(names, 'freeze', (machine) => machine.freeze());
   }
@@ -166,7 +169,8 @@ export class SimulatedWorld {
   }
 
   /**
-   * Shifts the wall clock of machines by a finite number of ms. Later processes keep the offset.
+   * Shifts the wall clock of hosts by a finite number of ms. Processes that start later on these
+   * hosts have the same offset.
    */
   jumpWall(names: NodeNames, byMs: number): void {
     this.record.check('byMs', SHIFT, byMs);
@@ -191,11 +195,11 @@ export class SimulatedWorld {
   }
 
   /**
-   * Gives the machine of a node another address while its processes run, like a new DHCP lease. The
+   * Gives the host of a node another address while its processes run, like a new DHCP lease. The
    * node keeps its id until its next start. Its name resolves to the new address, open connections
    * hang, and nothing answers at the former address.
    *
-   * @throws SimulationError `invalid_argument` for the address of another machine with processes
+   * @throws [SimulationError] `invalid_argument` for the address of another host with processes
    */
   changeAddress(name: string, address: string): void {
     this.record.check('the address', OWN_ADDRESS, address);
@@ -214,7 +218,10 @@ export class SimulatedWorld {
     this.#settle();
   }
 
-  /** Sets the addresses of a host name. The names of nodes follow their nodes automatically. */
+  /**
+   * Sets the addresses of a host name. A node's name always resolves to its current address,
+   * without this call.
+   */
   setAddresses(host: string, addresses: readonly string[]): void {
     this.record.check('the host', HOST, host);
     this.record.check('the addresses', ADDRESSES, addresses);
@@ -237,8 +244,8 @@ export class SimulatedWorld {
   }
 
   /**
-   * Sets the conditions between the nodes `some` and the nodes `others`. Missing values come from
-   * the option `network` of the simulation.
+   * Sets the network conditions, such as latency and loss, between the nodes `some` and the nodes
+   * `others`. Missing values come from the option `network` of the simulation.
    */
   degrade(
     conditions: PathConditions,
@@ -254,7 +261,7 @@ export class SimulatedWorld {
   }
 
   /**
-   * Limits the read speed of machines, for all connections of a machine together. Needs a positive
+   * Limits the read speed of hosts, for all connections of a host together. Needs a positive
    * number; null removes the limit.
    */
   slowReceiver(names: NodeNames, bytesPerSecond: number | null): void {
@@ -272,7 +279,7 @@ export class SimulatedWorld {
     for (const [a, b] of pairs) this.network.resetLinks(a, b);
   }
 
-  /** Removes all cuts, stalls, conditions and speed limits, also those of the store. */
+  /** Removes all cuts, stalls, conditions and speed limits, including those of the store. */
   restore(): void {
     this.record.note('network', 'restore');
     this.network.restore();

@@ -15,7 +15,7 @@ export interface SimulatedNodeOptions {
   /** The unique name of the node. */
   readonly name: string;
   /**
-   * The IP address of the machine. Nodes at one address need different ports. Default: 10.0.0.1 for
+   * The IP address of the host. Nodes at one address need different ports. Default: 10.0.0.1 for
    * the first node, 10.0.0.2 for the second, and so on.
    */
   readonly address?: string;
@@ -23,8 +23,9 @@ export interface SimulatedNodeOptions {
    * Names of nodes, or addresses as in `ClusterConfig.seeds`. Default: the first node, and no seed
    * for the first node itself.
    *
-   * A name stands for the node's first address. With a port, as in `n1:4369`, the name is resolved
-   * at every connection attempt, and also leads to a later address.
+   * A node's name alone stands for the address that the node had at first. With a port, as in
+   * `n1:4369`, the name is resolved at every connection attempt, so it still works after the node's
+   * address has changed.
    */
   readonly seeds?: readonly string[];
   /** Overrides the configuration of the simulation. */
@@ -48,7 +49,10 @@ export interface SimulationOptions {
   readonly onStart?: (node: SimulatedNode) => void;
   /** Another name for `onStart`. Passing both is an error. */
   readonly onLife?: (node: SimulatedNode) => void;
-  /** Replaces dependencies of a new process, such as its clock. `defaults` holds them all. */
+  /**
+   * Replaces dependencies of a new process, such as its clock. `defaults` contains the dependencies
+   * that would otherwise be used.
+   */
   readonly ports?: (node: SimulatedNode, defaults: ClusterPorts) => Partial<ClusterPorts>;
   /** Number of lines kept in the trace, at least 1. Default 100,000. */
   readonly maxTraceLines?: number;
@@ -60,10 +64,10 @@ export interface SimulationOptions {
 
 /** Options of one start, for a stopped node. */
 export interface StartOptions {
-  /** The new IP address of the machine, for this start and all later starts. */
+  /** The new IP address of the host, for this start and all later starts. */
   readonly address?: string;
   /** Overrides the node's configuration for this start only. */
   readonly config?: SimulatedConfig;
-  /** Offset of the machine's wall clock from the simulation's, in ms. Default: unchanged. */
+  /** Offset of the host's wall clock from the simulation's, in ms. Default: unchanged. */
   readonly wallOffsetMs?: number;
 }

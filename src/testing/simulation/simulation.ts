@@ -13,17 +13,17 @@ import { convergenceLimitMs, shutdownLimitMs } from './simulation-plan.ts';
  * Connections behave like TCP on Linux. A lost packet delays all data behind it. After `heal`, a
  * link takes some time to recover, at most as long as the cut lasted. A link that stays cut fails
  * after 15 minutes. An unanswered connection attempt is retried after 1, 2, 4 and more seconds, and
- * fails after two minutes. If a reset is lost, the other end stays half open until its next write.
- * There is no congestion window, slow start or keep-alive. A cut is between addresses, so a machine
- * that gets a new address is no longer cut off.
+ * fails after two minutes. If a TCP reset is lost, the other end stays half open until its next
+ * write. There is no congestion window, slow start or keep-alive. A `cut` applies to IP addresses,
+ * so a host that gets a new address is no longer cut off.
  *
- * Simultaneous events run in a fixed order, and other seeds give other orders. For random values of
- * your own, use `seededRandom(sim.seed).fork(label)`. The real time that a simulation takes grows
- * with the square of the number of nodes.
+ * Simultaneous events run in an order that is fixed for each seed, but differs between seeds. For
+ * random values of your own, use `seededRandom(sim.seed).fork(label)`. The real time that a
+ * simulation takes grows with the square of the number of nodes.
  *
- * If a callback, timer, subscriber or condition throws, the call that moves time rejects with a
- * `SimulationError` that has the `cause`, the seed and the end of the trace. An exception after an
- * `await` in your own code goes to your test runner instead.
+ * If a callback, timer, subscriber or condition throws, the call that advances the clock rejects
+ * with a `SimulationError` that has the `cause`, the seed and the end of the trace. An exception
+ * after an `await` in your own code goes to your test runner instead.
  *
  * @example
  * ```ts
@@ -61,7 +61,10 @@ export interface WaitOptions {
 }
 
 export interface ConvergenceOptions extends WaitOptions {
-  /** The nodes to wait for. Default: all unfrozen nodes that run, start or have failed to start. */
+  /**
+   * The nodes to wait for. Default: all nodes that are running, are starting or have failed to
+   * start, except frozen ones.
+   */
   readonly among?: readonly string[];
 }
 
@@ -72,8 +75,9 @@ export class Simulation extends SimulatedWorld {
   // ---- time -----------------------------------------------------------------------------------
 
   /**
-   * Lets virtual time pass, by a finite number of ms from 0. Promises settle between two events, so
-   * the application under test may use `await`.
+   * Advances virtual time by the given number of milliseconds, which must be finite and not
+   * negative. Pending promises get to settle after each simulated event, so the application under
+   * test may use `await`.
    *
    * @throws SimulationError `observer_failed` immediately after an error in the application under
    * test; also `clock_stuck`, `invalid_argument` and `busy`
@@ -99,8 +103,9 @@ export class Simulation extends SimulatedWorld {
 
   /**
    * Fast-forwards through a long time, such as thirty days. All nodes are frozen while no entity
-   * has work to do, and each entity's delays still fire on time. Nodes also wake when the grace
-   * period of a shorter retention ends. The application's own timers do not run during the jumps.
+   * has work to do, and each entity's delays still fire on time. The nodes also run when the grace
+   * period of a shortened `forgetAfterMs` or `history.keepMs` ends. The application's own timers do
+   * not run during the jumps.
    *
    * @throws SimulationError like `advance`
    */
@@ -137,8 +142,9 @@ export class Simulation extends SimulatedWorld {
   }
 
   /**
-   * Lets time pass until a promise of the application under test settles, and settles the same way.
-   * Prevents a warning about an unhandled rejection meanwhile. Also accepts a plain value.
+   * Lets time pass until a promise of the application under test settles, and then resolves or
+   * rejects with its result. Prevents a warning about an unhandled rejection meanwhile. Also
+   * accepts a plain value.
    *
    * @throws the reason of a rejected promise
    * @throws SimulationError `not_in_time` after `withinMs`, and all errors of `advance`
@@ -159,7 +165,8 @@ export class Simulation extends SimulatedWorld {
   }
 
   /**
-   * Lets time pass until every node is connected with all others, and with no other node.
+   * Lets time pass until the nodes in `among` are all connected to each other, and to no other
+   * node.
    *
    * @throws SimulationError `not_in_time` with a list of missing connections, `no_process` if no
    * node runs or starts, and all errors of `advance`

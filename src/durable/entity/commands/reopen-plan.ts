@@ -23,7 +23,9 @@ export interface ReopenPlan {
   readonly stamp: string;
   /** The state after all `always` transitions. */
   readonly state: StateValue;
-  /** The changes to the context. They include the results that a sequence clears. */
+  /**
+   * The changes to the context. For a sequence, they include the results that reopening discards.
+   */
   readonly differences: readonly Difference[];
   /** The invocations that start at once. `id` is the path, and `key` the idempotency key. */
   readonly invocations: readonly {

@@ -27,17 +27,20 @@ type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T
  * Describes how a stored entity changes from one version of its machine to the next. A migration
  * runs no actions, and leaves everything that it does not mention unchanged.
  *
- * It neither finishes nor revives an entity, and does not change the stored progress of steps. Its
- * functions may run several times for one entity, so they must have no side effects. The delay and
- * `input` functions that it calls receive the event `{ type: 'chartmesh.migrate' }`.
+ * It cannot finish an active entity or reopen a finished one, and does not change the stored
+ * progress of steps. Its functions may run several times for one entity, so they must have no side
+ * effects. The delay and `input` functions that it calls receive the event
+ * `{ type: 'chartmesh.migrate' }`.
  *
  * The compiler checks the new names only in the migration to the current version, and cannot check
  * the type that you declare for an old context or input. Only `check` tests the earlier migrations.
  *
- * Pass references on unchanged. A migration fails if it copies an actor or a `replyTo`, as
- * `structuredClone` does, or replaces an entity's address with a plain `{ kind, key }`. A copy
- * beside the address is plain data, and `sendTo` throws for it. A reference to a child has only its
- * `id`, as a string. Compare children with `===`, and other references with `equals`.
+ * If the context contains references, return the same objects, without copying them. A migration
+ * fails if it copies an actor or a `replyTo`, as `structuredClone` does, or replaces an entity's
+ * address with a plain `{ kind, key }`. If you keep the address and also make a copy of it, the
+ * copy is plain data, and `sendTo` throws if you use it as a target. During a migration, a
+ * reference to a child has only its `id`, as a string. Compare children with `===`, and other
+ * references with `equals`.
  *
  * `check` and `migrateAll` run without a node. They fail for an entity if its migration, or an
  * `assign` or guard of the work that it starts, calls a method of a reference, such as `send`. Use
@@ -46,13 +49,14 @@ type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T
 export interface Migration<TMachine = AnyStateMachine> {
   /**
    * Maps old state paths to new ones. A state's children, history, delays and invocations move with
-   * it. When a state loses its own `id`, name it as `'#id'`.
+   * it. If a state had a custom `id` that the new version removes, refer to the old state as
+   * `'#id'`.
    */
   readonly states?: Readonly<Record<string, StatePath<TMachine>>>;
   /**
    * Maps the old names of actors in `setup` to new names, as in `{ charge: 'chargeCard' }`. A
    * renamed actor that is running keeps its idempotency key. Null drops the actor. Null also drops
-   * the delayed events for those children.
+   * any delayed events that are addressed to that actor.
    */
   readonly actors?: Readonly<Record<string, ActorName<TMachine> | null>>;
   /**
@@ -65,20 +69,22 @@ export interface Migration<TMachine = AnyStateMachine> {
    * The delays to restart, by their new names. If such a delay is pending and not yet due, its
    * deadline is computed again, counting from the moment at which the entity is migrated.
    *
-   * Run `migrateAll` afterwards, or a sleeping entity is migrated only at its old deadline.
+   * Run `migrateAll` afterwards, because otherwise an entity that is not in memory is migrated only
+   * at its old deadline.
    */
   readonly reschedule?: readonly DelayName<TMachine>[];
   /**
-   * Converts the context. Annotate `old` with the type of the old context. It converts neither the
-   * inputs of running steps, for which there is `inputs`, nor waiting events.
+   * Converts the context. Annotate `old` with the type of the old context. It does not convert
+   * waiting events, or the inputs of running steps. For those inputs, use `inputs`.
    *
    * In a sequence, the changes to `input` and `results` also apply to the input of a waiting `step`
-   * part, unless `inputs` names it in this migration. If a later `inputs` names it, they apply only
-   * if that migration has `context` too, and the step then gets exactly the migrated data.
-   * That input keeps a top-level field that the migration removes or that only loses nested fields,
-   * and a value that already differs from the context. The input of an `invoke` and the items of an
-   * `each` stay as they are too. `check` notes each of these if it misses a change. It also
-   * notes the paths that change in a step's input.
+   * part, unless this migration has an entry for that step in `inputs`. If a later migration has an
+   * entry for the step in `inputs`, the changes apply only if that migration also has `context`,
+   * and only if the step's input then ends up equal to the migrated data. Some parts of the step's
+   * input are left unchanged: a top-level field that the migration removes, or from which it only
+   * removes nested fields, and any value that already differed from the context. The input of an
+   * `invoke` and the items of an `each` stay as they are too. `check` adds a note whenever one of
+   * these is left out of a change. It also notes the paths that change in a step's input.
    */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */
@@ -97,12 +103,13 @@ export interface Migration<TMachine = AnyStateMachine> {
    * Lists newly added `after` delays and `invoke` actors that must also start in entities that are
    * already in the state concerned. Without this, they start only when an entity enters the state.
    *
-   * Such a delay counts from the migration of each entity. Work that has already run since the
-   * state was entered is not repeated.
+   * Such a delay starts at the moment when the entity is migrated. Work that has already run since
+   * the state was entered is not repeated.
    *
-   * A rollback forgets the completed invocations that the old machine lacks. If this version then
-   * returns while an entity is still in that state, they run again, with new idempotency keys. So
-   * remove them from `start` first.
+   * After a rollback, an entity no longer remembers that it has completed an invocation which the
+   * old machine lacks. If you then deploy this version again while the entity is still in that
+   * state, the invocation runs again, with a new idempotency key. To prevent that, remove it from
+   * `start` before you deploy again.
    */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];
@@ -131,7 +138,8 @@ export interface UntypedMigration {
  * The state that a migration function receives.
  *
  * For changes that renaming cannot express, an entry of `migrate` can be a function that takes and
- * returns the root machine's `{ value, context }`. History states do not follow such a function.
+ * returns the root machine's `{ value, context }`. Such a function does not update the states that
+ * history states remember.
  */
 export interface OldState {
   readonly value: unknown;

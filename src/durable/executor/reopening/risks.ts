@@ -17,18 +17,22 @@ import { pathString } from '../migration/reconcile-states.ts';
 import { enterableFrom, type Target, transitionsOf } from './targets.ts';
 
 /**
- * Something that the option `accept` must name. These names exist:
+ * A risk of reopening an entity, which you must acknowledge by listing its name in the option
+ * `accept`. These names exist:
  *
- * - The name of each actor that the machine can invoke, or name in `spawnChild`, from the target
- *   onwards, whatever its guards say, and of each `start` part of a sequence. An inline actor has
- *   its id.
- * - `start:KIND` for each `startEntity` that it can reach, and for each `ifFailed` of a sequence.
- * - `entry:STATE` for a target whose entry actions do not run, and `entry` for those of the root.
+ * - The name of each actor that could run again: any that the machine can invoke, or start with
+ *   `spawnChild`, in the target state or a later one, regardless of guards. Each such `start` part
+ *   of a sequence is listed too. An inline actor is listed by its id.
+ * - `start:KIND` for each `startEntity` that the machine can reach, and for each `ifFailed` of a
+ *   sequence.
+ * - `entry:STATE` for a target state whose entry actions do not run, and `entry` for those of the
+ *   root.
  * - `stopped:ID` for a spawned child, which stays stopped.
  * - `new:context.PATH` for each field of `changes` that the context lacks.
  * - `:overdue` for a deadline that has already passed.
- * - `:parent` for the parent of a `runEntity`, which gets no second output. If that is a debounced
- *   key, a newer input may have run, so post `run` again instead.
+ * - `:parent` for the parent of a `runEntity`, which gets no second output. If the parent is a
+ *   debounced entity, a job with a newer input may already have run, so post `run` again instead of
+ *   reopening.
  */
 export interface ReopenRisk {
   readonly name: string;

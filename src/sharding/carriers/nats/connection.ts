@@ -37,7 +37,7 @@ export interface NatsMessage {
 
 export interface NatsSubscription {
   unsubscribe(): void;
-  /** Unsubscribes. Resolves after the last message. */
+  /** Unsubscribes. Resolves once the last pending message has been delivered. */
   drain(): Promise<void>;
 }
 

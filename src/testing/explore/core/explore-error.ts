@@ -20,11 +20,13 @@ const ADVICE = {
 /**
  * - `violation`: an invariant returned false.
  * - `incomplete`: the search reached `maxRuns`, or a run did not end within 300 moves.
- * - `missing_fake`: logic has no fake, or is not used by its name and so cannot get one.
- * - `not_deterministic`: equal faults gave different runs, as with `Date.now()` or `Math.random()`.
+ * - `missing_fake`: some actor logic has no fake, or cannot have one because the machine does not
+ *   refer to it by name.
+ * - `not_deterministic`: two runs with the same faults behaved differently, for example because of
+ *   `Date.now()` or `Math.random()`.
  * - `stale_replay`: the faults of `replay` or `only` no longer occur in this scenario.
  * - `scenario_failed`: a function of the scenario threw the error in `cause` or did not finish, or
- *   a `when` never held.
+ *   a `when` condition was never true.
  */
 export type ExploreErrorReason = keyof typeof ADVICE.hints;
 
@@ -70,7 +72,10 @@ export class ExploreError extends ReasonError<ExploreErrorReason> {
     this.#trace = trace;
   }
 
-  /** The lines of the failed run. A getter, so that test runners do not print them twice. */
+  /**
+   * What happened in the failed run, as lines of text. It is a getter, so that test runners do not
+   * print them twice.
+   */
   get trace(): readonly string[] {
     return this.#trace;
   }

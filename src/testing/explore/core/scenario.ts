@@ -17,28 +17,36 @@ export interface RunState<TWorld, TKinds extends AnyKind = AnyKind> {
 
 /** The view of the current run that `start` and the fakes receive. */
 export interface Play<TWorld, TKinds extends AnyKind = AnyKind> extends RunState<TWorld, TKinds> {
-  /** The entities of a kind. Call it at each use, because a crash replaces the node. */
+  /**
+   * The entities of a kind. Call it each time that you need them, and do not keep the result,
+   * because a simulated crash replaces the node.
+   */
   of<TKind extends TKinds>(kind: TKind): EntitiesOf<TKind>;
   /**
-   * Adds an action that happens for certain, in the order of these calls, but perhaps late or
-   * twice. Use it for what a customer does, and inside a fake for the provider's webhook.
+   * Adds an action that is certain to happen. Actions happen in the order in which you add them,
+   * unless a fault delays or repeats one. Use it for what a customer does, and inside a fake for
+   * the provider's webhook.
    *
-   * An `EntityError` from `act` appears in the trace, and is no failure. If the run without faults
-   * refuses the action's event, the action is also tried at each later moment, at no cost in
-   * faults, and the result lists it in `refused`. `act` must not wait for real timers or I/O.
+   * An `EntityError` from `act` appears in the trace, but does not fail the search. If the action's
+   * event is refused in the run without faults, the action is also tried at each later moment,
+   * which does not count as a fault. The result lists such actions in `refused`. `act` must not
+   * wait for real timers or I/O.
    */
   will(name: string, act: () => unknown, options?: WillOptions<TWorld, TKinds>): void;
-  /** Adds an action that happens at any moment, or never. It counts as a choice if it happens. */
+  /**
+   * Adds an action that may happen at any moment, or not at all. It counts as a choice if it
+   * happens.
+   */
   may(name: string, act: () => unknown): void;
-  /** Returns false in one run and true in another. True counts as a choice. */
+  /** Returns false in one run and true in another. Returning true counts as a choice. */
   maybe(name: string): boolean;
 }
 
 export interface WillOptions<TWorld, TKinds extends AnyKind = AnyKind> {
   /**
-   * Holds the action back until this condition is true while the node is idle. Later actions do not
-   * wait for it. In a run in which the condition stays false, the action does not happen. If that
-   * is so in every run, the search fails.
+   * Delays the action until this condition is true. It is checked whenever the node is idle. Later
+   * actions do not wait for it. In a run in which the condition stays false, the action does not
+   * happen. If that is so in every run, the search fails.
    */
   readonly when?: (run: RunState<TWorld, TKinds>) => boolean | undefined;
 }
@@ -105,15 +113,16 @@ export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
   /** Creates the plain data in which the fakes keep everything that they remember. */
   readonly world?: () => TWorld;
   /**
-   * A fake for each step and invoked promise, by its name in `setup({ actors })`. A step keeps its
-   * options, and a promise times out after a minute. For a callback or an observable, pass the
-   * logic that replaces it. Spawn children by their names, as in `spawn('worker')`.
+   * A fake for each step and invoked promise, by its name in `setup({ actors })`. A faked step
+   * keeps its options, such as `retries`. A faked promise times out after a minute. For a callback
+   * or an observable, pass the logic that replaces it. The machine must spawn its children by name,
+   * as in `spawn('worker')`, or they cannot be faked.
    *
-   * Write a fake for a provider that works, since the search adds the failures. It must not wait
-   * for real timers or I/O. A `TypeError`, a `ReferenceError` or a failed assertion in a fake ends
-   * the search, and any other error is the provider's response.
+   * Write each fake as if the provider always worked, because the search injects the failures. It
+   * must not wait for real timers or I/O. A `TypeError`, a `ReferenceError` or a failed assertion
+   * in a fake ends the search. Any other error is treated as an error response from the provider.
    *
-   * The actions of a machine are not faked. Replace those that reach a service with
+   * The actions of a machine are not faked. If an action calls a real service, replace it with
    * `kind.provide({ actions })`.
    */
   readonly steps?: NoInfer<Fakes<TKinds, [play: Play<TWorld, TKinds>]>>;
@@ -121,32 +130,38 @@ export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
   readonly start: (play: NoInfer<Play<TWorld, TKinds>>) => unknown;
   /**
    * Invariants that are checked whenever the node is idle. Messages between entities take time, so
-   * an invariant about two entities belongs here only if it must hold while one is on its way.
+   * an invariant about two entities belongs here only if it must hold even while a message is in
+   * transit.
    */
   readonly always?: NoInfer<Invariants<RunState<TWorld, TKinds>>>;
   /** Invariants that are checked when nothing more can happen. */
   readonly atEnd?: NoInfer<Invariants<RunState<TWorld, TKinds>>>;
-  /** Ends each run this long after 1 January 2026. Machines that never stop need it. */
+  /**
+   * Ends each run after this much virtual time. The virtual clock starts on 1 January 2026. It is
+   * required for machines that never run out of work, such as those with a repeating delay.
+   */
   readonly forMs?: number;
 }
 
 export interface ExploreOptions {
-  /** The most faults in one run. Default: 1. */
+  /** The maximum number of faults in one run. Default: 1. */
   readonly faults?: number;
   /**
-   * The most choices in one run: actions of `may` that happen, and calls of `maybe` that return
-   * true. Without this option, each choice counts as a fault.
+   * The maximum number of choices in one run. A choice is an action of `may` that happens, or a
+   * call of `maybe` that returns true. Without this option, each choice counts as a fault.
    */
   readonly choices?: number;
   /**
-   * Searches only the runs with these faults and choices, in this order, each at every moment at
-   * which it can occur. Take the list from an `ExploreError`, to keep a bug as a regression test.
-   * The search fails as `stale_replay` if they no longer occur. `faults` and `choices` are ignored.
+   * Searches only the runs with these faults and choices, in this order. Each of them is tried at
+   * every moment at which it can occur. Take the list from an `ExploreError`, to keep a bug as a
+   * regression test. The search fails with the reason `stale_replay` if they no longer occur.
+   * `faults` and `choices` are ignored.
    */
   readonly only?: readonly string[];
   /**
-   * The search fails as `incomplete` if it needs more runs than this. Default: 500,000, or 10,000
-   * in the full simulation. Runs that try a success after the default timeout do not count.
+   * The search fails with the reason `incomplete` if it needs more runs than this. Default:
+   * 500,000, or 10,000 in the full simulation. The extra runs in which a call succeeds after its
+   * default timeout do not count towards this limit.
    */
   readonly maxRuns?: number;
   /**
@@ -155,16 +170,20 @@ export interface ExploreOptions {
    */
   readonly replay?: string;
   /**
-   * Whether a run stops in a state that an earlier run has reached. With false, the search takes no
-   * shortcut at all, and so uses the full simulation. Default: true.
+   * Whether a run ends early when it reaches a state that an earlier run has already explored. With
+   * false, the search takes no shortcut at all, and so uses the full simulation. Default: true.
    */
   readonly prune?: boolean;
-  /** Ends the search, which then rejects. Pass the signal of the test, so that its timeout does. */
+  /**
+   * Ends the search, which then rejects. Pass the signal of the test, so that the search ends when
+   * the test times out.
+   */
   readonly signal?: AbortSignal;
   /**
-   * Called before each run. The search is complete for fewer `faults` than the current number, and
-   * at least `waiting` runs with that number are still to come. `fallback` is set as in the result.
-   * The counts start again if the search has to change its method.
+   * Called before each run. Its argument's `faults` is the number of faults that is being searched
+   * now, and all runs with fewer faults are done. At least `waiting` more runs with that number
+   * remain. `fallback` has the same meaning as in the result. The counts start again if the search
+   * has to switch to a slower method.
    */
   readonly onProgress?: (progress: {
     faults: number;
@@ -181,11 +200,15 @@ export interface ExploreResult {
   readonly unreached: readonly string[];
   /** The transitions that no run has taken, such as `orders.open: cancel -> cancelled`. */
   readonly unreachedTransitions: readonly string[];
-  /** The actions of `will` that were refused in the run without faults, and so also tried later. */
+  /**
+   * The actions of `will` that were refused in the run without faults, and that the search
+   * therefore also tried at later moments.
+   */
   readonly refused: readonly string[];
   /**
    * Where an entity halted in some run, such as `orders/o-1 in charging: no response`. A `sequence`
-   * may stay halted on the unknown outcome of an `atMostOnce` step. Such a run skips `atEnd`.
+   * may stay halted on the unknown outcome of an `atMostOnce` step. In such a run, the `atEnd`
+   * invariants are not checked.
    */
   readonly halts: readonly string[];
   /**
@@ -199,12 +222,12 @@ export interface ExploreResult {
    * `CHARTMESH_SLOW_SEARCH`. The usual causes are:
    *
    * - A call other than `create`, `ask`, `post`, `send`, `deliver` and `retry`, or an option such
-   *   as `tx`. Read entities with `state`.
+   *   as `tx`. To read an entity, use `state` instead.
    * - An action that makes another call after a `post`. Give each `post` its own action.
    * - A fake that is actor logic or changes its input, or a result that is not plain data.
    *
-   * A kind with actions needs no fallback, but each run computes its transitions. An action that is
-   * replaced by `() => {}` does not count.
+   * A kind whose machine has actions does not need the full simulation, but its transitions cannot
+   * be cached, so each run computes them again. To avoid that, replace each action with `() => {}`.
    */
   readonly fallback: string | null;
 }

@@ -5,7 +5,7 @@ export interface TraceEntry {
   /**
    * - `action`: an action of `will` or `may`, or an operator's retry.
    * - `choice`: `maybe` returned true.
-   * - `request`, `response`: the two halves of a step's attempt.
+   * - `request`, `response`: an attempt of a step sent its request, or got its response.
    * - `transition`: an entity stored a transition.
    * - `send`: an entity stored a message for another one.
    * - `delivery`: such a message was delayed, or arrived late.
@@ -23,11 +23,11 @@ export interface TraceEntry {
     | 'note'
     | 'crash'
     | 'time';
-  /** The line of the trace, without its mark and indentation. */
+  /** The line of the trace, without its indentation and its leading `!` or `?`. */
   readonly text: string;
-  /** The budget that this entry counts against; null if it is free. */
+  /** Whether this entry counts as a fault or as a choice; null if it is neither. */
   readonly cost: 'fault' | 'choice' | null;
-  /** The entity (`kind/key`) or the step that acts; null for all else. */
+  /** The entity (`kind/key`) or the step that acts; null otherwise. */
   readonly from: string | null;
   /** The entity or the step that receives a request, a response or a message; otherwise null. */
   readonly to: string | null;

@@ -179,7 +179,8 @@ const CONNECT_ADVICE = {
     certificate:
       'A certificate was not accepted: compare `tls` on both nodes, and check that their certificates are valid.',
     plaintext: 'One of the two nodes uses TLS and the other does not: use the same `tls` on both.',
-    cluster_name: 'The other node belongs to another cluster: compare clusterName.',
+    cluster_name:
+      'The other node belongs to another cluster: check that both have the same clusterName.',
     version: 'The two releases share no protocol version: upgrade the older node.',
     name_conflict: 'A live node has this node id: give one of the two another name or port.',
     wrong_peer: 'Another node answers at the address: check advertiseHost, DNS and NAT rules.',

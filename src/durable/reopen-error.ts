@@ -7,9 +7,9 @@ const REOPEN_ADVICE = {
     not_found: 'Check the key. An entity that `forgetAfterMs` has deleted cannot be reopened.',
     not_finished:
       'Only a finished entity can be reopened. If it is active, send it an event. If it is halted, retry it. If it is unreadable, migrate it.',
-    other_state: 'Check the key, and the final state that you have named.',
+    other_state: 'Check the key, and the final state that you passed as `from`.',
     bad_target: 'Choose another state, or correct the context with `changes`.',
-    undecided: 'Name each risk in `accept`, or choose a later state.',
+    undecided: 'List each risk of the plan in `accept`, or choose a later state.',
     changed: 'Repeat the call, and review the new plan.',
   },
   retryable: ['changed'],

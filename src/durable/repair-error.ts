@@ -9,7 +9,7 @@ const REPAIR_ADVICE = {
     unknown_invocation: 'Use the names in `plan.invocations`.',
     undecided:
       'For each invocation in `plan` that has a `doubt`, add its name to `inputs` or to `newKeys`. In `inputs`, {} accepts the input as it is.',
-    changed: 'Read the state, and repair again if that is still needed.',
+    changed: "Check the entity's state, and repeat the repair if that is still needed.",
     halted_again:
       "Fix the cause of the new halt, and check the entity's state before you repeat the repair.",
     unconfirmed:

@@ -90,7 +90,7 @@ export type OverloadedReason = 'queue' | 'asks';
 
 const OVERLOADED_ADVICE: Advice<OverloadedReason> = {
   hints: {
-    queue: 'Send less, or wait until `busy$` reports that the node has caught up.',
+    queue: 'Send fewer messages, or wait until `busy$` reports that the node has caught up.',
     asks: 'Use shorter timeouts, make fewer concurrent asks, or raise `limits.maxPendingAsks`.',
   },
   retryable: ['queue', 'asks'],
@@ -217,7 +217,7 @@ const REMOTE_STATE_HINTS = {
   getPersistedSnapshot: READ_ONCE,
   subscribe: READ_ALL,
   select: READ_ALL,
-  on: 'Emitted events stay on the node of the actor: let the actor send them to a reference.',
+  on: 'Emitted events stay on the node of the actor: have the actor send them as messages instead.',
 } as const;
 
 /** The methods of an XState actor that a reference does not have. */
@@ -247,7 +247,8 @@ export interface NameHolder {
 /** Another live actor has the name. */
 export class NameTakenError extends ClusterError {
   readonly code = 'NAME_TAKEN';
-  readonly hint = 'Use that actor, choose another name, or unregister that actor first.';
+  readonly hint =
+    'Use the actor that has the name, choose another name, or unregister that actor first.';
   /** The name that is taken. (`name` holds the class name, as in every error.) */
   readonly actorName: string;
   readonly holder: NameHolder;

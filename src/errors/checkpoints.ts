@@ -8,7 +8,7 @@ import { STEPS } from '../limits/steps.ts';
 export class ChangingCheckpointError extends ClusterError {
   readonly code = 'CHECKPOINT_ALWAYS_CHANGES';
   readonly hint =
-    'Report a checkpoint only when the work has advanced, and keep times and random values out of it. Or set the option `retries`, which then counts every failed attempt.';
+    'Report a checkpoint only when the work has advanced, and keep timestamps and random values out of it. Or set the option `retries`, which then counts every failed attempt.';
 
   constructor(step: string) {
     super(

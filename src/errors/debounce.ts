@@ -25,7 +25,7 @@ export class DebounceBlockedError extends ClusterError {
     const what = `A newer input waits for the ${isUnreadable ? 'unreadable' : 'halted'} job ${job}, which cannot be cancelled`;
     super(`${what}: ${explainedText(cause)}`);
     this.hint = isUnreadable
-      ? 'If a rollback has removed the part that the job is in, deploy that part again. Or forget the job, and the waiting input runs.'
+      ? 'If a rollback has removed the part that the job is in, deploy that part again. Or delete the job with forget, so that the waiting input can run.'
       : "Find out how the job's step has ended, and record that with resolve. The waiting input runs once the job has finished.";
     this.job = job;
   }

@@ -7,8 +7,8 @@ const AGAIN = 'The entry is retried with backoff, and later entries of its entit
 const FEED_ADVICE = {
   hints: {
     threw: `Correct the handler or its data, or make it skip this entry by returning. ${AGAIN}`,
-    timeout: `Do slow work in a step of a machine. On PostgreSQL \`timeoutMs\` raises the limit. ${AGAIN}`,
-    swallowed: `Use \`on conflict\`, or a savepoint and \`rollback to\`. ${AGAIN}`,
+    timeout: `Do slow work in a machine's step instead of the handler. On PostgreSQL \`timeoutMs\` raises the limit. ${AGAIN}`,
+    swallowed: `Avoid the SQL error with \`on conflict\`, or recover from it with a savepoint and \`rollback to\`. ${AGAIN}`,
     commit: `Check why the database refused it, for example because of a deferred constraint. ${AGAIN}`,
     unreadable: `${AGAIN} Upgrade chartmesh on this node. If the entry is damaged, delete its row from chartmesh_inbox by its id: the handler then never gets it.`,
     store: 'Check the store. No entry is lost, and the feed resumes automatically.',
@@ -19,7 +19,7 @@ const FEED_ADVICE = {
       "Read the entry's `context` instead, and send events with post(event, { tx }). The " +
       'handler holds the lock on the database file.',
     guest: 'Call feed() on a node that serves the kind.',
-    undeclared: 'Name the feed in `feeds` and consume it, or remove it with dropFeed().',
+    undeclared: 'Declare the feed in `feeds` and consume it, or remove it with dropFeed().',
     unconsumed:
       'Call feed() on a node that serves the kind. If a node already does, its handler is not keeping up.',
     backlog:

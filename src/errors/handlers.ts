@@ -82,7 +82,8 @@ export class MessageTypeError extends ShardingError {
 /** The node that owns the shard has no handler for this message type. */
 export class UnknownMessageError extends ShardingError {
   readonly code = 'UNKNOWN_MESSAGE';
-  readonly hint = 'Add the type to the handler, or compare the releases of both sides.';
+  readonly hint =
+    'Add the type to the handler, or check that the client and the node run the same version of your code.';
   readonly type: string;
   readonly delivered = 'no';
 

@@ -219,7 +219,7 @@ const OVERLOADED: Record<OverloadedPart, string> = {
 /** Too many messages are already queued. No handler has seen this message. */
 export class ShardOverloadedError extends ShardingError {
   readonly code = 'SHARD_OVERLOADED';
-  readonly hint = 'Send less, or wait before trying again.';
+  readonly hint = 'Send fewer requests, or wait before trying again.';
   override readonly retryable = true;
   readonly shard: number;
   /**
@@ -296,7 +296,8 @@ export class SubscribeError extends ShardingError {
 /** The remote side failed with a code unknown to this release. */
 export class UnknownFailureError extends ShardingError {
   readonly code = 'UNKNOWN_FAILURE';
-  readonly hint = 'The other side runs another release: see `remoteCode`.';
+  readonly hint =
+    'The other side runs a different release. Its error code is in `error.remoteCode`.';
   readonly remoteCode: string;
   readonly delivered: Delivered;
 

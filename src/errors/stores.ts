@@ -163,11 +163,12 @@ const TRANSACTION_ADVICE = {
     not_open: 'Run `begin` on the same connection first, and await the call before the commit.',
     other_database: 'Use a connection to the database of the store, or leave out `tx`.',
     permission:
-      'Let the role insert into chartmesh_inbox, and read chartmesh_store and chartmesh_shard.',
+      'Grant the role insert on chartmesh_inbox, and select on chartmesh_store and chartmesh_shard.',
     no_store:
       'Pass the database to Cluster.start({ store: sqliteStore(database) }), and await the start.',
     unknown_kind: 'Correct the name, or pass the kind itself or its `store` to entities().',
-    aborted: 'Roll back. To learn the reason, let `tx.query` resolve to `{ rows }`.',
+    aborted:
+      'Roll back the transaction. To learn the exact reason, make `tx.query` resolve to `{ rows }`.',
   },
   retryable: [],
 } as const;

@@ -63,7 +63,7 @@ describe('the errors of the cluster', () => {
 
   it('say in the message what the operator can do', () => {
     expect(new ConnectError('b:1', 'cluster_name').message).toBe(
-      'Could not connect to b:1 (cluster_name): The other node belongs to another cluster: compare clusterName.',
+      'Could not connect to b:1 (cluster_name): The other node belongs to another cluster: check that both have the same clusterName.',
     );
     expect(new ClusterNotStartedError().message).toContain('Cluster.start()');
   });

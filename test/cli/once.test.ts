@@ -83,7 +83,9 @@ test('the log, `show` and `resolve` warn that an atMostOnce call may have taken 
   const { stdout } = await cli('show', 'orders/o');
   expect(stdout).toContain(`\n${warning}\nAlso ask the provider about the step "bob",`);
   expect(stdout).toContain('\nstopped: pay (2 times)\n');
-  expect(stdout).toContain('only if the provider has not acted: chartmesh retry orders/o\n');
+  expect(stdout).toContain(
+    'only if the provider has not carried out the call: chartmesh retry orders/o\n',
+  );
   expect((await resolve('bob')).stdout).toContain(`"ann" is unknown. ${warning} It had halted`);
   expect(logged.join()).not.toContain('call retry(key)');
 });

@@ -90,6 +90,17 @@ const REWORDED: readonly (readonly [string, string])[] = [
   ['must not hold nodeName, host', 'must not contain nodeName, host'],
   ['config must not hold tls', 'config must not contain tls'],
   ['must be the token of an', 'must be the replay token of an'],
+  ['without a secret, leave it out', 'to run without a secret, omit the option'],
+  ['its machine has no other', 'its host has no other'],
+  ['n1@.*open.*let this state defer it', 'n1@.*open.*defer it in this state with `meta\\.defer`'],
+  ['cluster: compare clusterName.', 'cluster: check that both have the same clusterName.'],
+  ['may also wait for a worker', 'may be waiting for a worker'],
+  ['not acted: chartmesh', 'not carried out the call: chartmesh'],
+  ['entity takes events: objects', 'entity accepts only events, which are objects'],
+  ['machine itself makes events of', 'machine itself may create events of'],
+  ['kind as defineKind returns it', 'result of defineKind unchanged'],
+  ['^within must be the context', '^`within` must be the context'],
+  ['retry() or resolve() there', 'retry() or resolve() on that entity'],
 ];
 
 /**

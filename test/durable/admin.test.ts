@@ -41,7 +41,7 @@ test('`retry` resolves to whether it had an effect only if the caller passes opt
 test.each([
   [{ resetAttemps: true }, /resetAttemps.*resetAttempts/],
   [{ restart: 'yes' }, /restart must be true or false/],
-  [{ tx: {} }, /takes no `tx`/],
+  [{ tx: {} }, /does not accept `tx`/],
 ])('`retry` refuses %j', async (options, message) => {
   const { site, jobs } = await jobsThat(async () => {});
   expect(await site.outcome(jobs.retry('a', options as object))).toMatchObject({

@@ -78,7 +78,7 @@ test('a transport refuses an invalid signal, context or timeout', async () => {
   expect(await refused((option) => new Node(option), { transport, handler, logger })).toBe(
     'logger must have a method warn, got a value of type function',
   );
-  expect(await refused(ask, { within: {} })).toMatch(/^within must be the context of a handler/);
+  expect(await refused(ask, { within: {} })).toMatch(/^`within` must be the context of a handler/);
   expect(await refused((option) => transport.close(option), { timeout: 5 })).toBe(
     'unknown option "timeout"; did you mean "timeoutMs"?',
   );

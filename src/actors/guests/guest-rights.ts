@@ -36,6 +36,6 @@ export function guestRights({
     if (!from.isGuest) return null;
     if (NAMES.has(name)) return 'a guest cannot announce names';
     if (guestsMayManage || !CHANGES.has(name)) return null;
-    return 'guests of this node may only read, send and ask: see its option guestsMayManage';
+    return 'guests of this node may only read, send and ask: to allow more, start the node with guestsMayManage: true';
   };
 }

@@ -107,7 +107,10 @@ const seeds = v.pipe(
 
 const secret = v.pipe(
   v.union([v.string(), v.custom<Uint8Array>(isBytes)], 'must be a string or a Uint8Array'),
-  v.check((value) => value.length > 0, 'must not be empty; without a secret, leave it out'),
+  v.check(
+    (value) => value.length > 0,
+    'must not be empty; to run without a secret, omit the option',
+  ),
   v.check(
     (value) => value.length <= FIXED.maxSecretLength,
     `must have at most ${FIXED.maxSecretLength} characters or bytes`,

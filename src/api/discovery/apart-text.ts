@@ -54,7 +54,7 @@ function remedyOf(link: MissingLink, reason: ConnectReason): string {
   if (link.hasStoreLinks) {
     return link.other === link.self
       ? 'Give each node its own nodeName.'
-      : 'The link through the store has failed too: give all nodes the option links, and check whether they or the store are overloaded.';
+      : 'The link through the store has failed too: set the option `links` on all nodes, and check whether they or the store are overloaded.';
   }
   const remedy = networkRemedyOf(link, reason);
   if (!link.store.spansMachines) return remedy;
@@ -73,7 +73,7 @@ function networkRemedyOf({ store, requiresAuth, self, other }: MissingLink, reas
   const problem = 'A loopback address cannot be reached from another container or host';
   const sharing = 'Applications that only share the store need different values of clusterName.';
   if (requiresAuth && store.spansMachines && hasLoopback(self)) {
-    return `${problem}: the option host of this node is loopback, or its machine has no other address. ${sharing}`;
+    return `${problem}: this node's option \`host\` is a loopback address, or its host has no other address. ${sharing}`;
   }
   const options = store.spansMachines ? 'clusterSecret' : "clusterSecret, and host: '0.0.0.0'";
   return `${problem}: give all nodes the same ${options}. ${sharing}`;

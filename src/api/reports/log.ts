@@ -182,7 +182,7 @@ function describeExpired({ kind, data, count }: Extract<ClusterEvent, { type: 'd
   if (data === 'entities')
     return `forgetAfterMs has deleted ${counted('finished entity', 'finished entities')}`;
   if (data === 'history') return `history.keepMs has deleted ${counted('entry', 'entries')}`;
-  return `deleted ${counted('dead letter', 'dead letters')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them in time.`;
+  return `deleted ${counted('dead letter', 'dead letters')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them before they expire.`;
 }
 
 function describePause({ limit, until, isLong }: Extract<ClusterEvent, { type: 'limit.paused' }>) {

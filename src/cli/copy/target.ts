@@ -68,7 +68,7 @@ export class Target {
       const column = this.#columns.get(table)?.find((each) => each.name === name);
       if (column) return column;
       const hint =
-        'Use the same chartmesh release as the nodes, and move your own tables yourself.';
+        "Use the same chartmesh release as the nodes, and copy your application's tables separately.";
       throw new CopyError(`the target has no column ${table}.${name}`, hint);
     });
   }

@@ -101,7 +101,7 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
         if (ids.length > MAX_SELECTED) {
           throw new UsageError(
             `${target} has too many dead letters`,
-            `Call ${name}({ all: true }) in a program.`,
+            `Call ${name}({ all: true }) from your own code.`,
           );
         }
       }

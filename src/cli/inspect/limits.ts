@@ -70,7 +70,8 @@ export function pauseLines({ name, queued, paused }: LimitStatus): readonly stri
 
 class UnstoredLimitError extends ClusterError {
   readonly code = 'UNSTORED_LIMIT';
-  readonly hint = 'Check its name. A limit is stored once a step has used it.';
+  readonly hint =
+    "Check the limit's name. A limit appears in the store only after a step has used it.";
 }
 
 export const pause: Command = {

@@ -32,7 +32,7 @@ import { type Shown, viewLines } from './view-lines.ts';
 const MAX_LETTERS = 20;
 
 const MAY_WAIT =
-  ' No node serves entities of this kind, so a job may also wait for a worker. Only the store (--store) shows that.';
+  ' No node serves entities of this kind, so the job may be waiting for a worker. Pass --store to see whether it is.';
 
 const MISSING_ROOM =
   'Check the spelling. A room or a keyed actor may also have ended, or have been lost in a crash of its node. `chartmesh ls actors` lists what exists, and `chartmesh doctor` shows the last room that ended with an error.';

@@ -85,7 +85,8 @@ export async function planOf(route: Route): Promise<Plan> {
 }
 
 function lostRows({ label }: End): MoveError {
-  const hint = 'It has lost commits, as in a restore. Restore both databases from before the move.';
+  const hint =
+    'That database has lost commits, perhaps through a restore. Restore both databases from before the move.';
   return new MoveError(`${label} no longer has the rows that were copied to it`, hint);
 }
 

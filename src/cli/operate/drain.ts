@@ -11,7 +11,7 @@ import { askNode, findNode } from '../call/nodes.ts';
 
 class NotLeftError extends ClusterError {
   readonly code = 'NOT_LEFT';
-  readonly hint = 'See `chartmesh members`. If the node is still there, end its process.';
+  readonly hint = 'Run `chartmesh members`. If the node is still listed, end its process.';
 }
 
 class LastNodeError extends ClusterError {

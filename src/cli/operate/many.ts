@@ -195,7 +195,7 @@ async function idsOf(pages: AsyncIterable<Page>) {
     if (ids.size > MAX_SELECTED) {
       throw new UsageError(
         `more than ${entities(MAX_SELECTED)} match`,
-        'Select fewer with --older.',
+        'Select fewer entities with --older.',
       );
     }
   }

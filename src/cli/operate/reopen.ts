@@ -39,7 +39,7 @@ class UnacceptedError extends ClusterError {
   constructor(message: string, { risks }: ReopenPlan) {
     super(message);
     const names = quoted(risks.map(({ name }) => name).join(','));
-    this.hint = `Correct the changes, choose a later state, or accept each risk of the plan: --accept ${names}`;
+    this.hint = `Correct the JSON changes, choose a later state, or accept each risk of the plan: --accept ${names}`;
   }
 }
 

@@ -80,7 +80,8 @@ async function readResolution({ target, second, flags, around }: BaseCall): Prom
     const advice = 'For a step without an output, pass --output null.';
     throw new UsageError('resolve takes either --output JSON or --error TEXT', advice);
   }
-  if (error.trim() === '') throw new UsageError('--error is empty', 'Say why the step has failed.');
+  if (error.trim() === '')
+    throw new UsageError('--error is empty', 'Pass a message that says why the step has failed.');
   return { error };
 }
 

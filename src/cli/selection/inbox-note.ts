@@ -6,7 +6,7 @@ import type { Call } from '../call/call.ts';
 class InInboxError extends ClusterError {
   readonly code = 'STILL_IN_INBOX';
   readonly hint =
-    'Repeat the command once the workers have created them. If you are clearing a backlog, resume its limit only when no job is queued or in the inbox.';
+    'Repeat the command once the workers have created these jobs. If you are clearing a backlog, resume its limit only when no job is queued or in the inbox.';
 }
 
 export async function noteInbox(call: Call, kind: string): Promise<void> {

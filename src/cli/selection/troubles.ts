@@ -246,7 +246,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       return one(
         finding.count,
         'of old versions',
-        'Run `chartmesh migrate MODULE`, with the file that exports the kind, before you remove their migration.',
+        'Run `chartmesh migrate MODULE`, with the file that exports the kind, before you remove the migration for their version.',
       );
   }
 }

@@ -11,7 +11,7 @@ export function haltedAgain(before: InstanceView, after: InstanceView): Outcome 
   if (open.length === 0) return undefined;
   const [earlier, now] = [attemptedCalls(before), attemptedCalls(after)];
   const called = now.filter((call) => !areConfirmed([call], earlier)).map(({ id }) => id);
-  const advice = `${repetitionWarning(open)} If the provider has not acted, start a new retry.`;
+  const advice = `${repetitionWarning(open)} If the provider has not carried out the call, start a new retry.`;
   if (called.length > 0) {
     return { remark: `The entity has called ${namedSteps(called)}, and halted again. ${advice}` };
   }

@@ -215,7 +215,8 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
     }
     case 'old_versions': {
       const title = `${instances(finding.count, machine)} of an older version`;
-      const detail = 'Run chartmesh migrate MODULE before you remove their migration';
+      const detail =
+        'Run chartmesh migrate MODULE before you remove the migration for their version';
       return { kind: 'note', title, detail, since: null, place: { machine, outdated: '1' } };
     }
   }

@@ -137,7 +137,7 @@ function check({ online, presence = [] }: Tracked, event: Report): void {
     [from, ...callers].every((id) => typeof id === 'string');
   if (isReport) return;
   throw new TypeError(
-    `trackPresence() takes only the event \`presence\` of a web handler, with at most ${PRESENCE.maxCallers} callers`,
+    `trackPresence() handles only the event \`presence\` from a web handler, with at most ${PRESENCE.maxCallers} callers`,
   );
 }
 

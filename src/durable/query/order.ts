@@ -75,7 +75,7 @@ function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
   if (within !== null && group === undefined) {
     const need = `so \`where\` must have a value for ${preview(within)}`;
     throw new InvalidEntityOptionError(
-      `the sort ${preview(filter.sort)} is within an index, ${need}`,
+      `the sort ${preview(filter.sort)} is declared within an index, ${need}`,
     );
   }
   const prefix = prefixOf(group?.value ?? null);

@@ -188,7 +188,8 @@ export class Signatures {
 }
 
 export function outdated(kind: string, why: string): EntityError {
-  const remedy = 'run migrateAll() once all nodes have the same kind, and fix what it reports';
+  const remedy =
+    'run migrateAll() once all nodes have the same definition of the kind, and fix what it reports';
   const cause = new Error(`Entities could be missed, as ${why}: ${remedy}`);
   return new EntityError(kind, 'outdated', 'no', { cause });
 }

@@ -32,10 +32,11 @@ interface EmptyGroup extends MissedCalls {
 export type ServiceFinding = FailingReplica | MissingReplica | EmptyGroup;
 
 export const SERVICE_REMEDIES = {
-  failing_replica: 'Check that node and what its methods call, then fix the cause or roll back',
-  no_replica: 'Start a node that serves it, or correct the name in the caller',
+  failing_replica:
+    'Check that node and the systems that its methods call, then fix the cause or roll back',
+  no_replica: 'Start a node that serves the service, or correct the name in the caller',
   no_method: 'Deploy a replica with that method, or correct the name in the caller',
-  empty_group: 'Start a node whose actor joins it, or correct the name in the caller',
+  empty_group: 'Start a node with an actor that joins the group, or correct the name in the caller',
 } as const;
 
 /** How many names a sentence lists. A service may have hundreds of methods. */

@@ -276,7 +276,7 @@ function limitedByHandler(shard: number, options: RequestOptions): RequestOption
   const { within, timeoutMs, signal } = options;
   if (within === undefined) return options;
   if (typeof within?.remainingMs !== 'function') {
-    const text = 'within must be the context of a handler, which is its second argument';
+    const text = '`within` must be the context of a handler, which is its second argument';
     throw new InvalidShardingOptionError(text);
   }
   const leftMs = within.remainingMs();

@@ -61,7 +61,7 @@ export class TimeDriver {
         const why = `the fake '${fake}' keeps a permit although it was aborted`;
         return cannotFinish(
           why,
-          'Let the fake settle when its signal aborts, or set releaseAfterMs',
+          'Make the fake settle when its signal aborts, or set releaseAfterMs',
         );
       }
       const isStuck = node.nowMs - restingSinceMs > TEST_ENTITIES.awakeMs;
@@ -70,7 +70,7 @@ export class TimeDriver {
       // The entity may wait for a halted child, or for the reply of a halted entity.
       const [halt] = node.halts;
       const remedy = halt
-        ? `${halt}. If it waits for that entity, call retry() or resolve() there`
+        ? `${halt}. If it waits for that entity, call retry() or resolve() on that entity`
         : 'Send it an event, or use skip() and snapshot()';
       return cannotFinish(why, remedy);
     };

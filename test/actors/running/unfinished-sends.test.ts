@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { addWorker, services, sleep, timeOf } from '../../api/services.ts';
 
 const warningOf = (count: number) =>
-  `this node stops with unfinished work (sent messages that a function or a server has not finished handling: ${count}). If that work must finish, use \`ask\`, for which a stop waits, or a job`;
+  `this node stops with unfinished work (sent messages that a function or a server has not finished handling: ${count}). If that work must finish, use a job, or use \`ask\`, because a stopping node waits for asks`;
 
 test('a stop counts the sent messages that a function is still handling, and does not wait for them', async () => {
   const { sim, warnings } = await services({ nodes: 1 });

@@ -367,7 +367,7 @@ describe('the error for an invalid cluster configuration', () => {
 describe('the error for an invalid `clusterSecret`', () => {
   const long = 'top-secret'.repeat(26);
   test.each<[string, unknown, string]>([
-    ['empty', '', 'clusterSecret must not be empty; without a secret, leave it out'],
+    ['empty', '', 'clusterSecret must not be empty; to run without a secret, omit the option'],
     ['no secrets', [], 'clusterSecret must hold 1 to 4 secrets when it is an array'],
     [
       'five secrets',
@@ -377,7 +377,7 @@ describe('the error for an invalid `clusterSecret`', () => {
     [
       'one empty of two',
       ['top-secret', ''],
-      'clusterSecret[1] must not be empty; without a secret, leave it out',
+      'clusterSecret[1] must not be empty; to run without a secret, omit the option',
     ],
     ['too long', long, 'clusterSecret must have at most 255 characters or bytes'],
     [

@@ -24,7 +24,7 @@ test.each([
   ['a@10.0.0.1', 'b@10.0.0.2', 'timeout', 'Open the ports'],
   ['a@10.0.0.1', 'a@10.0.0.1', 'self', 'Both have the same address'],
   ['a@10.0.0.1', 'b@10.0.0.1', 'self', 'its address leads back to this node'],
-  ['a@127.0.0.1', 'a@127.0.0.1', 'self', 'its machine has no other address'],
+  ['a@127.0.0.1', 'a@127.0.0.1', 'self', 'its host has no other address'],
   ['a@10.0.0.1', 'b@127.0.0.1', 'refused', 'give all nodes the same clusterSecret'],
 ] as const)(
   'the isolation warning of %s, which cannot connect to %s (%s), says "%s" and suggests `links: auto`',

@@ -126,7 +126,7 @@ describe('a node without a `logger` prints one line with the cause and the remed
     await send(['orders/o-2'], { type: 'bad' });
     expect(lines).toEqual([
       expect.stringMatching(
-        /^chartmesh \[ENTITY_FAILED_NO_TRANSITION] entity orders\/o-1: dead letter "settled" from n1@.*open.*let this state defer it/,
+        /^chartmesh \[ENTITY_FAILED_NO_TRANSITION] entity orders\/o-1: dead letter "settled" from n1@.*open.*defer it in this state with `meta\.defer`/,
       ),
       expect.stringMatching(
         /^chartmesh \[ENTITY_FAILED_THREW] entity orders\/o-2: dead letter "bad" .*end of JSON input/,

@@ -99,7 +99,7 @@ test('`doctor` reports a failing replica with its bug, and exits with 1 only wit
       ' 5 failed in the last 5 min',
       ` last bug, in find, 0 s ago: ${BUG}`,
       expect.stringMatching(BUG_LOCATION),
-      ' Check that node and what its methods call, then fix the cause or roll back.',
+      ' Check that node and the systems that its methods call, then fix the cause or roll back.',
       expect.stringMatching(/^no problem in the nodes/),
     ],
   });

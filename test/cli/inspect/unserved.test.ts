@@ -45,7 +45,7 @@ describeSqlite('when no node serves a kind of jobs', () => {
     expect(await cli('show', 'mails/a')).toMatchObject(waits);
     expect(await cli('show', 'mails/b')).toMatchObject(failure('Check the spelling'));
     expect(await callProgram(['show', 'mails/a', '--seed', api.id])).toMatchObject(
-      failure('may also wait for a worker'),
+      failure('may be waiting for a worker'),
     );
     await api.cluster.stop();
     expect(await cli('show', 'mails/a')).toMatchObject(waits);

@@ -166,10 +166,10 @@ test.each([
   ['resolve orders/o s t --output 1', 'usage: chartmesh resolve ENTITY STEP'],
   ['retry orders/o --event cancel --restart', '--event cannot be combined with --restart'],
   ['retry --halted --event cancel', 'with --event, name an ENTITY, or a KIND and a filter'],
-  ['retry orders/o --event 7', 'an entity takes events: objects with a type'],
+  ['retry orders/o --event 7', 'an entity accepts only events, which are objects with a type'],
   ['retry orders/o --output 7', '--output, --error and --idempotency-key are for resolve'],
   ['post stock pay', 'post takes an entity, such as orders/o-17, got "stock"'],
-  ['post orders/o xstate.stop', 'only the machine itself makes events of the type'],
+  ['post orders/o xstate.stop', 'only the machine itself may create events of the type'],
 ])('`%s` is refused before any node is needed', async (line, message) => {
   expect(await callProgram(line.split(' '))).toMatchObject({
     code: 2,

@@ -405,7 +405,7 @@ describe('mistakes in defining or serving a kind', () => {
     [serve(orderKind, memoryStore()), 'pass the store as { store }'],
     [serve({ name: 'orders' }, { ifServed: 'keep' }), 'needs a kind from defineKind()'],
     [serve({ name: 'orders' }, { store: 'shop.db' }), 'store must be postgresStore(pool)'],
-    [() => entities(createCluster(), { ...orderKind }), 'pass the kind as defineKind returns it'],
+    [() => entities(createCluster(), { ...orderKind }), 'pass the result of defineKind unchanged'],
   ])('throw an `InvalidEntityOptionError` immediately (case %#)', (call, text) => {
     expect(call).toThrow(InvalidEntityOptionError);
     expect(call).toThrow(text);

@@ -124,7 +124,7 @@ test('result() names the halted child that an entity waits for', SLOW, async () 
     steps: { book: () => Promise.reject(new Error('status 503')) },
   });
   await expect((await of(kind).create('a')).result()).rejects.toThrow(
-    'parcels/p is halted: status 503. If it waits for that entity, call retry() or resolve() there',
+    'parcels/p is halted: status 503. If it waits for that entity, call retry() or resolve() on that entity',
   );
 });
 

@@ -16,12 +16,12 @@ const OUTPUT_CHOICES = [
   [
     'use',
     'Use the kept output',
-    'After a fix of the machine. The step is not called again. If the machine still throws, the entity stays halted.',
+    'Choose this if you have fixed the machine. The step is not called again. If the machine still throws, the entity stays halted.',
   ],
   [
     'discard',
     'Call the step again',
-    'After a fix of what the step returns. The kept output is discarded. This is refused for an atMostOnce step.',
+    'Choose this if you have fixed what the step returns. The kept output is discarded. This is refused for an atMostOnce step.',
   ],
 ] as const;
 

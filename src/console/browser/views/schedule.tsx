@@ -11,17 +11,17 @@ import { titleOf } from '../parts/words.ts';
 const ACTIONS = {
   pause: {
     label: 'Pause',
-    text: 'No run starts until you resume the schedule, and its times until then are dropped. Runs that have started continue.',
+    text: 'No run starts until you resume the schedule, and the runs that fall due until then are skipped. Runs that have started continue.',
     report: 'The schedule is paused.',
   },
   resume: {
     label: 'Resume',
-    text: 'The schedule continues with its next time. The times during the pause do not run.',
+    text: 'The schedule continues with its next run. The runs that were skipped during the pause are not made up.',
     report: 'The schedule is resumed.',
   },
   run: {
     label: 'Run now',
-    text: 'This starts a run besides the scheduled ones. A past time whose run still exists does not run again, but one whose run has been deleted does.',
+    text: 'This starts a run besides the scheduled ones. If you choose a past time, the run starts only if no run for that time is still stored.',
     report: 'The run is requested.',
   },
 };

@@ -194,7 +194,7 @@ export class ReopenCommand implements Command {
     const stray = Object.keys(changes).find((name) => !['input', 'results', 'each'].includes(name));
     if (stray !== undefined)
       throw new Error(
-        `a sequence has its data in \`input\` and \`results\`, so put ${preview(stray)} there`,
+        `a sequence keeps its data in \`input\` and \`results\`, so put ${preview(stray)} there`,
       );
     const changed = merged(withItemsOf(parts, stored as SequenceContext, part), copy);
     const time = { now: () => clock.wallNow() };

@@ -121,5 +121,5 @@ function retriableStepOf(
 }
 
 function withSafeRemedy(problem: string, remedy: string | undefined): string {
-  return remedy ? `${problem}; ${remedy}; a retry then keeps the key` : problem;
+  return remedy ? `${problem}; ${remedy}; a retry then keeps the idempotency key` : problem;
 }

@@ -44,7 +44,7 @@ export function checkMachine(machine: AnyStateMachine, name: string): void {
   for (const method of ['getPersistedSnapshot', 'restoreSnapshot'] as const) {
     if (!replaces(machine, method)) continue;
     throw new UnstorableMachineError(
-      `'${name}' has a ${method} of its own, but an entity stores its context itself: remove it, and change stored states with \`migrate\``,
+      `'${name}' defines its own ${method}, but an entity stores its context itself: remove it, and change stored states with \`migrate\``,
     );
   }
   const core = coreOf(machine);

@@ -17,7 +17,7 @@ const RESULT_TEXTS = {
   ],
   refused: [
     'cannot be stored',
-    'Await all work, throw if it has failed, and return plain data, such as `result.rows`. `retry` calls the step again, and `resolve` does not.',
+    'Inside the step, await all work, throw if it has failed, and return plain data, such as `result.rows`. `retry` calls the step again, and `resolve` does not.',
   ],
 } as const;
 

@@ -204,7 +204,8 @@ function guarded(from: number, old: unknown, run: () => unknown): unknown {
     throw new IncompatibilityError(failedMigration(from, 'has thrown', cause));
   }
   if (!hasCopiedReference(result)) return result;
-  const what = 'copies a reference, as structuredClone and JSON do: pass it on as it is';
+  const what =
+    'copies a reference, as structuredClone and JSON do: return the original reference instead';
   throw new IncompatibilityError(failedMigration(from, what));
 }
 

@@ -44,7 +44,7 @@ const SPACE_IN_SSLMODE =
 
 export const SEVERAL_HOSTS = {
   problem: 'the URL has several hosts, which `pg` does not support',
-  hint: 'Name one address that always leads to the primary, such as a DNS name or a proxy.',
+  hint: 'Use a single address that always leads to the primary, such as a DNS name or a proxy.',
 };
 
 /** Whether the URL lists hosts, as in `postgres://one:5432,two:5432/shop`, which libpq accepts. */

@@ -95,7 +95,10 @@ export function openFailureOf(error: unknown, file: string): ClusterError {
   const setup = (problem: string, hint: string) =>
     new StoreSetupError(NAME, 'file', problem, hint, { cause });
   if (code === 'SQLITE_NOTADB') {
-    return setup(`${file} is not a SQLite database`, 'Choose the name of a new file.');
+    return setup(
+      `${file} is not a SQLite database`,
+      'Pass the path of a SQLite database, or of a file that does not exist yet.',
+    );
   }
   if (code === 'SQLITE_CANTOPEN' || code === 'SQLITE_READONLY') {
     const hint = 'Give the user of this process write access to the file and its folder.';

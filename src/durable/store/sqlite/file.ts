@@ -20,7 +20,12 @@ export function pathOf(file: unknown): string {
   // own connection.
   if (file === ':memory:') {
     const problem = 'nodes cannot share a database in memory';
-    throw new StoreSetupError(NAME, 'invalid', problem, 'Use memoryStore(), or name a file.');
+    throw new StoreSetupError(
+      NAME,
+      'invalid',
+      problem,
+      'Use memoryStore(), or pass the path of a file.',
+    );
   }
   if (!/^file:/i.test(file)) return resolve(file);
   // SQLite resolves `file:orders.db` against the working directory, but a URL parser resolves it
@@ -75,7 +80,7 @@ export function checkFolder(path: string): void {
  */
 export function checkFile(path: string): void {
   if (statSync(path, { throwIfNoEntry: false })) return;
-  const hint = 'Name the file in which the nodes keep their entities.';
+  const hint = 'Pass the path of the file in which the nodes keep their entities.';
   throw new StoreSetupError(NAME, 'file', `the file ${path} does not exist`, hint);
 }
 

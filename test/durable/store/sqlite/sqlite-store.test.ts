@@ -115,7 +115,9 @@ describeSqlite('the store in a file of SQLite', () => {
       join(folder, 'text.db'),
       'no database, and long enough to have a header '.repeat(9),
     );
-    await expect(open('text.db')).rejects.toMatchObject(setupProblem('file', 'new file'));
+    await expect(open('text.db')).rejects.toMatchObject(
+      setupProblem('file', 'a file that does not exist yet'),
+    );
     mkdirSync(join(folder, 'folder.db'));
     await expect(open('folder.db')).rejects.toMatchObject(setupProblem('file', 'write access'));
   });

@@ -54,19 +54,12 @@ export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
  * cluster has served entities before, it resolves even while no node runs, so that the guest can
  * post events. The returned object has the same methods and properties as `Cluster`.
  *
- * The guest connects to a random seed, so list several. Over that link the guest learns of all
- * nodes, names, groups and shards. If that node ends, the guest links to another at once; if it
- * freezes, the guest first waits for the heartbeat timeout. Additional links close after a minute
- * without use. `getNodes` lists all nodes, but `nodeUp$` and `getConnectedNodes` show only the
- * linked ones.
- *
- * With `store`, the guest reads the addresses of the nodes whenever it has no link. It does not add
- * itself to the store's list of nodes, and does not create tables.
- *
  * A guest serves no keys or entities. It may run actors, but cannot register names for them. A
  * guest that runs actors keeps a link to every node. A guest can start, stop, name or link actors
  * on a node, or retry, repair or forget its entities, only if that node has
  * `guestsMayManage: true`.
+ *
+ * See `docs/reference/guests.md` for how a guest finds the nodes, and which of them it connects to.
  *
  * @example
  * ```ts

@@ -169,7 +169,7 @@ class SimulatedNetwork {
    * that address to another host. Cuts and conditions still apply to the old address, and do not
    * follow the host.
    *
-   * @throws [SimulationError] `invalid_argument` for the address of a host with processes
+   * @throws SimulationError `invalid_argument` for the address of a host with processes
    */
   changeAddress(from: string, to: string): void {
     if (from === to) return;

@@ -199,7 +199,7 @@ export class SimulatedWorld {
    * node keeps its id until its next start. Its name resolves to the new address, open connections
    * hang, and nothing answers at the former address.
    *
-   * @throws [SimulationError] `invalid_argument` for the address of another host with processes
+   * @throws SimulationError `invalid_argument` for the address of another host with processes
    */
   changeAddress(name: string, address: string): void {
     this.record.check('the address', OWN_ADDRESS, address);

@@ -101,6 +101,7 @@ const REWORDED: readonly (readonly [string, string])[] = [
   ['kind as defineKind returns it', 'result of defineKind unchanged'],
   ['^within must be the context', '^`within` must be the context'],
   ['retry() or resolve() there', 'retry() or resolve() on that entity'],
+  ['has a getPersistedSnapshot of its own', 'defines its own getPersistedSnapshot'],
 ];
 
 /**

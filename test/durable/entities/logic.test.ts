@@ -90,7 +90,7 @@ describe('a wrapped or edited machine', () => {
     const { serve, simulation } = await simulated();
     const machine = counter();
     const hiding = wrapped(machine, { getPersistedSnapshot: (snapshot) => snapshot });
-    expect(() => serve('hiding', hiding)).toThrow("'hiding' has a getPersistedSnapshot of its own");
+    expect(() => serve('hiding', hiding)).toThrow("'hiding' defines its own getPersistedSnapshot");
     const transition: typeof machine.transition = (...args) => ({
       ...machine.transition(...args),
       undo: [],

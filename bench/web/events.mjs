@@ -34,25 +34,68 @@ export const LOADS = {
     name: '50 rooms of eight, small state',
     ...TABLES,
     items: 0,
-    beside: { '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
+    beside: { '1.0.0': 1, '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
   },
   'large-rooms': {
     name: '50 rooms of eight, 20 kB',
     ...TABLES,
     items: 200,
-    beside: { '0.7.0': 1, Colyseus: null, 'whole views': null },
+    beside: { '1.0.0': 1.1, '0.7.0': 1, Colyseus: null, 'whole views': null },
   },
   viewers: {
     name: '500 viewers, small state',
     ...AUDIENCE,
     items: 0,
-    beside: { '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
+    beside: { '1.0.0': 1.1, '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
   },
   'large-viewers': {
     name: '500 viewers, 20 kB',
     ...AUDIENCE,
     items: 200,
-    beside: { '0.7.0': 1, Colyseus: null, 'whole views': 0.4 },
+    beside: { '1.0.0': 1.1, '0.7.0': 1, Colyseus: null, 'whole views': 0.4 },
+  },
+  'shared-viewers': {
+    name: '500 viewers, 20 kB in `shared`',
+    ...AUDIENCE,
+    items: 200,
+    isShared: true,
+    beside: { '1.0.0': 0.35, Colyseus: null },
+  },
+  'huge-rooms': {
+    name: '10 rooms of eight, 200 kB',
+    ...TABLES,
+    rooms: 10,
+    items: 2_000,
+    beside: { '1.0.0': 0.55, Colyseus: null },
+  },
+  'shared-rooms': {
+    name: '10 rooms of eight, 200 kB in `shared`',
+    ...TABLES,
+    rooms: 10,
+    items: 2_000,
+    isShared: true,
+    beside: { '1.0.0': 0.2, Colyseus: null },
+  },
+  drawing: {
+    name: 'two drawings with eight viewers, 10,000 points in `shared`',
+    rooms: 2,
+    seats: 8,
+    senders: 1,
+    frames: 10,
+    warm: 10,
+    items: 10_000,
+    change: 'points',
+    isShared: true,
+    beside: { '1.0.0': 0.1, Colyseus: null },
+  },
+  churn: {
+    name: '10 rooms with one viewer, in which all 200 rows change',
+    ...SCORES,
+    rooms: 10,
+    seats: 1,
+    items: 200,
+    change: 'all',
+    beside: { '1.0.0': 1.1, Colyseus: null },
   },
   personal: {
     name: '20 personal views in which all 200 rows change',
@@ -60,7 +103,7 @@ export const LOADS = {
     seats: 20,
     rows: 200,
     isPersonal: true,
-    beside: { '0.6.0': 1.3, '0.7.0': 1 },
+    beside: { '1.0.0': 1.1, '0.6.0': 1.3, '0.7.0': 1 },
   },
   shared: {
     name: '150 equal views in which all 50 rows change',
@@ -68,10 +111,10 @@ export const LOADS = {
     seats: 150,
     rows: 50,
     isPersonal: false,
-    beside: { '0.7.0': 1 },
+    beside: { '1.0.0': 1.1, '0.7.0': 1 },
   },
 };
-const RELEASES = { '0.6.0': '7119e738', '0.7.0': '3e7ea980' };
+const RELEASES = { '0.6.0': '7119e738', '0.7.0': '3e7ea980', '1.0.0': 'a24a56e3' };
 export const OTHERS = [...Object.keys(RELEASES), 'Colyseus', 'whole views'];
 const TODAY = {
   name: 'today',
@@ -140,8 +183,10 @@ async function measure(load, ways, rounds) {
 }
 
 async function start({ name, join, changes, importer, parts }, load) {
-  const { rooms, seats, senders, frames, items, rows, isPersonal } = load;
-  const options = { rooms, items, rows, isPersonal, importer, parts };
+  const { rooms, seats, senders, frames, items, rows, isPersonal, change } = load;
+  // No release up to 1.0.0 has the rule `shared`, so their views return the same fields.
+  const isShared = load.isShared && !(name in RELEASES);
+  const options = { rooms, items, rows, isPersonal, change, isShared, importer, parts };
   const script = fileURLToPath(new URL('game-server.mjs', import.meta.url));
   const server = spawn(process.execPath, [script, JSON.stringify(options)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

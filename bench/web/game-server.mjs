@@ -1,6 +1,7 @@
 // The server of events.mjs: one game, on chartmesh or on Colyseus. Eight players have a position
 // and a secret, and everybody sees the items, which have 100 bytes each. With `rows`, the game is
 // an entity, since 0.6.0 cannot expose rooms, and each move changes every row of a table of scores.
+// With `change`, a move also replaces `all` items, or adds three `points` to a sliding window.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
@@ -13,8 +14,11 @@ const HOUR_MS = 3_600_000;
 
 const options = JSON.parse(process.argv[2]);
 const times = (length, make) => Array.from({ length }, (_, at) => make(at));
-const newItems = () =>
-  times(options.items, (id) => ({ id, n: 0, text: `${id}`.padEnd(74, ' word') }));
+const isDrawing = options.change === 'points';
+const rowOf = (id, n) => ({ id, n, text: `${n || ''}${id}`.padEnd(74, ' word') });
+const newItems = (n = 0) =>
+  times(options.items, (id) => (isDrawing ? [id % 997, id % 701] : rowOf(id, n)));
+const strokeAt = ({ x, y }) => times(3, (at) => [x + at, y + at]);
 const secrets = times(8, (seat) => `s${seat}`);
 const keys = times(options.rooms, (at) => `r${at}`);
 const sockets = [];
@@ -103,18 +107,24 @@ async function serveRooms() {
     },
     clearTimeout: (timer) => due.delete(timer) || ports.clock.clearTimeout(timer),
   };
+  const change = assign(({ context: { items }, event }) => ({
+    items: isDrawing ? [...items, ...strokeAt(event)].slice(-options.items) : newItems(event.x),
+  }));
+  const actions = [move, ...(options.change ? [change] : []), () => moves++];
   const machine = createMachine({
     context: () => ({ online: [], players: newPlayers(), secrets, items: newItems() }),
-    on: { move: { actions: [move, () => moves++] }, presence: { actions: trackPresence() } },
+    on: { move: { actions }, presence: { actions: trackPresence() } },
   });
   const cluster = await startCluster({ ...ports, clock });
   await serveGames(rooms(cluster, { name: 'games', machine }), {
     present: () => true,
-    view: ({ caller, context: { players, items, secrets } }) => ({
-      players,
-      items,
-      secret: secrets[seatOf(caller.id)],
-    }),
+    ...(options.isShared && { shared: ['players', 'items'] }),
+    view({ caller, context }) {
+      const secret = context.secrets[seatOf(caller.id)];
+      return options.isShared
+        ? { secret }
+        : { players: context.players, items: context.items, secret };
+    },
   });
   return () => {
     for (const timer of [...due]) if (due.delete(timer)) timer.fire();
@@ -126,9 +136,14 @@ async function serveColyseus() {
   const { Room, Server, matchMaker } = await load('@colyseus/core');
   const { Encoder, StateView, schema, t } = await load('@colyseus/schema');
   const { WebSocketTransport } = await load('@colyseus/ws-transport');
-  Encoder.BUFFER_SIZE = 2 ** 17;
+  Encoder.BUFFER_SIZE = 2 ** 20;
   const Player = schema({ x: t.number(), y: t.number(), secret: t.string().view() });
-  const Item = schema({ id: t.number(), n: t.number(), text: t.string() });
+  const Item = schema(
+    isDrawing
+      ? { x: t.number(), y: t.number() }
+      : { id: t.number(), n: t.number(), text: t.string() },
+  );
+  const itemOf = (item) => new Item(isDrawing ? { x: item[0], y: item[1] } : item);
   const State = schema({ players: t.array(Player), items: t.array(Item) });
   const games = [];
   class Game extends Room {
@@ -140,9 +155,14 @@ async function serveColyseus() {
       this.roomId = key;
       games.push(this);
       this.state.players.push(...secrets.map((secret) => new Player({ x: 0, y: 0, secret })));
-      this.state.items.push(...newItems().map((item) => new Item(item)));
+      this.state.items.push(...newItems().map(itemOf));
       this.onMessage('move', ({ userData: player }, { x, y }) => {
         player.assign({ x, y });
+        const { items } = this.state;
+        if (isDrawing) {
+          items.splice(0, 3);
+          items.push(...strokeAt({ x, y }).map(itemOf));
+        } else if (options.change) for (const item of items) item.assign(rowOf(item.id, x));
         moves += 1;
       });
     }
@@ -170,8 +190,10 @@ const total = (name) => sockets.reduce((sum, socket) => sum + socket[name], 0);
 
 process.on('message', async (sent) => {
   await until(() => moves >= sent, 'the server has all moves');
-  // A state reaches the watchers of its room within a few turns of the event loop.
-  for (let turn = 0; turn < 4; turn += 1) await setImmediate();
+  // A state reaches the watchers of its room within a few turns of the event loop. Whole states
+  // need more, because a node delivers about 250 kB to itself in each turn.
+  const turns = 4 + Math.floor((options.rooms * (options.items ?? 0)) / 1_000);
+  for (let turn = 0; turn < turns; turn += 1) await setImmediate();
   endFrame();
   const { user, system } = process.cpuUsage();
   process.send({

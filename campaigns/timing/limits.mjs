@@ -40,5 +40,8 @@ export const LIMITS = {
   'server actor: handles a full mailbox': [5_000, 'ms'],
   'payload: refusing millions of values, against 130,000': [3, 'times'],
   'presence: other pages notice a closed tab': [10_000, 'ms'],
+  // The pen and the handler each wait up to 50 ms. A backlog would be longest at the end.
+  'full drawing: longest delay of a point': [500, 'ms'],
+  'full drawing: longest delay in the last second': [250, 'ms'],
   'demo: from start to exit': [20_000, 'ms'],
 };

@@ -10,7 +10,13 @@ import { isCollection, Walk } from './walk.ts';
 /** A quicker `copyOf` for decoded values, which have no cycles. */
 export function copyOfDecoded(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(copyOfDecoded);
+  if (Array.isArray(value)) {
+    const items: unknown[] = value.slice();
+    for (let at = 0; at < items.length; at += 1) {
+      if (typeof items[at] === 'object') items[at] = copyOfDecoded(items[at]);
+    }
+    return items;
+  }
   if (Object.getPrototypeOf(value) !== Object.prototype) return copyOf(value);
   const own: Record<string, unknown> = { ...value };
   for (const name in own) {

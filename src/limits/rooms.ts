@@ -125,9 +125,19 @@ export const ROOM_PATCHES = {
    */
   growth: 1.25,
   spareValues: 500,
-  /** The most searches for inserted or removed items in one array, and how far each one looks. */
+  /** The most searches for inserted or removed items in one array. */
   maxSplices: 8,
-  maxShift: 1_024,
-  /** An array is replaced if more than this many of its items, and over half, have changed. */
+  /**
+   * A comparison may find one change, and take one step of a search, for this many values of the
+   * context. With more, a patch would take longer than the whole context.
+   */
+  valuesPerChange: 64,
+  valuesPerSearchStep: 32,
+  /** For those limits, this many bytes count as one further value. */
+  bytesPerValue: 32,
+  /**
+   * This many changes are always patched. Beyond them, an array is replaced if over half of its
+   * items have changed.
+   */
   fewChanges: 16,
 } as const;

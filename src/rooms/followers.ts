@@ -13,8 +13,8 @@ import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { LIMITS } from '../limits.ts';
 import type { Timer } from '../ports.ts';
-import { Mirror } from './patches/mirror.ts';
-import { failure, type State, UPDATE, type Update } from './protocol.ts';
+import { Mirror } from './mirror.ts';
+import { failure, UPDATE, type Update } from './protocol.ts';
 import type { RoomClient } from './room-client.ts';
 import { roomError } from './room-errors.ts';
 
@@ -22,13 +22,15 @@ const LOST = "it was lost in a crash, a partition or a move, or was deleted. See
 const TOO_MANY = 'this process follows too many rooms and actors. Raise `limits.maxObservers`';
 
 interface RoomSink extends Omit<Sink<unknown>, 'next'> {
-  /** Called with a copy of each new state, which the application may modify. */
+  /** Called with each new state. No web page shares it, so the application may modify it. */
   next?(state: unknown): void;
   /**
    * Called with each raw update as it arrives, including updates which say that the key has no
    * room. The update must not be modified.
    */
   updated?(update: Update): void;
+  /** Called in place of the first `updated`, if the application has got the latest update. */
+  missed?(): void;
 }
 
 /** The followed rooms of all kinds on one node. The subscribers of a room share its follower. */
@@ -125,7 +127,7 @@ class Follower implements StateSink {
   readonly #key: string;
   readonly #sinks = new Set<RoomSink>();
   #update: Update | undefined;
-  #last: { readonly id: number; readonly revision: number; readonly state: State } | null = null;
+  #last: { readonly id: number; readonly revision: number; snapshot(): unknown } | null = null;
   /**
    * Whether the last update had no state, which means that the room was deleted. The `complete`
    * that follows is then final, and not a move.
@@ -150,7 +152,8 @@ class Follower implements StateSink {
   add(sink: RoomSink): () => void {
     this.#sinks.add(sink);
     if (this.#update) sink.updated?.(this.#update);
-    if (this.#last) sink.next?.(snapshotOf(this.#last.state));
+    else if (this.#last) sink.missed?.();
+    if (this.#last) sink.next?.(this.#last.snapshot());
     return () => {
       if (this.#sinks.delete(sink) && this.#sinks.size === 0) this.#close();
     };
@@ -180,7 +183,7 @@ class Follower implements StateSink {
       this.#unsubscribe?.();
       return this.complete();
     }
-    const [id, revision, state] = update;
+    const [id, revision, state, , , stamp] = update;
     this.#base = this.mirror.newest;
     this.#failingSince = null;
     this.#update = update;
@@ -189,10 +192,14 @@ class Follower implements StateSink {
     if (id === null) return;
     this.#isEnding = state === undefined;
     if (state === undefined || (this.#last && revision <= this.#last.revision)) return;
-    this.#last = { id, revision, state };
-    const subscribers = [...this.#sinks].filter((sink) => sink.next);
-    const snapshot = subscribers.length > 0 && snapshotOf(state);
-    for (const sink of subscribers) sink.next?.(snapshot);
+    // Subscribers need a copy only if pages show this state, or the next patches apply to it.
+    const sinks = [...this.#sinks];
+    const needsCopy = stamp !== undefined || sinks.some((sink) => sink.updated);
+    if (!needsCopy) this.#update = undefined;
+    const snapshot = () => withMatches(needsCopy ? copyOfDecoded(state) : state);
+    this.#last = { id, revision, snapshot };
+    const emitted = sinks.some((sink) => sink.next) && snapshot();
+    for (const sink of sinks) sink.next?.(emitted);
     if (state.status === 'done') this.finish();
   }
 
@@ -254,8 +261,4 @@ class Follower implements StateSink {
     this.#unsubscribe?.();
     return [...this.#sinks];
   }
-}
-
-function snapshotOf(state: State): unknown {
-  return withMatches(copyOfDecoded(state));
 }

@@ -23,8 +23,8 @@ import type { Adopter, ShardSubscription } from '../sharding/transport/shard-sub
 import type { HandlerContext, ServerHandler } from '../sharding/transport/transport.ts';
 import { INIT_EVENT, isInternalEvent } from '../xstate/logic.ts';
 import { askIf } from './conditional-ask.ts';
+import type { Journals } from './journal.ts';
 import { localPage } from './local-page.ts';
-import type { Journals } from './patches/journal.ts';
 import { type Answer, ASK_IF, type AskIf, failure, type Outcome, threw } from './protocol.ts';
 import { Room, type RoomHost } from './room.ts';
 import { RoomChecks } from './room-checks.ts';

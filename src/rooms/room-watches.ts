@@ -174,6 +174,7 @@ class RoomWatch {
     };
     const unfollow = this.#all.followers.subscribe(this.#client, this.key, {
       updated: (update) => this.#updated(update),
+      missed: () => void this.read(),
       complete: () => this.#pollAfter(ROOMS.frameMs),
       error: (error) => {
         if (fieldsOf(error).reason === 'not_found') return this.#pollAfter(ROOMS.frameMs);

@@ -17,7 +17,7 @@ import type { HeldKey } from '../sharding/transport/shard-keys.ts';
 import type { ShardSubscription } from '../sharding/transport/shard-subscription.ts';
 import type { HandlerContext } from '../sharding/transport/transport.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
-import { Journal, type Journals } from './patches/journal.ts';
+import { Journal, type Journals } from './journal.ts';
 import {
   type Failure,
   failure,

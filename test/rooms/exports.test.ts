@@ -5,8 +5,7 @@ import * as entry from '../../src/rooms/index.ts';
 
 test('`chartmesh/rooms` exports each error that rooms create or document, and no other', () => {
   const folder = new URL('../../src/rooms/', import.meta.url);
-  const code = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
+  const code = readdirSync(folder)
     .map((name) => readFileSync(new URL(name, folder), 'utf8'))
     .join('\n');
   const mentions = code.match(/@throws .+|new \w+Error\(/g) ?? [];

@@ -257,7 +257,8 @@ export function areEqual(one: Like, other: Like): boolean {
 }
 
 export function serialized(part: Part): string {
-  if (!isTree(part)) return JSON.stringify(part);
+  // The numbers of a tree are finite, so only a string needs the slower `JSON.stringify`.
+  if (!isTree(part)) return typeof part === 'string' ? JSON.stringify(part) : `${part}`;
   if (part.type === 'json') return part.parts.join();
   const parts = part.parts.map(serialized);
   if (part.type === 'string') return parts.join();

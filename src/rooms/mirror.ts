@@ -3,10 +3,10 @@
  * `Journal`. Successive contexts share their unchanged parts, so nothing may modify them, and the
  * application must get only copies.
  */
-import { patched } from '../../codec/patch.ts';
-import { ROOM_PATCHES } from '../../limits/rooms.ts';
-import type { Update } from '../protocol.ts';
-import type { RoomCodec } from '../room-codec.ts';
+import { patched } from '../codec/patch.ts';
+import { ROOM_PATCHES } from '../limits/rooms.ts';
+import type { Update } from './protocol.ts';
+import type { RoomCodec } from './room-codec.ts';
 
 export interface Stamped {
   readonly stamp: number;
@@ -44,7 +44,7 @@ export class Mirror {
     }
     const isOvertaken = isWithin(this.newest.stamp - stamp, ROOM_PATCHES.maxPatches);
     if (!isOvertaken) this.newest = { stamp, context };
-    return [id, revision, { ...state, context }, version, delays];
+    return [id, revision, { ...state, context }, version, delays, stamp];
   }
 }
 

@@ -3,13 +3,13 @@
  * instead of the context. Each version of the context gets a number, its stamp. A receiver names
  * the stamp that it has, and gets the patches since then, or the whole context if they are gone.
  */
-import { patched } from '../../codec/patch.ts';
-import { ROOM_PATCHES } from '../../limits/rooms.ts';
-import { FIXED } from '../../limits.ts';
-import type { Random } from '../../ports.ts';
-import type { Update } from '../protocol.ts';
-import type { RoomCodec } from '../room-codec.ts';
+import { patched } from '../codec/patch.ts';
+import { ROOM_PATCHES } from '../limits/rooms.ts';
+import { FIXED } from '../limits.ts';
+import type { Random } from '../ports.ts';
 import { ContextDiff } from './context-diff.ts';
+import type { Update } from './protocol.ts';
+import type { RoomCodec } from './room-codec.ts';
 
 /** What the journals of one kind share on a node. */
 export interface Journals {
@@ -33,6 +33,8 @@ export class Journal {
   /** The encoded patches that lead up to `#stamp`, oldest first. */
   #patches: Uint8Array[] = [];
   #maxPatchBytes = 0;
+  /** The cost of sending the whole context, as a number of values. */
+  #weight = 0;
   /** How much the context may grow before it must be measured again. */
   #spareBytes = 0;
   #spareValues = 0;
@@ -99,7 +101,8 @@ export class Journal {
 
   #record(context: unknown): boolean {
     const { codec } = this.#all;
-    const patch = new ContextDiff((value) => codec.writeState(value)).between(this.#copy, context);
+    const diff = new ContextDiff((value) => codec.writeState(value), this.#weight);
+    const patch = diff.between(this.#copy, context);
     if (!patch) return true;
     const bytes = codec.writeState(patch);
     if (bytes.length > this.#maxPatchBytes) return false;
@@ -140,6 +143,7 @@ export class Journal {
     this.#spareBytes = maxBytes - bytes.length;
     this.#spareValues = maxValues - codec.valueCount;
     this.#maxPatchBytes = patchShare * bytes.length;
+    this.#weight = codec.valueCount + bytes.length / ROOM_PATCHES.bytesPerValue;
     // A character takes up to two bytes in memory.
     const copyBytes = 2 * maxBytes + valueBytes * maxValues;
     const patchBytes = this.#maxPatchBytes + ROOM_PATCHES.maxPatches * patchOverheadBytes;

@@ -5,21 +5,28 @@
  * That copy comes from the decoder, so it has no cycles, and a bounded size and depth. The
  * comparison descends only where the copy does, so the same bounds hold for any context.
  */
-import { fieldAt } from '../../codec/field-at.ts';
-import type { Patch } from '../../codec/patch.ts';
-import { isDate, isMap, isSet } from '../../codec/realm.ts';
-import { isPlain } from '../../fields.ts';
-import { ROOM_PATCHES } from '../../limits/rooms.ts';
+import { fieldAt } from '../codec/field-at.ts';
+import type { Patch } from '../codec/patch.ts';
+import { isDate, isMap, isSet } from '../codec/realm.ts';
+import { isPlain } from '../fields.ts';
+import { ROOM_PATCHES } from '../limits/rooms.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 type Items = readonly unknown[];
 type Splice = [at: number, removed: number, added: Items];
 type Change = readonly [name: string | number, patch: Patch];
 
+/** One comparison. It limits its work, so that it is not slower than sending the whole context. */
 export class ContextDiff {
   readonly #encode: (value: unknown) => Uint8Array;
+  /** Once this is negative, each container is replaced, and thus finally the whole context. */
+  #changesLeft: number;
+  #searchStepsLeft: number;
 
-  constructor(encode: (value: unknown) => Uint8Array) {
+  /** `weight` is the cost of sending the whole context, as a number of values. */
+  constructor(encode: (value: unknown) => Uint8Array, weight: number) {
+    this.#changesLeft = ROOM_PATCHES.fewChanges + weight / ROOM_PATCHES.valuesPerChange;
+    this.#searchStepsLeft = weight / ROOM_PATCHES.valuesPerSearchStep;
     this.#encode = encode;
   }
 
@@ -50,6 +57,7 @@ export class ContextDiff {
           continue;
         }
         changes.push([at, this.between(copy[from], live[at]) ?? [live[at]]]);
+        if (--this.#changesLeft < 0) return [live];
         if (changes.length > Math.max(ROOM_PATCHES.fewChanges, live.length / 2)) return [live];
       }
       from += 1;
@@ -68,7 +76,10 @@ export class ContextDiff {
       next < live.length &&
       this.#isEqual(copy[old], live[next]) &&
       this.#isEqual(copy[old + 1], live[next + 1]);
-    for (let by = 1; by <= Math.min(ROOM_PATCHES.maxShift, copy.length); by += 1) {
+    // Take only half of the remaining steps, so that one array cannot use up those of the others.
+    const maxShift = Math.min(1 + this.#searchStepsLeft / 2, copy.length);
+    for (let by = 1; by <= maxShift; by += 1) {
+      this.#searchStepsLeft -= 1;
       if (meet(from + by, at + by)) return undefined;
       if (meet(from + by, at)) return [at, by, []];
       if (meet(from, at + by)) return [at, 0, live.slice(at, at + by)];
@@ -81,10 +92,16 @@ export class ContextDiff {
     const splices = removalsBetween(Object.keys(copy), names);
     if (!splices) return [live];
     const changes: Change[] = [];
+    const isTable = names.length > ROOM_PATCHES.fewChanges;
     for (const name of names) {
       const part = live[name];
-      const patch = Object.hasOwn(copy, name) ? this.between(copy[name], part) : ([part] as const);
-      if (patch) changes.push([name, patch]);
+      const isKnown = Object.hasOwn(copy, name);
+      // Most rows of a table are unchanged, and this test is quicker than looking for a patch.
+      if (isTable && isKnown && this.#isEqual(copy[name], part)) continue;
+      const patch = isKnown ? this.between(copy[name], part) : ([part] as const);
+      if (!patch) continue;
+      if (--this.#changesLeft < 0) return [live];
+      changes.push([name, patch]);
     }
     return combined(splices, changes);
   }

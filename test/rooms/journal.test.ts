@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { StateCodec } from '../../../src/actors/moving/state-codec.ts';
-import { Journal } from '../../../src/rooms/patches/journal.ts';
-import { Mirror } from '../../../src/rooms/patches/mirror.ts';
-import type { Update } from '../../../src/rooms/protocol.ts';
-import { systemClock } from '../../../src/system/clock.ts';
-import { seededRandom } from '../../../src/testing/index.ts';
-import { seats } from '../../web/hall.ts';
+import { StateCodec } from '../../src/actors/moving/state-codec.ts';
+import { Journal } from '../../src/rooms/journal.ts';
+import { Mirror } from '../../src/rooms/mirror.ts';
+import type { Update } from '../../src/rooms/protocol.ts';
+import { systemClock } from '../../src/system/clock.ts';
+import { seededRandom } from '../../src/testing/index.ts';
+import { seats } from '../web/hall.ts';
 import { RandomEdits } from './random-edits.ts';
 
 const plain = new StateCodec(
@@ -76,9 +76,9 @@ test.each([1, 2, 3])(
   'the receiver has exactly the context after each random edit: seed %i',
   (seed) => {
     const edits = new RandomEdits(seed);
-    const context = { list: seats(10), fields: {}, text: '.'.repeat(8_000) };
+    const context = { list: seats(10), fields: {}, text: '.'.repeat(80_000) };
     const { send } = pair(context);
-    for (let round = 0; round < 300; round += 1) {
+    for (let round = 0; round < 150; round += 1) {
       Object.assign(context, {
         list: edits.edited(context.list),
         fields: edits.edited(context.fields),
@@ -100,6 +100,16 @@ test.each([
     context.text = `${n}`.padEnd(size);
     update();
   }
+  expect(send().form).toBe(form);
+});
+
+test.each([
+  [10, '1 patches'],
+  [100, 'whole'],
+])('a change of one number in %i of 500 rows travels as: %s', (rows, form) => {
+  const context = { list: seats(500) };
+  const { send } = pair(context);
+  for (const row of context.list) if (row.id % (500 / rows) === 0) row.id = -1;
   expect(send().form).toBe(form);
 });
 

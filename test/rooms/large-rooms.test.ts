@@ -1,9 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import type { ReplyTo } from '../../../src/machine.ts';
-import { Journal } from '../../../src/rooms/patches/journal.ts';
-import { Mirror } from '../../../src/rooms/patches/mirror.ts';
-import { openHall, seats, ticking } from '../../web/hall.ts';
+import type { ReplyTo } from '../../src/machine.ts';
+import { Followers } from '../../src/rooms/followers.ts';
+import { Journal } from '../../src/rooms/journal.ts';
+import { Mirror } from '../../src/rooms/mirror.ts';
+import { openHall, seats, ticking } from '../web/hall.ts';
 
 const shared = ['ticks', 'list'];
 const large = ticking(() => ({ list: seats() }));
@@ -47,6 +48,30 @@ test.each(['a', 'b'])(
     await expect(settle(eve.ask({ type: 'tick' }))).rejects.toMatchObject({ reason: 'forbidden' });
   },
 );
+
+test('a page whose first read is overtaken by a change shows that change, although a subscriber has modified it', async () => {
+  const { sim, page, hall } = await openHall(
+    ticking(() => ({ list: [1] })),
+    { shared },
+  );
+  const changed = new Promise((resolve) =>
+    hall().snapshots$.subscribe(
+      ({ context }) => context.list.pop() === context.ticks && resolve(null),
+    ),
+  );
+  await sim.advance(200);
+  const { read } = Followers.prototype;
+  const slow = vi.spyOn(Followers.prototype, 'read').mockImplementationOnce(async function (
+    this: Followers,
+    ...given
+  ) {
+    const update = await read.apply(this, given);
+    await Promise.all([hall().ask({ type: 'tick' }), changed]);
+    return update;
+  });
+  onTestFinished(() => slow.mockRestore());
+  expect((await page('ann')).view()).toEqual({ ticks: 1, list: [1] });
+});
 
 const ring: object[] = [];
 ring.push(ring);

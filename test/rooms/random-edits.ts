@@ -1,5 +1,5 @@
 /** Random edits of a context, which either modify its objects or replace them by copies. */
-import { seededRandom } from '../../../src/testing/index.ts';
+import { seededRandom } from '../../src/testing/index.ts';
 
 const NAMES = ['a', 'b', 'constructor', 'toJSON', 'length', '', '0', '2', '40'];
 

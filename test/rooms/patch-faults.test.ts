@@ -1,10 +1,10 @@
 // @module-tag slow
 /** Pages follow a large room, while links are reset and the room moves between nodes. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Mirror } from '../../../src/rooms/patches/mirror.ts';
-import { RoomHandle } from '../../../src/rooms/rooms.ts';
-import { inGate } from '../../support/gate.ts';
-import { openHall, seats, ticking } from '../../web/hall.ts';
+import { Mirror } from '../../src/rooms/mirror.ts';
+import { RoomHandle } from '../../src/rooms/rooms.ts';
+import { inGate } from '../support/gate.ts';
+import { openHall, seats, ticking } from '../web/hall.ts';
 import { RandomEdits } from './random-edits.ts';
 
 const SEEDS = Array.from({ length: inGate(60, 3) }, (_, at) => at + 1);

@@ -34,10 +34,9 @@ export const api = web({
       send: () => true,
       events: { vote: VOTE, reveal: CLICK, next: CLICK },
       delays: ['countdown'],
-      view: ({ caller, value, context: { round, online, votes } }) => ({
+      shared: ['round', 'online'],
+      view: ({ caller, value, context: { votes } }) => ({
         deck: DECK,
-        round,
-        online,
         votes: votes.map(({ by, card }) => ({
           by,
           card: value === 'revealed' || by === caller.id ? card : null,

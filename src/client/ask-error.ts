@@ -5,8 +5,9 @@ import type { Failure, Issue, Reason } from './protocol.ts';
  * load that class.
  *
  * The client itself retries after `unavailable`, after a `too_many_requests` of the handler, and
- * after network failures. Any reason comes with `maybe` if an earlier attempt of the call got no
- * answer. `no` covers only this call, and not an earlier call with the same `once`.
+ * after network failures. If an earlier attempt of the call got no response, `delivered` is
+ * `'maybe'`, whatever the reason is. `delivered: 'no'` applies only to this call: an earlier call
+ * with the same `once` may have run.
  */
 export class AskError extends Error {
   override readonly name = 'AskError';

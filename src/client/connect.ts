@@ -36,9 +36,10 @@ export interface Client<TKinds> {
 /**
  * Creates a client for the handler at this URL. `TApi` is the type of that handler.
  *
- * The client needs neither Node.js nor XState, and is at most 7 kB gzipped. A serverless function
- * can call `ask` and `create` without a subscriber, which opens no stream. That client keeps the
- * states of its answers, so create one for each user.
+ * The client needs neither Node.js nor XState, and is at most 7.5 kB gzipped. A serverless function
+ * can call `ask` and `create` without a subscriber, which opens no stream. A client caches the
+ * states that come with the responses, so create one for each user, or one user could see another's
+ * view.
  *
  * The client prints a warning to the console if `connect`, `ask`, `send` or `create` gets an option
  * that it does not know, or that has the wrong type.

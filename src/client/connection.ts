@@ -10,20 +10,22 @@ import type { Frame, Progress, Reason, State, Visible } from './protocol.ts';
 import type { Server } from './server.ts';
 
 /**
- * The state of the page's one stream. It is `idle` while no entity is watched, `connecting` during
- * a request, and `live` while the stream is open.
+ * The state of the stream that all entities of a page share. It is `idle` while no entity is
+ * watched, `connecting` during a request, and `live` while the stream is open.
  *
- * It is `polling` every 2 s behind a buffering proxy or in a fifth tab, and every 15 s in a hidden
- * page without `whenHidden: 'stream'`. A fifth tab polls because HTTP/1.1 allows six connections.
- * Only pages on HTTPS or localhost can count their tabs.
+ * It is `polling` if the page reads its states periodically instead. A page polls every 2 s if a
+ * proxy buffers its stream, or if four other tabs are already streaming, because HTTP/1.1 allows
+ * only six connections to a host. Only pages on HTTPS or localhost can detect those tabs. A hidden
+ * page polls every 15 s, unless it has `whenHidden: 'stream'`.
  *
  * It is `offline` after a failed request, which is retried with a backoff that starts at up to 250
  * ms, and doubles up to 1 s for events and 5 s for streams. A request to a process that hangs takes
  * 15 s to fail, so let your proxy skip dead processes, as nginx does by default.
  *
- * Each added or removed entity restarts the stream. So does an event whose resulting state the
- * stream has not delivered 2 s after the reply. Under constant restarts, every third request is
- * allowed to deliver its initial states before it is replaced.
+ * The stream restarts whenever the page begins or stops watching an entity. It also restarts if the
+ * response to an event has shown a state that the stream has not delivered 2 s later. So that
+ * constant restarts cannot starve the page, every third stream may deliver its initial states
+ * before it is replaced.
  */
 export interface ConnectionState {
   readonly status: 'idle' | 'connecting' | 'live' | 'polling' | 'offline';
@@ -36,8 +38,8 @@ export interface ConnectionState {
    */
   readonly reason?: Reason;
   /**
-   * The first error from `headers` or `fetch`, or the end of the stream. Together with a `reason`,
-   * it describes a redirect.
+   * The first error that `headers` or `fetch` has thrown, or an error which says that the stream
+   * has ended. If `reason` is set too, it describes the redirect that the server has answered with.
    */
   readonly cause?: unknown;
 }

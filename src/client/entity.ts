@@ -25,11 +25,11 @@ export interface AskOptions {
   /**
    * The timeout of this event, including retries. Default: that of `connect`.
    *
-   * It includes the wait for earlier events, of which there may be 1,000. Raise it for large
+   * It includes the time in the entity's queue, which holds up to 1,000 events. Raise it for large
    * bursts, but keep it below the `onceForMs` of the kind, after which a retried event would run
-   * again. An event that has waited for 99% of it is not sent, and rejects with `timeout` and
-   * `delivered: 'no'`. The time in which the computer sleeps counts, and so does a forward jump of
-   * its clock.
+   * again. An event that has spent 99% of its timeout in the queue is not sent, and rejects with
+   * `timeout` and `delivered: 'no'`. The time in which the computer sleeps counts, and so does a
+   * forward jump of its clock.
    */
   readonly timeoutMs?: number;
 }
@@ -39,8 +39,8 @@ export interface SendOptions<TEvent> extends AskOptions {
    * Combines this event with the last one in the queue, so that frequent events do not pile up
    * behind a slow connection. Return one event of the same type, or `undefined` to send both.
    *
-   * It is called only if both events have the same type, were sent under one login with `merge`
-   * and without `once`, and the earlier one has not left the page yet. The result replaces that
+   * It is called only if both events have the same type, both were sent by the same user with
+   * `merge` and without `once`, and the earlier one is still in the queue. The result replaces that
    * event in `pending`, and takes the later of the two deadlines. Both arguments are frozen.
    *
    * If `merge` throws or returns anything else, the new event fails with `bad_request` and a
@@ -68,20 +68,21 @@ type Forwarded<TEvent> = TEvent extends Shape['event']
   : never;
 
 /**
- * An entity in a page. An event runs once, or its call fails. The client sends the events of an
- * entity one at a time, and retries each under one idempotency key until `timeoutMs` is over, also
- * while the page is offline or rate-limited. Creations are retried in the same way, and a retry
- * does not undo a `forget`.
+ * An actor that represents a server's entity in a page. An event never runs twice, and its call
+ * reports any failure. The client sends the events of an entity one at a time, and retries each
+ * under one idempotency key until `timeoutMs` is over, also while the page is offline or
+ * rate-limited. Creations are retried in the same way, and a retry does not bring back an entity
+ * that `forget` has deleted.
  *
  * If the machine keeps the `replyTo` of an event, the call waits for the reply, and the page's
- * later events for that entity wait behind it. Unless `answers` lists the event, a wait beyond
- * `askMs` is logged. If an answer takes over 15 s to arrive, the event runs, but rejects with
- * `timeout` and `delivered: 'maybe'`.
+ * later events for that entity wait behind it. The server logs a wait of more than `askMs`, unless
+ * the rule `answers` lists the event. If an answer takes over 15 s to arrive, the event runs, but
+ * rejects with `timeout` and `delivered: 'maybe'`.
  *
  * Streams and answers carry only the changes of a view. Reordering a list resends that list. The
- * whole view travels in each poll and at the start of each stream, so after each reconnect and at
- * least once in `streamMs`. An answer has it if it is at most 1 kB, or if its process has not
- * answered this page about the entity within `streamMs`.
+ * whole view is sent in each poll and at the start of each stream, and thus at least once in
+ * `streamMs`. An answer contains the whole view if that is at most 1 kB, or if the server process
+ * has not answered this page about the entity within `streamMs`.
  *
  * Data travels as JSON, so a `Date` arrives as a string, and an instance of a class as its public
  * fields. The client refuses a value that JSON would lose, such as `NaN`, a `Map` or a `FormData`,

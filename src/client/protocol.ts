@@ -14,20 +14,19 @@ import type { Patch } from '../codec/patch.ts';
  * - `cross_origin` (403): the page has an origin that is not listed.
  * - `missing` (404): there is no entity, or no right to read it.
  * - `timeout` (408): no outcome came in time, or the body came too slowly.
- * - `refused` (409): the machine takes no such event now, defers it, or has finished.
+ * - `refused` (409): the machine has no transition for the event in its state, defers it, or has
+ *   finished.
  * - `exists` (409): the entity was created with another input.
  * - `once_conflict` (409): another event has run with this `once`.
  * - `other_caller` (409): somebody else has logged in since the click.
- * - `too_large` (413): the request has too many bytes, levels or entities.
+ * - `too_large` (413): the request has too many bytes or entities, or is nested too deeply.
  * - `invalid` (422): the event is not listed, or a schema refuses it. See `issues`.
  * - `too_many_streams` (429): this caller, or all callers, have too many streams.
  * - `too_many_requests` (429): this caller exceeds its rate, or 1,000 events are waiting.
  * - `failed` (500): a rule or the machine has thrown. The log has the error under `id`.
  * - `unavailable` (503): the cluster or the store does not answer, or the handler is closed.
  *
- * A halted entity answers `failed`, even to the retry of an event that has run. Its page keeps the
- * last view with an empty `can`, and is not notified of the halt. An entity whose whole state does
- * not fit into a message between nodes also answers `failed`, however small its view.
+ * See `docs/reference/client.md` for halted and oversized entities.
  */
 export type Reason =
   | 'bad_request'

@@ -13,9 +13,9 @@ import type { AsJson, ProgressOf, Shape } from './shape.ts';
  * request, unless the store was restored from a backup. A slow page may skip states, and gets the
  * newest.
  *
- * A state that is not `stale` may still lag: on a busy process, for twice `pingMs` on a silent
- * stream, until the stream ends if its process has lost the cluster, and for up to 48 s after a
- * failed hand-over.
+ * A state can be out of date without being `stale`, as when the server is busy. The client notices
+ * a silent stream only after twice `pingMs`. If the server process has lost its cluster, the state
+ * can lag until the stream ends, and after a failed hand-over of the entity for up to 48 s.
  *
  * `can` is true for the events that the rule `send` and the guards allow, and that the state does
  * not defer. The data of an event is unknown before the click, so a rule or guard that reads it
@@ -23,8 +23,8 @@ import type { AsJson, ProgressOf, Shape } from './shape.ts';
  * the error is logged.
  *
  * `can` is computed at each transition and for each new stream, so it may be a minute late for a
- * guard that reads the clock. Use an `after` instead. All watchers share one copy of the context
- * for it, so guards must not change the context.
+ * guard that reads the clock. Use an `after` instead. These guards run on one copy of the context
+ * for all watchers, so they must not modify it.
  */
 export type EntitySnapshot<TShape extends Shape> = {
   /** True while this state may be out of date, because no connection is confirming it. */

@@ -29,19 +29,20 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    *
    * To move to another node, a room may have at most 1,000,000 values, and 4 MB of state and input
    * together. An array item counts as one value, and an object field as two. `snapshot`, `list` and
-   * `snapshots$` allow 65,000 values, and `snapshots$` at most `limits.maxMessageBytes`. At half of
-   * that, the node warns once with `CHARTMESH_LARGE_STATE`. It checks a room whenever its number of
-   * events has doubled.
+   * `snapshots$` allow 65,000 values, and `snapshots$` at most `limits.maxMessageBytes`. When a
+   * room reaches half of either, the node warns once with `CHARTMESH_LARGE_STATE`. It measures a
+   * room each time that the number of its events has doubled, so the warning may come late.
    *
-   * An initial state that cannot move is refused as `not_storable`. A later one keeps running, and
-   * is lost in its next move. After the first ten events of each type on a node, the node
-   * test-encodes their room, and warns with `CHARTMESH_CANNOT_MOVE`. That reads getters, so they
-   * must have no side effects.
+   * If the initial state cannot be moved to another node, creating the room fails as
+   * `not_storable`. A room that reaches such a state later keeps running, but is lost in its next
+   * move. To detect that early, a node encodes the room after each of the first ten events of each
+   * type, and warns with `CHARTMESH_CANNOT_MOVE` if that fails. Encoding calls the getters in the
+   * context, so they must have no side effects.
    *
    * A reference to a stopped child keeps its last snapshot during a move. If that snapshot is not
-   * plain data or does not fit, the reference becomes undefined, with the same warning. In a moved
-   * room, a child spawned by a newly added context field is stopped, with the warning
-   * `CHARTMESH_NOT_STARTED`.
+   * plain data, or would exceed the size limit, the reference becomes undefined, with the same
+   * warning. If a deploy adds a field to the initial context that spawns a child, that child is
+   * stopped in rooms that have moved, with the warning `CHARTMESH_NOT_STARTED`.
    *
    * A machine with `meta.defer`, `startEntity`, `runEntity`, `askEntity` or a step with a `limit`
    * is refused, since those need a store. A `sendTo(entity(...))`, or a `startEntity` within
@@ -49,12 +50,16 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    */
   readonly machine?: TMachine | undefined;
   /**
-   * Computes the machine's input from the key. With this option, the first event that the new
-   * machine accepts creates the room, also after the loss of an earlier one. If that event throws,
-   * no room remains, but the entry actions and invocations of the initial state have started.
+   * Computes the machine's input from the key. With this option, you need not call `create`: an
+   * event for a key without a room creates the room, if the initial state accepts that event. That
+   * also applies after a room was lost. If the event's transition throws, the room is removed
+   * again, but the entry actions and invocations of its initial state have already started.
    */
   readonly input?: ((key: string) => InputFrom<NoInfer<TMachine>>) | undefined;
-  /** Validates the event of each `ask`, without `replyTo`. The machine gets the schema's output. */
+  /**
+   * Validates the event of each `ask`, before `replyTo` is added to it. The machine gets the
+   * schema's output.
+   */
   readonly schema?: StandardSchema | undefined;
   /**
    * Deletes a room, finished or not, after this long without a call, an event, a subscriber, a
@@ -71,8 +76,8 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * run on a copy of the context, but what the first attempt has changed in place stays.
    *
    * With `'keep'`, each `viewer.left` is a transition of its own. If it throws, it is dropped, and
-   * the caller has still left `online`. If an `always` throws on the shorter list, the departure is
-   * retried like an `after`.
+   * the caller has still left `online`. If an `always` transition throws once the caller is removed
+   * from `online`, the departure is retried like an `after`.
    *
    * With either value, a room ends if it throws on another delayed event, in `onDone` or in
    * `onError`, or does not handle the error of an invocation. A child's `after` that throws still
@@ -100,14 +105,14 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   readonly key: string;
   /**
    * Sends an event at most once, and resolves to the machine's reply, or to undefined. If the
-   * machine keeps `replyTo`, the ask waits for its reply, and fails as `forgotten` in a move. A
-   * copy of the whole event keeps it too. If that ask times out, the node warns with
+   * machine stores the event's `replyTo`, or the whole event, the ask waits for a later reply. It
+   * fails as `forgotten` if the room moves meanwhile. If that ask times out, the node warns with
    * `CHARTMESH_UNANSWERED_ASK`, once for each event type.
    *
-   * If a guard, an `assign` or a `reply` throws, the ask fails as `threw`, and the room is as it
-   * was. If that happens in a child to which the room has passed an event, and no `onError` handles
-   * it, only the child's transition is undone, and `delivered` is `yes`. Any other action runs
-   * after its transition: if it throws, the node warns with `CHARTMESH_ROOM_THREW`.
+   * If a guard, an `assign` or a `reply` throws, the ask fails as `threw`, and the room's state is
+   * unchanged. If that happens in a child to which the room has passed an event, and no `onError`
+   * handles it, only the child's transition is undone, and `delivered` is `yes`. Any other action
+   * runs after its transition: if it throws, the node warns with `CHARTMESH_ROOM_THREW`.
    *
    * @throws EntityError, NotSerializableError, InvalidEntityOptionError
    */
@@ -123,13 +128,15 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   snapshot(options?: AskOptions): Promise<RoomState<TMachine> | undefined>;
   /**
    * Emits the state once the room exists, and then the latest state after each change. It follows
-   * the room through moves, and may skip states, but never repeats one or goes back. All
-   * subscribers in a process share the objects, so do not modify them.
+   * the room through moves, and may skip states, but never repeats one or goes back. The
+   * subscribers in a process share each emitted object, so do not modify it. Doing so would affect
+   * them, but neither the room nor its web pages.
    *
-   * It completes in a final state, after `forget`, and when this node stops. It fails with an
-   * `EntityError`: `not_found` if the room is lost, is across a partition, or is deleted while the
-   * subscription moves; `overloaded` if this process already follows `limits.maxObservers` rooms;
-   * and with the last error if the key's owner cannot be reached for a minute.
+   * It completes in a final state, after `forget`, and when this node stops. Otherwise it fails
+   * with an `EntityError`. The reason is `not_found` if the room is lost, is on the other side of a
+   * partition, or is deleted while the subscription follows it to another node. It is `overloaded`
+   * if this process already follows `limits.maxObservers` rooms. If the room's node cannot be
+   * reached for a minute, the reason is that of the last attempt.
    */
   readonly snapshots$: Observable<RoomState<TMachine>>;
 }
@@ -149,13 +156,15 @@ export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
    */
   get(key: string): RoomRef<TMachine>;
   /**
-   * Creates a room. If it exists, the call succeeds with the same input, and otherwise fails as
-   * `exists`. A room counts against `limits.maxActors` of its node, beyond which the call fails as
-   * `overloaded`. A full node still accepts the rooms that move to it.
+   * Creates a room. If the key already has a room, the call succeeds if that room was created with
+   * an equal input, and otherwise fails as `exists`. A room counts against `limits.maxActors` of
+   * its node, beyond which the call fails as `overloaded`. A full node still accepts the rooms that
+   * move to it.
    *
-   * With `ifExists: 'keep'`, an existing room stays, whatever its input was. `'replaceFinished'`
-   * keeps a running room too, and replaces a finished one. Of concurrent calls, one replaces
-   * it. If the new room cannot start, the finished one stays.
+   * With `ifExists: 'keep'`, an existing room stays, whatever its input was.
+   * `ifExists: 'replaceFinished'` also keeps a running room, but replaces a finished one. If
+   * several such calls run concurrently, only one of them replaces the room. If the new room cannot
+   * start, the finished one stays.
    *
    * @throws EntityError, InvalidArgumentError, NotSerializableError, InvalidEntityOptionError
    */
@@ -173,7 +182,8 @@ export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
   forget(key: string, options?: AskOptions): Promise<void>;
   /**
    * Reads a page of rooms, ordered by key. Each node searches all of its rooms. The call waits for
-   * moving rooms, and fails if a node does not answer, or as `too_large` beyond 64 MiB.
+   * rooms that are moving, and fails if a node does not answer. It fails as `too_large` if the
+   * result exceeds 64 MiB.
    *
    * A room is listed without its `output`, or without fields of its context, if they cannot be sent
    * or are too large. Its node then warns with `CHARTMESH_FIELDS_OMITTED`.
@@ -182,7 +192,10 @@ export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
    */
   list(
     query?: {
-      /** A state such as `'open.bidding'`, or several of which a room must be in one. */
+      /**
+       * A state such as `'open.bidding'`, or a list of states. A room must be in at least one of
+       * them.
+       */
       readonly in?: StatePath<TMachine> | readonly StatePath<TMachine>[];
       /** The last key of the previous page. */
       readonly after?: string | undefined;

@@ -71,7 +71,11 @@ export function rooms<TMachine extends AnyStateMachine = AnyStateMachine>(
 ): Rooms<TMachine>;
 export function rooms(cluster: MeshCluster, given: RoomKind): object {
   const internals = ActorsOwner.internals(cluster?.actors);
-  if (!internals) throw new InvalidShardingOptionError('a cluster is required', cluster);
+  if (!internals)
+    throw new InvalidShardingOptionError(
+      'the first argument of rooms() must be a cluster',
+      cluster,
+    );
   const { actors, clock } = internals;
   const kind = checkedKind(given);
   const { name, machine } = kind;

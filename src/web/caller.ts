@@ -8,7 +8,7 @@ import type { Clock } from '../ports.ts';
  * `declare module 'chartmesh/web'`.
  */
 export interface Caller {
-  /** At most 256 bytes. */
+  /** Identifies the user, in at most 256 bytes. The machine receives it as `event.by`. */
   readonly id: string;
   /** When the login expires, in milliseconds since 1970. Its streams close at that time. */
   readonly until?: number | undefined;
@@ -27,7 +27,9 @@ export function checkCaller({ id, until = 0 }: Caller): void {
   // Catch seconds passed by mistake (years 2001 to 2286): read as milliseconds they fall in 1970,
   // and nobody could log in.
   if (until >= 1e9 && until < 1e10) {
-    throw new InvalidWebOptionError('`until` of a caller is in seconds: multiply it by 1,000');
+    throw new InvalidWebOptionError(
+      '`until` of a caller is in seconds: multiply it by 1,000, because it must be in milliseconds',
+    );
   }
 }
 

@@ -70,24 +70,7 @@ const exposures = new WeakMap<object, Exposure>();
  * Nothing is read, sent or created, and no context, reply or error message leaves the server,
  * unless a rule allows it.
  *
- * Rules, clients and hooks treat a room like an entity, with these differences:
- *
- * - A retried event runs once, because the room keeps a receipt for each caller's last 100 events,
- *   for five minutes. With 50,000 receipts, it refuses events that need more as `unavailable`.
- * - Receipts pass to a room that replaces a finished one. They move with the room, in the space
- *   that its state leaves of 4 MB; the node warns of the rest with `CHARTMESH_RECEIPTS_DROPPED`.
- * - A crash or `forget` deletes the receipts. A retried `create` can then undo the `forget`, and a
- *   retried event can run in the key's next room.
- * - The receipts of a room keep the newest 1 MiB of replies above 64 bytes. A retry whose reply is
- *   gone is `failed` with `delivered: 'yes'`. So is an event that still awaits its reply when the
- *   room moves or is deleted, or after `askMs`.
- * - A page gets at most one change in 50 ms. A lost room is `missing`.
- * - A process reads a room every 2 s while it is missing or finished, or no watcher passes `read`.
- *   Such watchers do not keep it from `forgetAfterMs`. Any other watched room counts against
- *   `limits.maxObservers`, beyond which it is `unavailable`.
- * - The version that rules see is the machine's `version`. A room on a node of 0.6.0 is
- *   `unavailable`.
- * - There is no `progress`.
+ * See `docs/reference/web.md` for how an exposed room differs from an entity.
  *
  * @throws InvalidWebOptionError
  */
@@ -119,7 +102,8 @@ export function expose(handle: unknown, rules: unknown): object {
   if (!live) {
     const problem = otherCopyProblem(handle, 'the result of rooms() or the result of entities()');
     throw wrong(
-      problem ?? 'expose() takes the result of entities(cluster, kind) or rooms(cluster, kind)',
+      problem ??
+        'the first argument of expose() must be the result of entities(cluster, kind) or rooms(cluster, kind)',
     );
   }
   const { machine } = live;
@@ -156,7 +140,10 @@ export function expose(handle: unknown, rules: unknown): object {
     events: schemas,
     answers: new Map(
       Object.entries(fieldsOf(answers)).map(([type, shown]) => {
-        if (!schemas.has(type)) throw wrong(`\`answers\` has ${preview(type)}, and \`events\` not`);
+        if (!schemas.has(type))
+          throw wrong(
+            `\`answers\` has ${preview(type)}, and \`events\` not: each type in \`answers\` must also be listed in \`events\``,
+          );
         return [type, ruleOf(shown, `answers.${type}`)];
       }),
     ),
@@ -185,7 +172,7 @@ export function exposureOf(exposed: unknown): Exposure | undefined {
 export function checkNames(given: unknown, known: readonly string[], what: string): void {
   const unknown = Object.keys(fieldsOf(given)).find((name) => !known.includes(name));
   if (unknown === undefined) return;
-  throw wrong(`${preview(unknown)} is not ${what}; there are ${known.join(', ')}`);
+  throw wrong(`${preview(unknown)} is not ${what}; it must be one of ${known.join(', ')}`);
 }
 
 const no = () => false;
@@ -193,7 +180,9 @@ const wrong = (reason: string) => new InvalidWebOptionError(reason);
 
 function eventOf([type, schema]: [string, unknown]): [string, StandardSchema | null] {
   if (type.startsWith('xstate.') || type.includes('*')) {
-    throw wrong(`the event ${preview(type)} cannot be exposed: name each of your own events`);
+    throw wrong(
+      `the event ${preview(type)} cannot be exposed: name each of your own events, without \`*\` or the prefix \`xstate.\``,
+    );
   }
   return [type, schemaOf(schema, `events.${type}`)];
 }
@@ -249,7 +238,7 @@ function ruleOf(rule: unknown, name: string): Rule {
     const result: unknown = rule(facts);
     if (!isThenable(result)) return result;
     result.then(undefined, () => {});
-    throw wrong(`\`${name}\` must not return a promise: look things up in \`caller\``);
+    throw wrong(`\`${name}\` must not return a promise: do asynchronous lookups in \`caller\``);
   };
 }
 

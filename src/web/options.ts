@@ -18,11 +18,11 @@ import { checkNames, type Exposure, exposureOf } from './expose.ts';
  * - `streams` (20,000): the open streams of all callers.
  * - `stateBytesPerCaller` (33,554,432): the memory of the states that one caller watches.
  * - `stateBytes` (268,435,456): the memory of the states that all callers watch.
- * - `requestsPerSecond` (50): the sustained rate of one caller.
- * - `requestBurst` (200): the burst of one caller.
+ * - `requestsPerSecond` (50): the sustained request rate of one caller.
+ * - `requestBurst` (200): the requests that one caller may make at once, above that rate.
  * - `streamMs` (60,000): the lifetime of a stream.
  * - `pingMs` (15,000): the keep-alive interval of a stream.
- * - `askMs` (10,000): the wait for an answer or a first state.
+ * - `askMs` (10,000): the timeout for an entity's reply, and for its first state in a stream.
  *
  * See `docs/reference/web.md` for how memory is counted, and what happens when a limit is reached.
  */
@@ -32,10 +32,11 @@ export interface WebOptions<TKinds, TExtra> {
   /**
    * Authenticates each request. If it returns no caller, nothing can be read or sent.
    *
-   * A stream ends at the caller's `until`, and after `streamMs` at the latest. The client opens the
-   * next one without a flicker, and this function runs again. A revoked role therefore lasts for up
-   * to a minute, while a right in the context ends with the transition that removes it. After
-   * `forget`, the entity is `missing` at once.
+   * A stream ends at the caller's `until`, and after `streamMs` at the latest. The client keeps its
+   * states while it opens the next stream, for which this function runs again. So a role that this
+   * function looks up stays in effect for up to `streamMs` after it is revoked. A permission that
+   * the rules read from the context ends with the transition that removes it. After `forget`, the
+   * entity is `missing` at once.
    */
   caller(
     request: Request,
@@ -51,12 +52,13 @@ export interface WebOptions<TKinds, TExtra> {
    * header, and pass this check.
    */
   readonly origins?: readonly string[] | undefined;
+  /** Overrides some of the default limits. */
   readonly limits?: Partial<Limits> | undefined;
   /**
    * Receives server errors. The client sees only `id`. Default: a process warning.
    *
-   * That warning is `CHARTMESH_WEB_FAILED`. The log also has the cause of an `unavailable`, at most
-   * once a second for each kind.
+   * That warning is `CHARTMESH_WEB_FAILED`. The reason why an entity is `unavailable` is reported
+   * in the same way, at most once a second for each kind.
    */
   onError?(error: unknown, id: string): void;
 }

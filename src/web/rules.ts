@@ -88,6 +88,7 @@ type Spread<TBase, TOwn> = TOwn extends unknown
     }
   : never;
 
+/** The argument of a rule: the caller, and the key, state value and context of the entity. */
 export interface Facts<TMachine extends AnyStateMachine> {
   readonly caller: Caller;
   readonly key: string;
@@ -110,6 +111,7 @@ export interface Creation<TMachine extends AnyStateMachine, TData> {
    * A creation may be retried, so the schema must be deterministic.
    */
   readonly schema: TData;
+  /** Whether the caller may create an entity with this key and data. */
   readonly allow: (facts: CreationFacts<NoInfer<TData>>) => boolean;
   /** Builds the machine's input. It must be deterministic, or a retried `create` fails. */
   readonly input: (facts: CreationFacts<NoInfer<TData>>) => InputFrom<TMachine>;
@@ -146,25 +148,15 @@ type ProgressRules<TRules> = Readonly<Record<string, ProgressRule | CallableFunc
   }>;
 
 /**
- * The access rules of a kind. Rules are synchronous, and only `true` allows. Do asynchronous
- * lookups in `caller`.
+ * The access rules of a kind. Rules are synchronous, and grant a permission only by returning
+ * exactly `true`. Do asynchronous lookups in `caller`.
  *
- * Rules run for each watcher at each transition, and `send` for each listed event. Each run gets
- * its own copy of the fields that it reads, which takes time for large ones. An `Error` in the
+ * At each transition, the rules run for every page that watches the entity. `send` then runs once
+ * for each type in `events`, to compute the page's `can`. Each run gets its own copy of the fields
+ * that it reads, which takes time for large ones, so show those with `shared`. An `Error` in the
  * context has only its name, message, code and causes.
  *
- * An entity takes an event only if the fields of the context that `read` and `send` have used are
- * unchanged. Otherwise the rules run again. After three runs the request is `unavailable`, and the
- * log names the fields. A field counts with everything inside it, so keep rights apart from data
- * that changes often. What `caller` has looked up is as old as the request.
- *
- * Rules see only their own `version` of the machine. While a deploy changes it, an entity on a node
- * of the other version is `unavailable`, and the log shows `OTHER_VERSION`. Clients keep the last
- * state and retry their events. A new entity begins on whichever version serves its key, so each
- * version must accept the `input` and the first events of the other. A process that does not list a
- * kind yet answers `missing`, and one that does not list an event answers `invalid`. If its
- * machine lacks an entity's state, events still run, but pages stay `stale`, and the log shows
- * `UNKNOWN_STATE`.
+ * See `docs/reference/web.md` for permissions that change during a request, and for deploys.
  */
 export interface Rules<
   THandle,
@@ -181,9 +173,9 @@ export interface Rules<
   /**
    * Returns the context as this caller may see it.
    *
-   * The entity is `unavailable` if `read` or `view` throws, or if the view holds a `Set`, a `Map`,
-   * an `Error`, an iterator or a promise, which JSON would empty. In a view or an answer, `NaN` and
-   * `Infinity` become null.
+   * The entity is `unavailable` if `read` or `view` throws, or if the view contains a `Set`, a
+   * `Map`, an `Error`, an iterator or a promise, because JSON would turn those into `{}`. In a view
+   * or an answer, `NaN` and `Infinity` become null.
    */
   view(facts: Facts<MachineIn<THandle>>): TView;
   /**
@@ -204,8 +196,8 @@ export interface Rules<
    *
    * The machine receives the caller's id as `event.by`. Do not use `by` or `replyTo` for your own
    * data: a string in `by` is replaced, and any other value in either field makes the event
-   * `invalid`. An event that the `schema` of the kind refuses is `invalid` without `issues`, and is
-   * logged.
+   * `invalid`. If an event passes its schema here, but the kind's own `schema` refuses it, the
+   * client gets `invalid` without `issues`, and the server logs the cause.
    */
   readonly events?: TSchemas & Record<Exclude<keyof TSchemas, EventIn<THandle>['type']>, never>;
   /**
@@ -213,18 +205,22 @@ export interface Rules<
    */
   send?(facts: Facts<MachineIn<THandle>> & { event: Checked<NoInfer<TSchemas>> }): boolean;
   /**
-   * Whether a caller who watches the key, and passes `read`, counts for the machine's
-   * `trackPresence`. The rule runs for each state of a stream, and for each poll of a hidden page.
+   * Whether the machine's `trackPresence` lists this caller as online. It applies to callers who
+   * watch the entity and pass `read`. The rule runs for each state of a stream, and for each poll
+   * of a hidden page.
    *
-   * Each handler reports its callers of a key as the event `presence`: within 500 ms of a change,
-   * and every 10 s. For an entity, each report is a write, which its history and feeds get with
-   * the callers' ids. A report bypasses the kind's `schema`, and never creates a key.
+   * Each handler sends the machine a list of these callers, as the event `presence`. It does so
+   * within 500 ms of a change, and every 10 s. For an entity, each such event is a write to the
+   * store, and appears in its history and feeds, including the callers' ids. The event is not
+   * validated by the kind's `schema`, and never creates an entity or a room.
    *
-   * `expose` throws if the machine's root lacks `trackPresence`, if a state would take `presence`
-   * first, as with `'*'`, or if `events` lists `presence` or `viewer.*`.
+   * `expose` throws if the machine's root lacks `trackPresence`, if a child state would handle
+   * `presence` instead of the root, as a `'*'` transition does, or if `events` lists `presence` or
+   * `viewer.*`.
    *
-   * A handler counts at most 1,000 callers for a key, and 100,000 keys of a kind. For further
-   * callers who would count, the key is `unavailable`, and the log shows `WEB_PRESENCE_LIMIT`.
+   * A handler tracks at most 1,000 present callers for one key, and at most 100,000 keys of a kind.
+   * For any further caller who passes this rule, the entity is `unavailable`, and the log shows
+   * `WEB_PRESENCE_LIMIT`.
    */
   present?(facts: Facts<MachineIn<THandle>>): boolean;
   /**
@@ -237,8 +233,8 @@ export interface Rules<
   /**
    * The machine's replies stay on the server, unless a function here exposes them.
    *
-   * `forget` erases stored answers, so a function receives undefined for an event that is retried
-   * after it.
+   * `forget` erases the stored replies. If a page retries an event after that, the function gets
+   * `answer: undefined`.
    */
   readonly answers?: TAnswers & {
     readonly [TType in EventIn<THandle>['type']]?: (facts: {
@@ -249,8 +245,9 @@ export interface Rules<
   /**
    * The named delays whose due times clients may see.
    *
-   * They can be any `after` of the entity's own machine, and the 32 earliest delayed events with an
-   * `id`. Since an `id` may be computed, a misspelt name gives no countdown and no error.
+   * A name is either that of an `after` delay in the entity's root machine, or the `id` of a
+   * delayed event. Of the delayed events, only the 32 that are due first can be shown. An `id` may
+   * be computed at run time, so names are not checked: a misspelt one silently shows no countdown.
    */
   readonly delays?: readonly TDelay[];
   /**
@@ -259,14 +256,15 @@ export interface Rules<
    *
    * A function gets `{ caller, progress, all }`, and runs while a step of its name has a report.
    * `all` has `{ id, progress }` for each such step, where `id` is the actor's id, or a path such
-   * as `child/actor`. `progress` is the first of these reports. Undefined shows nothing.
+   * as `child/actor`. `progress` is the first of these reports. If the function returns undefined,
+   * the page gets no progress for that name.
    *
-   * A page's stream gets a report after 50 ms, whether or not it is stored. Each report passes
-   * `read` and this rule. Strings that grow anywhere in the result travel as their tails. If the
-   * exposed reports of an entity exceed 50 kB, the interval is 1 ms for each kB.
+   * A streaming page gets a report after 50 ms, even if it is not stored yet. `read` and this
+   * function run for each report. If a string in the result has grown, only the appended text is
+   * sent. If the exposed reports of an entity exceed 50 kB, the delay is 1 ms for each kB instead.
    *
-   * Pages that poll and the handler's `read` follow the stored reports, which are up to `reportMs`
-   * older. After a crash, a page goes back to them.
+   * Polling pages and the handler's method `read` get only stored reports, which are up to
+   * `reportMs` older. After a crash, a streaming page also returns to the last stored report.
    */
   readonly progress?: TProgress & ProgressRules<TProgress>;
 }

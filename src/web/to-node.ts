@@ -13,10 +13,11 @@ import { NodeWriter } from './node-writer.ts';
  * tests.
  *
  * For the lowest CPU time, pass the result of `web` itself. It then reads the body and writes the
- * response directly. A function that wraps the handler uses web streams, as in any framework.
+ * response directly. If you pass a function that wraps the handler, bodies go through web streams,
+ * which is slower.
  *
  * `request.url` has the `Host` of the request, or `localhost` if that is invalid. `X-Forwarded-*`
- * is never used. A reader that takes less than 64 kB in 30 s is disconnected.
+ * is never used. A client that reads less than 64 kB in 30 s is disconnected.
  */
 export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
   handler: (request: Request, req: TIncoming) => Promise<Response>,

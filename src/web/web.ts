@@ -32,8 +32,9 @@ export interface Handler<TKinds = Record<string, Exposed>, TExtra = unknown> {
    * Reads an entity as this caller sees it, for server-side rendering. Pass the result to the
    * client as `initial`.
    *
-   * A client on a server keeps nothing of `initial`, so one client can render for all users. In the
-   * page, a component that mounts again does not go back to its first state.
+   * A client that runs on a server does not cache `initial`, so one client can render for all
+   * users. In a browser, a component that mounts again keeps the current state, and does not return
+   * to `initial`.
    */
   read(
     request: Request,
@@ -42,7 +43,8 @@ export interface Handler<TKinds = Record<string, Exposed>, TExtra = unknown> {
     extra?: TExtra,
   ): Promise<FirstState>;
   /**
-   * Closes all streams, which would keep an HTTP server open. Clients reconnect to other processes.
+   * Closes all streams. Call it at shutdown, because open streams keep an HTTP server from closing.
+   * Clients reconnect to other processes.
    */
   close(): void;
   /** Exists as a type only, for `connect`. */

@@ -187,14 +187,14 @@ class Follower implements StateSink {
     this.#base = this.mirror.newest;
     this.#failingSince = null;
     this.#update = update;
+    // Subscribers need a copy only if pages get this state, or the next patches apply to it.
+    const needsCopy = stamp !== undefined || [...this.#sinks].some((sink) => sink.updated);
     for (const sink of this.#sinks) sink.updated?.(update);
     if (this.#last && id !== this.#last.id) return this.#fail('not_found', LOST);
     if (id === null) return;
     this.#isEnding = state === undefined;
     if (state === undefined || (this.#last && revision <= this.#last.revision)) return;
-    // Subscribers need a copy only if pages show this state, or the next patches apply to it.
     const sinks = [...this.#sinks];
-    const needsCopy = stamp !== undefined || sinks.some((sink) => sink.updated);
     if (!needsCopy) this.#update = undefined;
     const snapshot = () => withMatches(needsCopy ? copyOfDecoded(state) : state);
     this.#last = { id, revision, snapshot };

@@ -56,7 +56,7 @@ const OUTPUTS: Record<string, () => unknown> = {
 function workOf(clock: Clock, note: Note, index: number, slowMs = 700) {
   return async (args: StepArgs<Job>) => {
     const { input, key, attempt, report } = args;
-    const planned = input.ways[index] ?? 'ok';
+    const planned = slowMs > 700 && input.ms % 3 === 0 ? 'slow' : (input.ways[index] ?? 'ok');
     const way = attempt > 1 && planned !== 'slow' ? 'ok' : planned;
     note('call', index, key, attempt, input, now(), planned === 'checkpoint' && args.progress);
     if (input.listens) args.signal.onabort = () => note('abort', key, args.signal.reason.reason);
@@ -92,7 +92,7 @@ export function randomKinds(clock: Clock, note: Note, names: readonly string[], 
       .step('x', work(0), { ...under('once'), atMostOnce: true })
       .step('y', work(1), { ...quick, atMostOnce: true })
       .done(),
-    late: start.step('x', workOf(clock, note, 0, 31_000), { retries: 2 }).done(),
+    late: start.step('x', workOf(clock, note, 0, 60_400), { retries: 2 }).done(),
     local: start.step('x', work(0), { ...quick, concurrency: 1, mayFail: true, key }).done(),
     three: start
       .invoke('x', stamped('first input'), step(work(0), quick))

@@ -1,0 +1,57 @@
+/** Release 1.0.0 runs every job with XState's actors, and today's build runs these without. */
+import { expect, test } from 'vitest';
+import { type PaymentsApp, paymentsProgram } from './payments.ts';
+import { describeRelease } from './release.ts';
+import { describeStores } from './site.ts';
+
+const OLD = 'a24a56e3';
+const JOBS = [
+  { id: 'running', hangsIn: 'mail', waitsAs: 'mail running' },
+  { id: 'paused', failsIn: 'reserve', waitsAs: 'reserve paused' },
+  { id: 'paying', hangsIn: 'pay', waitsAs: 'pay running' },
+  { id: 'queued', waitsAs: 'pay queued' },
+];
+
+const stateOf = (node: PaymentsApp, id: string) =>
+  node.call(async ({ jobs }, key) => {
+    const { halted, output, value, steps } = (await jobs.get(key).snapshot()) ?? {};
+    return halted ? 'halted' : (output ?? `${value} ${steps?.[0]?.status}`);
+  }, id);
+const withActors = (node: PaymentsApp) => node.call(({ started }) => [...new Set(started)].sort());
+
+describeRelease(OLD, 'jobs without actors, before and after release', () => {
+  describeStores((newSite) => {
+    test.each([
+      ['today', OLD, [], ['paused', 'paying', 'queued', 'running']],
+      [OLD, 'today', ['paused', 'paying', 'queued', 'running'], ['paying']],
+    ] as const)(
+      'after a crash of %s, %s continues each step under its key, and repeats no payment',
+      async (from, to, actorsBefore, actorsAfter) => {
+        const site = await newSite();
+        const before = await site.startApp(from, 'a', paymentsProgram, { input: true });
+        for (const job of JOBS) {
+          await before.call(
+            async ({ jobs }, input) => void (await jobs.create(input.id, input)),
+            job,
+          );
+          await expect.poll(() => stateOf(before, job.id)).toBe(job.waitsAs);
+        }
+        expect(await withActors(before)).toEqual(actorsBefore);
+        await before.kill();
+
+        const after = await site.startApp(to, 'a', paymentsProgram, { replaces: before });
+        const done = { outcome: 'done', value: 'reserve,pay,mail' };
+        await expect
+          .poll(() => Promise.all(JOBS.map(({ id }) => stateOf(after, id))))
+          .toEqual([done, done, 'halted', done]);
+        expect(await withActors(after)).toEqual(actorsAfter);
+        const calls = site.effects().filter(({ build }) => build === to);
+        expect(calls.map(({ what }) => what).sort()).toEqual([
+          ...['paused mail', 'paused pay', 'paused reserve'],
+          ...['queued mail', 'queued pay', 'running mail'],
+        ]);
+        expect(new Set(site.effects().map(({ key }) => key)).size).toBe(11);
+      },
+    );
+  });
+});

@@ -18,7 +18,7 @@ export function measure(given) {
   return (options.isOnRedis ? onRedis : onPostgres)(options.delayMs, async (pid, address) => {
     const processes = [];
     const start = async (role, ownSlots) => {
-      const started = startProcess();
+      const started = startProcess(role === 'worker' ? options.flags : []);
       processes.push(started);
       await started.call('start', { ...options, ...address, role, ownSlots });
       return started;
@@ -34,8 +34,9 @@ export function measure(given) {
   });
 }
 
-function startProcess() {
-  const child = fork(new URL('process.mjs', import.meta.url), { execArgv: ['--expose-gc'] });
+function startProcess(flags = []) {
+  const execArgv = ['--expose-gc', ...flags];
+  const child = fork(new URL('process.mjs', import.meta.url), { execArgv });
   const ended = new AbortController();
   const exited = once(child, 'exit').then(() => ended.abort(new Error('a process has ended')));
   return {
@@ -51,13 +52,14 @@ function startProcess() {
   };
 }
 
-async function drain(producer, workers, serverPid, { jobs, isHeld, weighsHeap }) {
+async function drain(producer, workers, serverPid, { jobs, isHeld, weighsHeap, workload }) {
   const all = (call) => Promise.all(workers.map((worker) => worker.call(call)));
   const totals = async () => {
     const [own, usages] = [await producer.call('usage'), await all('usage')];
     return {
       at: performance.now(),
       cpuMs: sum(usages.map(({ cpuMs }) => cpuMs)) + cpuMsOf(serverPid),
+      workerMs: sum(usages.map(({ cpuMs }) => cpuMs)),
       statements: sum([own, ...usages].map(({ statements }) => statements)),
       rssMiB: Math.max(...usages.map(({ rssMiB }) => rssMiB)),
     };
@@ -72,24 +74,25 @@ async function drain(producer, workers, serverPid, { jobs, isHeld, weighsHeap })
   await until('last write', 60_000, () => producer.call('isDrained'));
   const after = await totals();
   const runs = (await all('runs')).flat().sort((a, b) => a[1] - b[1]);
-  checkRuns(runs, jobs);
+  checkRuns(runs, jobs, workload === 'asks' ? jobs : SLOTS);
   return {
     perSecond: (1_000 * jobs) / (after.at - before.at),
     cpuMs: (after.cpuMs - before.cpuMs) / jobs,
+    workerMs: (after.workerMs - before.workerMs) / jobs,
     statements: (after.statements - before.statements) / jobs,
     rssMiB: after.rssMiB,
     use: useOf(runs),
   };
 }
 
-function checkRuns(runs, jobs) {
+function checkRuns(runs, jobs, slots) {
   const distinct = new Set(runs.map(([id]) => id)).size;
   if (runs.length !== jobs || distinct !== jobs)
     throw new Error(`${distinct} of ${jobs} jobs ran, in ${runs.length} runs`);
   let ends = [];
   for (const [, startedAt, endedAt] of runs) {
     ends = [...ends.filter((end) => end > startedAt), endedAt];
-    if (ends.length > SLOTS) throw new Error(`${ends.length} jobs ran at a time`);
+    if (ends.length > slots) throw new Error(`${ends.length} jobs ran at a time`);
   }
 }
 

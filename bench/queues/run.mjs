@@ -1,6 +1,7 @@
-// Measures a backlog of jobs beside BullMQ, pg-boss and Graphile Worker, and beside 0.5.0. It needs
-// Linux, PostgreSQL and, for BullMQ on Redis, the program redis-server.
+// Measures a backlog of jobs beside BullMQ, pg-boss and Graphile Worker, and beside 0.5.0 and 1.0.0.
+// It needs Linux, PostgreSQL and, for BullMQ on Redis, the program redis-server.
 //   node bench/queues/run.mjs [--rounds 3] [--only drain] [--jobs 2000,20000] [--workers 1,3] [--alone]
+//     [--size 10000] [--small-heap]
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { flag, readOptions, text, whole } from '../../harness/options.mjs';
@@ -9,6 +10,7 @@ import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { median } from '../support/rounds.mjs';
+import { LOADS } from './loads.mjs';
 import { measure } from './measure.mjs';
 
 const PACKAGES = ['bullmq@6.9.0', 'ioredis@6.2.0', 'pg-boss@12.40.0', 'graphile-worker@0.17.3'];
@@ -24,7 +26,8 @@ const RIVALS = [
   { name: 'pg-boss', system: 'pgBoss' },
   { name: 'Graphile Worker', system: 'graphile' },
 ];
-const PARTS = { drain, use, posted, heap };
+const PARTS = { drain, use, posted, heap, direct, others, backlog };
+const SMALL_HEAP = ['--max-semi-space-size=16', '--max-old-space-size=512'];
 
 const values = readOptions({
   rounds: whole(3, { max: 100 }),
@@ -33,6 +36,10 @@ const values = readOptions({
   only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
   /** Leaves out the rivals. */
   alone: flag,
+  /** The number of jobs in the parts `direct`, `others` and `backlog`. */
+  size: whole(10_000, { min: 10 }),
+  /** Limits the heap of every system's workers. */
+  'small-heap': flag,
 });
 
 const goals = [];
@@ -53,17 +60,18 @@ function rivals() {
   });
 }
 
-function release() {
-  const found = ofRelease([{ ...OWN, name: '0.5.0' }], 'e189fb79');
+function release(name = '0.5.0', commit = 'e189fb79') {
+  const found = ofRelease([{ ...OWN, name }], commit);
   return found.map((each) => ({ ...each, dist: new URL('.', each.parts).href }));
 }
 
 /** Runs the systems in turns. Prints and returns the medians of these figures, by system. */
 async function compare(title, systems, options, figures) {
+  const flags = values['small-heap'] ? SMALL_HEAP : [];
   const results = systems.map(() => []);
   for (let round = 0; round < values.rounds; round += 1) {
     for (const [index, system] of systems.entries())
-      results[index].push(await measure({ ...system, ...options }));
+      results[index].push(await measure({ ...system, ...options, flags }));
   }
   const mediansOf = (rounds) =>
     Object.fromEntries(
@@ -89,13 +97,66 @@ function ratioGoals(says, rows, figure, base, bounds) {
 
 async function drain() {
   const systems = [OWN, ...rivals()];
+  const found = [];
   for (const jobs of values.jobs.split(',').map(Number)) {
     for (const workers of values.workers.split(',').map(Number)) {
       const title = `${jobs} empty jobs, workers: ${workers}`;
-      await compare(title, systems, { jobs, workers }, ['perSecond', 'cpuMs', 'rssMiB']);
+      const rows = await compare(title, systems, { jobs, workers }, [
+        'perSecond',
+        'cpuMs',
+        'rssMiB',
+      ]);
+      if (workers > 1) continue;
+      found.push(
+        ...ratioGoals(`rate of ${jobs} jobs`, rows, 'perSecond', RIVALS[0].name, { atLeast: 1 }),
+      );
     }
   }
-  return [];
+  return found;
+}
+
+/** Release 1.0.0 runs every job with actors. `workerMs` is `cpuMs` without the server. */
+function besideActors(workload, isPosted = false) {
+  const title = `${values.size} ${isPosted ? 'posted ' : ''}${workload}`;
+  const options = { jobs: values.size, workload, isPosted };
+  const figures = ['perSecond', 'cpuMs', 'workerMs', 'rssMiB'];
+  return compare(title, [OWN, ...release('1.0.0', 'a24a56e3')], options, figures);
+}
+
+async function direct() {
+  const found = [];
+  for (const how of ['created', 'posted']) {
+    const rows = await besideActors('jobs', how === 'posted');
+    found.push(
+      ...ratioGoals(`rate of ${how} jobs`, rows, 'perSecond', '1.0.0', {
+        atLeast: 2,
+        ofRelease: true,
+      }),
+      ...ratioGoals(`peak RSS with ${how} jobs`, rows, 'rssMiB', '1.0.0', {
+        atMost: 0.8,
+        ofRelease: true,
+      }),
+    );
+  }
+  return found;
+}
+
+async function others() {
+  const found = [];
+  const bounds = { atMost: 1.1, ofRelease: true };
+  for (const workload of Object.keys(LOADS).filter((name) => name !== 'jobs')) {
+    const rows = await besideActors(workload);
+    found.push(...ratioGoals(`CPU time of ${workload}`, rows, 'cpuMs', '1.0.0', bounds));
+  }
+  return found;
+}
+
+async function backlog() {
+  const small = { ...OWN, name: `${values.size} jobs`, jobs: values.size };
+  const large = { ...OWN, jobs: 10 * values.size };
+  const title = `a backlog of ${large.jobs} jobs`;
+  const rows = await compare(title, [large, small], { isHeld: true }, ['cpuMs', 'rssMiB']);
+  return ratioGoals(`CPU time of a job in ${title}`, rows, 'cpuMs', small.name, { atMost: 1.1 });
 }
 
 async function use() {

@@ -2,8 +2,10 @@
 // which adds a batch of jobs and reports whether all are stored as finished. `slots` bounds the
 // running jobs of all workers, and `ownSlots` is one worker's share. The other libraries use
 // `ownSlots`, so they need not enforce a global limit.
+import { createRequire } from 'node:module';
 import pg from 'pg';
 import { freePort } from '../../harness/free-port.mjs';
+import { LOADS } from './loads.mjs';
 
 const clusterSecret = 'the secret of a benchmark on one machine';
 
@@ -19,26 +21,30 @@ async function loadBuild(dist) {
 }
 
 const chartmesh = {
-  async worker({ dist, url, slots }, work) {
-    const { Cluster, defineKind, entities, limit, postgresStore, sequence } = await loadBuild(dist);
+  async worker({ dist, url, slots, workload = 'jobs' }, work) {
+    const build = { ...(await loadBuild(dist)), xstate: createRequire(dist)('xstate') };
+    const { Cluster, defineKind, entities, limit, postgresStore } = build;
     const options = { limit: limit('jobs', { concurrency: slots }), timeoutMs: 600_000 };
-    const machine = sequence()
-      .step('run', ({ input }) => work(input), options)
-      .done();
+    const machine = LOADS[workload](build, work, options);
+    const kind = { name: 'jobs', machine, forgetAfterMs: 86_400_000 };
+    if (workload === 'asks') kind.input = () => undefined;
     const address = { host: '127.0.0.1', port: await freePort() };
     await Cluster.start({ ...address, store: postgresStore(url), clusterSecret, logger: false });
-    await entities(Cluster, defineKind({ name: 'jobs', machine, forgetAfterMs: 86_400_000 }))
-      .started;
+    await entities(Cluster, defineKind(kind)).started;
   },
-  async producer({ dist, url, workers, isPosted }) {
+  async producer({ dist, url, workers, isPosted, workload }) {
     const { createGuest, entities, postgresStore } = await loadBuild(dist);
     const guest = await createGuest({ store: postgresStore(url), clusterSecret, logger: false });
     const jobs = entities(guest, { name: 'jobs' });
     await jobs.started;
     const options = isPosted ? { wait: false } : {};
+    const add = (job) =>
+      workload === 'asks'
+        ? jobs.get(`key-${job.id % 1_000}`).ask({ type: 'add', ...job })
+        : jobs.create(`job-${job.id}`, job, options);
     const surplus = `select from chartmesh_shard group by life having count(*) > ${Math.ceil(256 / workers)}`;
     return {
-      add: (batch) => Promise.all(batch.map((job) => jobs.create(`job-${job.id}`, job, options))),
+      add: (batch) => Promise.all(batch.map(add)),
       isReady: hasNoRow(url, surplus),
       isDrained: hasNoRow(url, `select from chartmesh_entity where state = 'run'`),
     };

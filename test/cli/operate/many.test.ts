@@ -34,7 +34,7 @@ test('a bulk `retry` prints the number of selected entities, and does nothing wi
   const unasked = await cli(...args);
   expect(unasked).toMatchObject({ code: 2, stdout: '' });
   expect(unasked.stderr).toMatch(
-    /^2 entities of orders will be retried\n.*no terminal to ask\nAdd --yes/,
+    /^2 entities of orders will be retried\n.*no terminal to ask for confirmation\nAdd --yes/,
   );
   expect(await callProgram(args, env, typed('\n', true))).toMatchObject({ code: 1, stdout: '' });
   expect(provider.charged).toEqual([]);

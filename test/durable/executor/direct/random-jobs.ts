@@ -145,6 +145,8 @@ async function play(seed: number, count: number, path: Path, phases: Set<string>
     await sim.advance(below(60));
   }
   await sim.advance(names.includes('late') ? 70_000 : 20_000);
+  // Calls of a minute may still run, and `dispose` would report their timers as a leak.
+  if (names.includes('late')) sim.kill([...inspectors.keys()]);
   inspectors.clear();
   await sim.dispose();
   return log;

@@ -55,7 +55,7 @@ export class ActorTable extends Map<number, LocalActor> {
  * A stand-in actor for an ask that was forwarded to another node. Its first message is the reply.
  */
 function answererOf(replyTo: ReplyTo): LocalActor {
-  const text = 'a replyTo takes the answer to an ask, and cannot be asked itself';
+  const text = 'a replyTo only receives the answer to an ask, and cannot be asked itself';
   return {
     receive: (answer) => replyTo.send(answer),
     receiveAsk: (_, asking) => asking.fail('failed', 'no', new TypeError(text)),

@@ -225,7 +225,7 @@ export class ActionNames {
     this.warnOnce(
       host,
       `The action ${label} returns a promise that nothing awaits, so its work is lost if it fails or the process ends`,
-      "Invoke the work as a `step` of 'chartmesh/machine', which is stored and retried.",
+      "Invoke the work as a `step` from 'chartmesh/machine', which is stored and retried.",
     );
   }
 

@@ -47,8 +47,8 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
  *
  * - `starting`, `stopped`: the node is not running.
  * - `stopping`: `stop` was called, or a signal is stopping the process.
- * - `alone`: other nodes refuse this node or cannot be reached, or a guest is not connected to any
- *   node.
+ * - `alone`: other nodes refuse this node, or it is isolated from the live nodes that its store
+ *   lists, or it is a guest that is not connected to any node.
  * - `store`: the store has not answered for 3 s.
  * - `entities`, `shards`: entities or shards are starting or stopping on this node.
  * - `broken`: the node has failed, and needs a new process.

@@ -68,11 +68,11 @@ type Forwarded<TEvent> = TEvent extends Shape['event']
   : never;
 
 /**
- * An actor that represents a server's entity in a page. An event never runs twice, and its call
- * reports any failure. The client sends the events of an entity one at a time, and retries each
- * under one idempotency key until `timeoutMs` is over, also while the page is offline or
- * rate-limited. Creations are retried in the same way, and a retry does not bring back an entity
- * that `forget` has deleted.
+ * An actor that represents a server's entity in a page. The server deduplicates the retries of an
+ * event, and `ask` rejects if the event fails. The client sends the events of an entity one at a
+ * time, and retries each under one idempotency key until `timeoutMs` is over, also while the page
+ * is offline or rate-limited. Creations are retried in the same way, and a retry does not bring
+ * back an entity that `forget` has deleted.
  *
  * If the machine keeps the `replyTo` of an event, the call waits for the reply, and the page's
  * later events for that entity wait behind it. The server logs a wait of more than `askMs`, unless

@@ -137,8 +137,9 @@ export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
   /** Invariants that are checked when nothing more can happen. */
   readonly atEnd?: NoInfer<Invariants<RunState<TWorld, TKinds>>>;
   /**
-   * Ends each run after this much virtual time. The virtual clock starts on 1 January 2026. It is
-   * required for machines that never run out of work, such as those with a repeating delay.
+   * Ends each run after this much virtual time. The virtual clock starts on 1 January 2026. This
+   * option is required for machines that never run out of work, such as those with a repeating
+   * delay.
    */
   readonly forMs?: number;
 }

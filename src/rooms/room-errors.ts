@@ -9,7 +9,10 @@ import { type Failure, failure } from './protocol.ts';
 const WORDINGS: {
   readonly [TReason in EntityErrorReason]?: readonly [text: string, hint: string];
 } = {
-  threw: ['the machine threw', 'See `cause` and `delivered`. Validate events with `schema`.'],
+  threw: [
+    'the machine threw',
+    'Fix the error in `error.cause`, and check `delivered` before you repeat the event. Validate events with `schema`.',
+  ],
   not_found: ['no room has this key', 'Call create(key, input), or give the kind an `input`.'],
   exists: [
     'the room was created with another input',
@@ -23,7 +26,7 @@ const WORDINGS: {
   forgotten: ['the room can no longer reply', 'Read its state, or follow it with `snapshots$`.'],
   not_storable: [
     'a value cannot be sent to other nodes',
-    'See `cause`. Keep only data in a room, and at most 65,000 values in a snapshot.',
+    'Keep only data in a room, and at most 65,000 values in a snapshot.',
   ],
   too_large: [
     'a value is too large',

@@ -96,7 +96,7 @@ function ratioGoals(says, rows, figure, base, bounds) {
 }
 
 async function drain() {
-  const systems = [OWN, ...rivals()];
+  const systems = [OWN, ...release('1.0.0', 'a24a56e3'), ...rivals()];
   const found = [];
   for (const jobs of values.jobs.split(',').map(Number)) {
     for (const workers of values.workers.split(',').map(Number)) {

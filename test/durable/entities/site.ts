@@ -3,6 +3,7 @@ import { onTestFinished } from 'vitest';
 import { type AnyActorLogic, assign, createMachine, enqueueActions } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import {
+  type AnyKind,
   defineKind,
   type Entities,
   type EntityOptions,
@@ -27,6 +28,8 @@ export interface Life {
 /** The kinds that a node serves. The first event for a key creates its entity. */
 type Kinds = (life: Life) => readonly (EntityOptions & { readonly form?: EntityForm })[];
 
+const keyAsInput = (key: string) => ({ key });
+
 export class Site {
   readonly sim: Simulation;
   /** The reported dead letters, each as `target type reason`. */
@@ -47,8 +50,9 @@ export class Site {
         entities(cluster, { name: 'any' });
         for (const kind of kinds({ name, lives, to })) {
           const { form = DEFAULT_FORM, store = this.sim.store, ...options } = kind;
-          if (form === 'deprecated' || !options.machine) entities(cluster, { store, ...options });
-          else entities(cluster, defineKind({ input: (key) => ({ key }), ...options }), { store });
+          const { machine } = options;
+          if (form === 'deprecated' || !machine) entities(cluster, { store, ...options });
+          else entities(cluster, defineKind({ input: keyAsInput, ...options, machine }), { store });
         }
         cluster.actors.deadLetters$.subscribe(({ target, message, error }) => {
           this.letters.push(`${target} ${message} ${Reflect.get(error ?? {}, 'reason')}`);
@@ -82,7 +86,7 @@ export class Site {
   /** Creates an entity without an event that its machine handles, and does not wait for that. */
   begin(name: string, key: string, node = 'n1'): void {
     if (DEFAULT_FORM === 'deprecated') this.get(name, key, node).send({ type: 'begin' });
-    else void this.of(name, node).create(key, { key });
+    else void entities<AnyKind>(this.sim.node(node).cluster, { name }).create(key, { key });
   }
 
   /** The value or the error of the promise. */

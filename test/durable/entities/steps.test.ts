@@ -1,7 +1,9 @@
 /** `step` in entities of simulated nodes. */
+
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, type createMachine, fromPromise, setup } from 'xstate';
 import { invocationKey } from '../../../src/durable/index.ts';
+import { fieldsOf } from '../../../src/fields.ts';
 import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
 import { fail, keepError, keepOutput, Site, upTo } from './site.ts';
 
@@ -88,7 +90,7 @@ test('the backoff doubles up to its limit, and onError gets the last error', {
     within(3_000, 4_000),
   ]);
   expect(Math.min(...pauses.slice(2))).toBeLessThan(3_950);
-  const { status, value, context } = await state();
+  const { status, value, context } = fieldsOf(await state());
   expect({ status, value, context }).toEqual({
     status: 'active',
     value: 'idle',

@@ -26,7 +26,7 @@ const RIVALS = [
   { name: 'pg-boss', system: 'pgBoss' },
   { name: 'Graphile Worker', system: 'graphile' },
 ];
-const PARTS = { drain, use, posted, heap, direct, others, backlog };
+const PARTS = { drain, use, posted, heap, loads, backlog };
 const SMALL_HEAP = ['--max-semi-space-size=16', '--max-old-space-size=512'];
 
 const values = readOptions({
@@ -36,7 +36,7 @@ const values = readOptions({
   only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
   /** Leaves out the rivals. */
   alone: flag,
-  /** The number of jobs in the parts `direct`, `others` and `backlog`. */
+  /** The number of jobs in the parts `loads` and `backlog`. */
   size: whole(10_000, { min: 10 }),
   /** Limits the heap of every system's workers. */
   'small-heap': flag,
@@ -96,7 +96,7 @@ function ratioGoals(says, rows, figure, base, bounds) {
 }
 
 async function drain() {
-  const systems = [OWN, ...release('1.0.0', 'a24a56e3'), ...rivals()];
+  const systems = [OWN, ...rivals()];
   const found = [];
   for (const jobs of values.jobs.split(',').map(Number)) {
     for (const workers of values.workers.split(',').map(Number)) {
@@ -115,37 +115,19 @@ async function drain() {
   return found;
 }
 
-/** Release 1.0.0 runs every job with actors. `workerMs` is `cpuMs` without the server. */
-function besideActors(workload, isPosted = false) {
-  const title = `${values.size} ${isPosted ? 'posted ' : ''}${workload}`;
-  const options = { jobs: values.size, workload, isPosted };
+/** `workerMs` is `cpuMs` without the server. */
+function besideRelease(workload) {
+  const title = `${values.size} ${workload}`;
+  const options = { jobs: values.size, workload };
   const figures = ['perSecond', 'cpuMs', 'workerMs', 'rssMiB'];
   return compare(title, [OWN, ...release('1.0.0', 'a24a56e3')], options, figures);
 }
 
-async function direct() {
-  const found = [];
-  for (const how of ['created', 'posted']) {
-    const rows = await besideActors('jobs', how === 'posted');
-    found.push(
-      ...ratioGoals(`rate of ${how} jobs`, rows, 'perSecond', '1.0.0', {
-        atLeast: 2,
-        ofRelease: true,
-      }),
-      ...ratioGoals(`peak RSS with ${how} jobs`, rows, 'rssMiB', '1.0.0', {
-        atMost: 0.8,
-        ofRelease: true,
-      }),
-    );
-  }
-  return found;
-}
-
-async function others() {
+async function loads() {
   const found = [];
   const bounds = { atMost: 1.1, ofRelease: true };
-  for (const workload of Object.keys(LOADS).filter((name) => name !== 'jobs')) {
-    const rows = await besideActors(workload);
+  for (const workload of Object.keys(LOADS)) {
+    const rows = await besideRelease(workload);
     found.push(...ratioGoals(`CPU time of ${workload}`, rows, 'cpuMs', '1.0.0', bounds));
   }
   return found;

@@ -1,6 +1,6 @@
 // Plays seeds on the sources, until one has a finding. campaigns/model/mutants.mjs bundles this file
 // with a planted mistake, and runs it:
-//   node <bundle> <first seed> <last seed> [whole|provider|recovery|late|workers|shares] [only rule]
+//   node <bundle> <first seed> <last seed> [whole|provider|recovery|workers|shares] [the only rule]
 import * as xstate from 'xstate';
 import {
   defineKind,
@@ -15,14 +15,12 @@ import {
   isDefiniteFailure,
   limit,
   runEntity,
-  sequence,
   step,
   withDeferred,
 } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
 import {
-  latePlanFor,
   planFor,
   play,
   providerPlanFor,
@@ -40,13 +38,11 @@ const planner = {
   whole: planFor,
   provider: providerPlanFor,
   recovery: recoveryPlanFor,
-  late: latePlanFor,
   shares: sharesPlanFor,
   workers: workersPlanFor,
 }[planName];
 // With `limit`, the other plans would change, and no longer match the seeds of their mistakes.
 if (planner === workersPlanFor || planner === sharesPlanFor) chartmesh.limit = limit;
-if (planner === latePlanFor) chartmesh.sequence = sequence;
 for (let seed = first; seed <= last; seed += 1) {
   const plan = planner(chartmesh, seed);
   if (planner === planFor && !plan.designs.some(({ isKind }) => isKind)) continue;

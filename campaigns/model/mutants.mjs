@@ -12,7 +12,6 @@ import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { ONCE_MUTANTS } from '../planted-bugs/at-most-once.mjs';
 import { COMPOSITION_MUTANTS } from '../planted-bugs/composition.mjs';
-import { DIRECT_MUTANTS } from '../planted-bugs/direct-jobs.mjs';
 import { failureOf } from '../planted-bugs/failing-test.mjs';
 import { HEAVY_JOB_MUTANTS } from '../planted-bugs/heavy-jobs.mjs';
 import { KIND_MUTANTS } from '../planted-bugs/kinds.mjs';
@@ -27,7 +26,6 @@ const MUTANTS = [
   ...RECOVERY_MUTANTS,
   ...HEAVY_JOB_MUTANTS,
   ...PER_NODE_MUTANTS,
-  ...DIRECT_MUTANTS,
 ];
 const { only = '', count } = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>

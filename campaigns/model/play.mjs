@@ -1,6 +1,5 @@
 // Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged
 // here.
-import { varyJobPaths } from '../simulation/job-paths.mjs';
 import {
   callComposition,
   FIRST_PARTS,
@@ -137,7 +136,7 @@ export function recoveryPlanFor(chartmesh, seed) {
 
 /** A plan for a third cluster of the seed, whose steps succeed after their timeout. */
 export function latePlanFor(chartmesh, seed) {
-  return { ...singleActFor(chartmesh, seed, 'late', LATE_PARTS, 2), hasSequences: true };
+  return singleActFor(chartmesh, seed, 'late', LATE_PARTS, 2);
 }
 
 /** A plan for a fourth cluster of the seed, whose jobs move to nodes with free capacity. */
@@ -351,7 +350,7 @@ class Stage {
   /** The methods of `Process` that serve the kinds of the acts that have begun. */
   #acts = [];
 
-  constructor(chartmesh, { nodes, designs, creations, composition, hasSequences }, seed) {
+  constructor(chartmesh, { nodes, designs, creations, composition }, seed) {
     const ownStore = chartmesh.memoryStore();
     const storeOf = ({ hasOwnStore }) => (hasOwnStore ? ownStore : this.sim.store);
     this.diary = new Diary(() => this.sim.clock.now());
@@ -361,7 +360,6 @@ class Stage {
       // The default suits a few calls at a time, and a burst has more events in one moment.
       maxEventsPerMoment: 1_000_000,
       onLife: (node) => {
-        if (hasSequences) varyJobPaths(node, seed);
         const process = new Process(chartmesh, node, {
           designs,
           composition,

@@ -1,7 +1,6 @@
 // Planted bugs that the campaign `swarm` has to find, each by the rule that is meant for it. The
 // search for a bug begins at its `seed`.
 import { edit } from '../../harness/bundle.mjs';
-import { DIRECT_SWARM_MUTANTS } from './direct-jobs.mjs';
 
 const ATTEMPT = 'src/durable/executor/logic/step-attempt.ts';
 const ABOUT = 'src/node/view/about.ts';
@@ -171,5 +170,4 @@ export const SWARM_MUTANTS = [
     seed: 3,
     edits: [edit('src/durable/kind.ts', 'options.minorVersion ?? 0', '0')],
   },
-  ...DIRECT_SWARM_MUTANTS,
 ];

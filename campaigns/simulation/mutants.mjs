@@ -17,7 +17,6 @@ import { runSeeds } from '../../harness/seed-workers.mjs';
 import { ONCE_MUTANTS } from '../planted-bugs/at-most-once.mjs';
 import { MUTANTS } from '../planted-bugs/cluster.mjs';
 import { COMPOSITION_MUTANTS } from '../planted-bugs/composition.mjs';
-import { DIRECT_MUTANTS } from '../planted-bugs/direct-jobs.mjs';
 import { failureOf } from '../planted-bugs/failing-test.mjs';
 import { KIND_MUTANTS } from '../planted-bugs/kinds.mjs';
 import { PER_NODE_MUTANTS } from '../planted-bugs/per-node.mjs';
@@ -48,7 +47,6 @@ for (const { edits } of [
   ...ONCE_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...PER_NODE_MUTANTS,
-  ...DIRECT_MUTANTS,
   ...SWARM_MUTANTS,
   ...TOPIC_MUTANTS,
 ]) {

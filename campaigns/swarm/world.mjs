@@ -1,6 +1,5 @@
 // The simulated cluster of a plan, and the diary that the oracles read. A node here is one process:
 // a restart makes a new one with the same name.
-import { varyJobPaths } from '../simulation/job-paths.mjs';
 import { serveIndex } from './app/debounced.mjs';
 import { serveKinds } from './app/kinds.mjs';
 import { listen, recordEvent } from './app/listeners.mjs';
@@ -143,7 +142,6 @@ export class World {
     this.nodes.set(name, node);
     this.diary.nodes.push(node);
     listen(this, node);
-    varyJobPaths(node, this.plan.seed);
     Object.assign(node, { kinds: serveKinds(this, node) }, serveRooms(this, node));
     Object.assign(node, serveServices(this, node), serveIndex(this, node));
     if (node.isWorker || !this.plan.options.console) return;

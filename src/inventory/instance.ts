@@ -37,7 +37,7 @@ class FurtherVisit extends Visit {
 export class Instance extends Visit implements Recorder {
   forward: Recorder['forward'] = null;
   history: Recorder['history'];
-  actor: AnyActorRef;
+  readonly actor: AnyActorRef;
   readonly machine: MachineRecord;
   readonly key: string | number;
   /** The active states. Null before the start and after the end. */

@@ -22,8 +22,7 @@ export function coreOf(machine: AnyStateMachine): AnyStateMachine {
   return machine.root.machine;
 }
 
-type Method =
-  'start' | 'transition' | 'getInitialSnapshot' | 'getPersistedSnapshot' | 'restoreSnapshot';
+type Method = 'transition' | 'getInitialSnapshot' | 'getPersistedSnapshot' | 'restoreSnapshot';
 
 /**
  * Whether a program has replaced the machine's method, in a wrapper or a subclass. XState binds its

@@ -4,17 +4,11 @@ export type PaymentsApp = App<ReturnType<typeof paymentsProgram>>;
 
 /**
  * Serves jobs of three steps, of which `pay` has `atMostOnce`. With `isHolding`, a job hangs or
- * fails in the step that its input names. `started` lists the jobs for which XState starts an actor.
+ * fails in the step that its input names.
  */
 export async function paymentsProgram(scene: AppScene, isHolding = false) {
-  const { cluster, durable, machine, xstate, record } = scene;
+  const { cluster, durable, machine, record } = scene;
   type Input = { id: string; hangsIn?: string; failsIn?: string };
-  const started: string[] = [];
-  const { start } = xstate.Actor.prototype;
-  xstate.Actor.prototype.start = function () {
-    if (this.id.startsWith('payments/')) started.push(this.id.slice('payments/'.length));
-    return start.call(this);
-  };
   const call =
     (name: string) =>
     async ({ input, key }: { input: Input; key: string }) => {
@@ -33,5 +27,5 @@ export async function paymentsProgram(scene: AppScene, isHolding = false) {
     .done(({ reserve, pay, mail }) => [reserve, pay, mail].join());
   const jobs = durable.entities(cluster, durable.defineKind({ name: 'payments', machine: steps }));
   await jobs.started;
-  return { jobs, started };
+  return { jobs };
 }

@@ -63,7 +63,6 @@ export class AttachedInspectors {
       this.#follow(root);
       for (const each of this.#attachments) announce(root.actor, each[sortOf(root)], false);
     };
-    inventory.requestActors();
     return () => {
       this.#attachments.delete(attachment);
       if (this.#attachments.size === 0) inventory.onRootActor = null;

@@ -89,8 +89,7 @@ export class Delays {
    * from now.
    */
   restore(delays: readonly Delay[]): void {
-    const now = this.#clock.now();
-    const date = this.#clock.wallNow();
+    const [now, date] = [this.#clock.now(), this.#clock.wallNow()];
     for (const delay of delays) {
       const due = Number.isNaN(delay.due) ? date : Math.min(delay.due, date + DURABLE.maxKeptMs);
       this.#insert({ ...delay, due, at: now + (due - date), hasRung: due <= date });
@@ -104,11 +103,6 @@ export class Delays {
     const id = delay.id === undefined ? undefined : String(delay.id);
     this.#list.splice(index, 0, id === delay.id ? delay : { ...delay, id });
     if (index === 0) this.#arm();
-  }
-
-  /** Gives the delays that an actor has scheduled for itself to the actor that replaces it. */
-  pass(from: AnyActorRef, to: AnyActorRef): void {
-    this.#list = this.#list.map((each) => (each.from === from ? { ...each, from: to, to } : each));
   }
 
   cancel(from: AnyActorRef, id: string): void {

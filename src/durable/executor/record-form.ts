@@ -185,13 +185,10 @@ export class RecordForm {
     const held = new ShortLivedMap<string, number>();
     let holder: number = HOLDER.state;
     this.#resolver = resolver;
-    // V8 puts a function that is assigned directly to a property into its old generation. From
-    // there it would keep the record and its entity alive until the next full collection.
-    const met = (request: StoredRequest) => {
+    this.#met = (request) => {
       held.set(request.id, holder | (held.get(request.id) ?? 0));
       return request;
     };
-    this.#met = met;
     const storedEffects = () => {
       holder = HOLDER.effects;
       return effects;

@@ -61,13 +61,8 @@ export class Ticket implements Queued {
   release(pauseMs = 0): void {
     if (pauseMs > 0) this.permits.pause(pauseMs);
     this.permits.leave(this);
-    // A ticket that has waited is in V8's old generation, from where it would keep its whole entity
-    // alive until the next full collection.
-    this.holder = NOBODY;
   }
 }
-
-const NOBODY: TicketHolder = { granted: () => {} };
 
 export abstract class Permits {
   protected readonly queue = new TicketQueue<Ticket>();

@@ -173,8 +173,7 @@ function siftUp<T extends Queued>(heap: T[], item: T, from: number): void {
  */
 function sinkGap<T extends Queued>(heap: T[], from: number): number {
   for (let gap = from; ; ) {
-    const left = heap[2 * gap + 1];
-    const right = heap[2 * gap + 2];
+    const [left, right] = [heap[2 * gap + 1], heap[2 * gap + 2]];
     if (left === undefined) return gap;
     const child = right !== undefined && precedes(right, left) ? right : left;
     const next = child.index;

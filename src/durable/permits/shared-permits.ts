@@ -265,9 +265,8 @@ export class SharedPermits extends Permits {
     const { clock } = this.#host;
     const permit = this.#held.get(ticket);
     if (permit?.phase !== 'granted' || this.#hasExpired) return false;
-    let windowMs = Number.MAX_VALUE;
-    for (const { rate, groupRate } of this.#rules.values())
-      windowMs = Math.min(windowMs, rate?.perMs ?? windowMs, groupRate?.perMs ?? windowMs);
+    const rates = this.#allRules.flatMap(({ rate, groupRate }) => [rate, groupRate]);
+    const windowMs = Math.min(...rates.map((rate) => rate?.perMs ?? Number.MAX_VALUE));
     permit.phase = windowMs === Number.MAX_VALUE ? 'running' : 'starting';
     if (permit.phase === 'running') return true;
     const transitMs = Math.min(PERMITS.transitMs, windowMs * PERMITS.transitShare);

@@ -5,8 +5,7 @@ import type { EntityParts } from './entity-parts.ts';
 /** Whether a finished entity has reached the end of its `forgetAfterMs`, and must be deleted. */
 export function isExpired(parts: EntityParts): boolean {
   const { record, assignment, host } = parts;
-  const envelope = record.readableEnvelope;
-  const body = record.row?.body;
+  const [envelope, body] = [record.readableEnvelope, record.row?.body];
   if (!envelope || !body || record.isStopped) return false;
   if (!isPastRetention(assignment, envelope, host)) return false;
   // Do not delete an entity that has work left. A record has storage format 3 or 4 if it has

@@ -201,7 +201,7 @@ export class ActionNames {
   }
 
   /** Warns that code has mutated a context. `who` names that code in the message. */
-  warnOfChange(host: Pick<EffectHost, 'warn'>, who: string): void {
+  warnOfChange(host: EffectHost, who: string): void {
     this.warnOnce(
       host,
       `${who} changes the context in place, so what is stored may differ from what the machine has`,

@@ -2,10 +2,7 @@
  * Detects code that mutates a machine's context in place. The context is encoded before and after
  * that code runs, and the bytes are compared.
  */
-import type { EventObject } from 'xstate';
 import { Writer } from '../../../codec/writer.ts';
-import { firstRuns } from '../../../xstate/first-runs.ts';
-import type { EffectHost } from './effects.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
 /**
@@ -25,31 +22,6 @@ export function contextWatch(context: unknown): () => boolean {
   return () => {
     const after = bytesOf(context);
     return before !== null && after !== null && !before.equals(after);
-  };
-}
-
-/**
- * Call it before a transition. If that transition is checked, it returns a function to call
- * afterwards, which warns if the context was mutated.
- */
-export type WatchContext = (
-  host: Pick<EffectHost, 'warn' | 'watchesContext'>,
-  context: unknown,
-  event: EventObject,
-) => (() => void) | null;
-
-/** Creates the `WatchContext` of the machine with this name. */
-export function watchTransitions(
-  name: string,
-  warnings: { warnOfChange(host: Pick<EffectHost, 'warn'>, who: string): void },
-): WatchContext {
-  const isEarly = firstRuns();
-  return (host, context, { type }) => {
-    if (!host.watchesContext && !isEarly(type)) return null;
-    const hasChanged = contextWatch(context);
-    return () => {
-      if (hasChanged()) warnings.warnOfChange(host, `A step of '${name}' for '${type}'`);
-    };
   };
 }
 

@@ -60,7 +60,6 @@ export function without(
   stored: object,
   ...fields: readonly ('step' | 'asked' | 'cancel')[]
 ): object {
-  if (!fields.some((field) => field in stored)) return { ...stored };
   const isKept = (name: string) => !fields.some((field) => field === name);
   return Object.fromEntries(Object.entries(stored).filter(([name]) => isKept(name)));
 }

@@ -5,10 +5,8 @@ import { checkDeferrals } from '../../machine/defer.ts';
 import { askedBy } from '../../machine/other-entities.ts';
 import { runBy } from '../../machine/run-entity.ts';
 import { rulesOf } from '../../machine/step.ts';
-import { type Plan, planOf } from '../../sequence/direct-plan.ts';
 import { ActionNames, childrenOf } from './action-names.ts';
 import { wrapAsk } from './ask-logic.ts';
-import { type WatchContext, watchTransitions } from './context-watch.ts';
 import { wrapInvoked } from './invoked-logic.ts';
 import { checkMachine, checkRelease } from './machine-checks.ts';
 import { type Kind, wrapComputing } from './machine-logic.ts';
@@ -26,9 +24,6 @@ export interface PreparedMachine {
   readonly source: AnyActorLogic;
   readonly logic: AnyActorLogic;
   readonly actions: ActionNames;
-  /** How the machine runs without XState's actors. Null unless it is a sequence. */
-  readonly plan: Plan | null;
-  readonly watchRoot: WatchContext;
 }
 
 /**
@@ -44,7 +39,6 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     );
   }
   const actions = new ActionNames(machine, name);
-  const watchRoot = watchTransitions(name, actions);
   const known = new WeakMap<AnyActorLogic, AnyActorLogic>();
   const kind: Kind = { actions, wrap: (logic, path) => known.get(logic) ?? wrap(logic, path) };
 
@@ -53,8 +47,7 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     if (isMachine(logic)) checkDeferrals(logic, path, logic !== machine);
     if (isMachine(logic)) checkMachine(logic, path);
     const isCode = !isMachine(logic) && logic.start !== undefined;
-    const watch = logic === machine ? watchRoot : undefined;
-    const wrapped = isCode ? wrapCode(logic, path) : wrapComputing(logic, path, kind, watch);
+    const wrapped = isCode ? wrapCode(logic, path) : wrapComputing(logic, path, kind);
     known.set(logic, wrapped);
     if (!isMachine(logic)) return wrapped;
     // Wrap the child logic too, except where `setup({ actors })` provides it through a getter. A
@@ -66,8 +59,7 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     actions.add(logic, path);
     return wrapped;
   };
-  const logic = wrap(machine, name);
-  return { source: machine, logic, actions, plan: planOf(machine, kind.wrap), watchRoot };
+  return { source: machine, logic: wrap(machine, name), actions };
 }
 
 function wrapCode(logic: AnyActorLogic, name: string): AnyActorLogic {

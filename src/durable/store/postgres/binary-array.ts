@@ -17,8 +17,7 @@ export function int8Array(values: readonly (number | null)[]): Buffer {
   const size = values.reduce<number>((sum, value) => sum + (value === null ? 0 : INT8_BYTES), 0);
   const buffer = allocate(INT8, values, size);
   let at = HEADER_BYTES;
-  for (let index = 0; index < values.length; index += 1) {
-    const value = values[index] ?? null;
+  for (const value of values) {
     at = buffer.writeInt32BE(value === null ? NULL_LENGTH : INT8_BYTES, at);
     if (value === null) continue;
     // Write two 32-bit halves, to avoid allocating a `BigInt` for each number.
@@ -65,10 +64,8 @@ function plusLength(sum: number, length: number): number {
 function allocate(type: number, values: readonly unknown[], size: number): Buffer {
   const buffer = Buffer.allocUnsafe(HEADER_BYTES + LENGTH_BYTES * values.length + size);
   // Header fields: dimension count, has-nulls flag, element type OID, length, lower bound.
-  buffer.writeInt32BE(1, 0);
-  buffer.writeInt32BE(values.includes(null) ? 1 : 0, 4);
-  buffer.writeInt32BE(type, 8);
-  buffer.writeInt32BE(values.length, 12);
-  buffer.writeInt32BE(1, 16);
+  const header = [1, values.includes(null) ? 1 : 0, type, values.length, 1];
+  let at = 0;
+  for (const word of header) at = buffer.writeInt32BE(word, at);
   return buffer;
 }

@@ -1,4 +1,4 @@
-/** Jobs without actors, in real processes whose workers and database are killed. Needs a build. */
+/** Jobs in real processes whose workers and database are killed. Needs a build. */
 import { expect, onTestFinished, test } from 'vitest';
 import { paymentsProgram } from '../../compatibility/payments.ts';
 import { Site } from '../../compatibility/site.ts';
@@ -21,7 +21,6 @@ describePostgres('on PostgreSQL', () => {
       return rows.map(({ key }) => String(key));
     };
     let worker = await site.startApp('today', 'a', paymentsProgram);
-    const withActors: string[] = [];
     for (const [round, victim] of ROUNDS.entries()) {
       const ids = Array.from({ length: BATCH }, (_, index) => `job-${round}-${index}`);
       await worker.call(async ({ jobs }, keys) => {
@@ -30,7 +29,6 @@ describePostgres('on PostgreSQL', () => {
       await expect
         .poll(() => idsIn('pay').some((id) => ids.includes(id)), { interval: 5 })
         .toBe(true);
-      withActors.push(...(await worker.call(({ started }) => started)));
       if (victim === 'database') {
         await server.crash();
         await server.restart();
@@ -40,7 +38,6 @@ describePostgres('on PostgreSQL', () => {
       }
     }
     await expect.poll(() => keysOf('active'), { timeout: 120_000 }).toEqual([]);
-    withActors.push(...(await worker.call(({ started }) => started)));
 
     const [done, halted, paid] = [await keysOf('done'), await keysOf('halted'), idsIn('pay')];
     expect(done.length + halted.length).toBe(400);
@@ -49,6 +46,5 @@ describePostgres('on PostgreSQL', () => {
     expect(paid).toEqual([...new Set(paid)]);
     expect(paid).toEqual(expect.arrayContaining(done));
     expect(new Set(idsIn('mail'))).toEqual(new Set(done));
-    expect(withActors.filter((id) => !halted.includes(id))).toEqual([]);
   });
 });

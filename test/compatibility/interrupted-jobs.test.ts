@@ -1,4 +1,3 @@
-/** Release 1.0.0 runs every job with XState's actors, and today's build runs these without. */
 import { expect, test } from 'vitest';
 import { type PaymentsApp, paymentsProgram } from './payments.ts';
 import { describeRelease } from './release.ts';
@@ -17,16 +16,15 @@ const stateOf = (node: PaymentsApp, id: string) =>
     const { halted, output, value, steps } = (await jobs.get(key).snapshot()) ?? {};
     return halted ? 'halted' : (output ?? `${value} ${steps?.[0]?.status}`);
   }, id);
-const withActors = (node: PaymentsApp) => node.call(({ started }) => [...new Set(started)].sort());
 
-describeRelease(OLD, 'jobs without actors, before and after release', () => {
+describeRelease(OLD, 'interrupted jobs, before and after release', () => {
   describeStores((newSite) => {
     test.each([
-      ['today', OLD, [], ['paused', 'paying', 'queued', 'running']],
-      [OLD, 'today', ['paused', 'paying', 'queued', 'running'], ['paying']],
+      ['today', OLD],
+      [OLD, 'today'],
     ] as const)(
       'after a crash of %s, %s continues each step under its key, and repeats no payment',
-      async (from, to, actorsBefore, actorsAfter) => {
+      async (from, to) => {
         const site = await newSite();
         const before = await site.startApp(from, 'a', paymentsProgram, { input: true });
         for (const job of JOBS) {
@@ -36,7 +34,6 @@ describeRelease(OLD, 'jobs without actors, before and after release', () => {
           );
           await expect.poll(() => stateOf(before, job.id)).toBe(job.waitsAs);
         }
-        expect(await withActors(before)).toEqual(actorsBefore);
         await before.kill();
 
         const after = await site.startApp(to, 'a', paymentsProgram, { replaces: before });
@@ -44,7 +41,6 @@ describeRelease(OLD, 'jobs without actors, before and after release', () => {
         await expect
           .poll(() => Promise.all(JOBS.map(({ id }) => stateOf(after, id))))
           .toEqual([done, done, 'halted', done]);
-        expect(await withActors(after)).toEqual(actorsAfter);
         const calls = site.effects().filter(({ build }) => build === to);
         expect(calls.map(({ what }) => what).sort()).toEqual([
           ...['paused mail', 'paused pay', 'paused reserve'],

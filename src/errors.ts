@@ -13,7 +13,7 @@ export interface Cause {
  * The base of every error that this package throws or rejects with.
  *
  * Each has a stable `code`, a `hint` and `retryable`. `ConnectError.is(error)` and the like also
- * recognise the errors of a second copy of the package.
+ * recognise errors from a second installed copy of chartmesh.
  */
 export abstract class ClusterError extends Error {
   /**
@@ -34,8 +34,8 @@ export abstract class ClusterError extends Error {
   }
 
   /**
-   * Whether the value is an error of this class. Errors of a second copy of this package in the
-   * same process count, too. `ClusterError.is` accepts every error of this package.
+   * Whether the value is an error of this class. It also recognises errors from a second copy of
+   * this package in the same process. `ClusterError.is` accepts every error of this package.
    */
   static is<TError extends ClusterError>(
     this: abstract new (
@@ -186,7 +186,7 @@ const CONNECT_ADVICE = {
     wrong_peer: 'Another node answers at the address: check advertiseHost, DNS and NAT rules.',
     leaving: 'The other node is shutting down.',
     stale:
-      'The other node has seen a newer instance of this node: this node retries automatically.',
+      'The other node has seen a more recent start of a node with this id: this node retries automatically.',
     busy: 'The other node has too many handshakes, calls or guests: try again later.',
     protocol:
       'The program at the address does not speak the protocol of chartmesh: check the port.',

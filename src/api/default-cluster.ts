@@ -27,8 +27,8 @@ import { systemPorts } from './config/cluster-ports.ts';
  *
  * `chartmesh/machine` exports the same `reply`, for machines that a browser imports too.
  *
- * An exception ends XState logic or a server. A function keeps running: if it throws, the ask
- * fails, or the message becomes a dead letter if it came from `send`.
+ * An exception ends an actor that runs XState logic or a `Server`. A function keeps running: if it
+ * throws, the ask fails, or the message becomes a dead letter if it came from `send`.
  *
  * A restarted actor keeps its reference. Before a server is restarted, its `terminate` function
  * gets up to 30 s to finish. A restart does not affect links, names or groups, and monitors receive

@@ -112,15 +112,16 @@ export class Group<TMessage = unknown> {
    * If the member's node is stopping, it refuses the ask with the reason `stopping`. The call then
    * asks another member, within the same timeout, so do not modify `message` until the call has
    * settled. It also asks another member after `node_down` with `delivered: 'no'`, which happens
-   * when a guest dials a node that has just stopped. The exception is an ask whose `key` still maps
-   * to the failed member.
+   * when a guest dials a node that has just stopped. However, an ask with a `key` is not retried if
+   * that key still maps to the failed member.
    *
    * An ask without a `key` also moves on to another member if the first one is `busy`, because it
    * is restarting or its mailbox is full. It gives up after four busy members. After a busy member,
    * it never tries one whose node has missed heartbeats. No other failure is retried.
    *
    * When a node begins to stop, its actors leave their groups. If that leaves a group empty, asks
-   * from the stopping node still go to its own former members, so that it can finish its work.
+   * from the stopping node still go to the former members that run on that node, so that the node
+   * can finish its work.
    *
    * @throws EmptyGroupError, AskError, NotSerializableError, OverloadedError, InvalidArgumentError
    */

@@ -1,13 +1,13 @@
 import type { Failure, Issue, Reason } from './protocol.ts';
 
 /**
- * An event or a `create` call failed. It does not extend `ClusterError`, so that pages need not
- * load that class.
+ * An event or a `create` call failed. It does not extend `ClusterError`, so that browser bundles
+ * need not include that class.
  *
- * The client itself retries after `unavailable`, after a `too_many_requests` of the handler, and
- * after network failures. If an earlier attempt of the call got no response, `delivered` is
- * `'maybe'`, whatever the reason is. `delivered: 'no'` applies only to this call: an earlier call
- * with the same `once` may have run.
+ * The client itself retries after `unavailable`, after a `too_many_requests` response from the
+ * server, and after network failures. If an earlier attempt of the call got no response,
+ * `delivered` is `'maybe'`, whatever the reason is. `delivered: 'no'` applies only to this call: an
+ * earlier call with the same `once` may have run.
  */
 export class AskError extends Error {
   override readonly name = 'AskError';

@@ -25,10 +25,11 @@ export interface Client<TKinds> {
   /** The server's current time, for countdowns. */
   now(): number;
   /**
-   * Drops all states and reads them again. Call it after a login or a logout.
+   * Discards the cached states of all entities, and fetches them from the server again. Call it
+   * after a login or a logout.
    *
-   * The client cannot always notice such a change itself. An event that was sent before the change
-   * never runs as the next user, but stays in `pending` until it is refused.
+   * The client cannot always detect by itself that the user has changed. An event that was sent
+   * before the change never runs as the next user, but stays in `pending` until it is refused.
    */
   reconnect(): void;
 }
@@ -36,10 +37,10 @@ export interface Client<TKinds> {
 /**
  * Creates a client for the handler at this URL. `TApi` is the type of that handler.
  *
- * The client needs neither Node.js nor XState, and is at most 7.5 kB gzipped. A serverless function
- * can call `ask` and `create` without a subscriber, which opens no stream. A client caches the
- * states that come with the responses, so create one for each user, or one user could see another's
- * view.
+ * The client needs neither Node.js nor XState, and is at most 7.5 kB gzipped. The client opens a
+ * stream only for entities that have a subscriber, so a serverless function can call `ask` and
+ * `create` without opening one. A client caches the states that come with the responses, so create
+ * one for each user, or one user could see another's view.
  *
  * The client prints a warning to the console if `connect`, `ask`, `send` or `create` gets an option
  * that it does not know, or that has the wrong type.

@@ -10,22 +10,24 @@ import type { Frame, Progress, Reason, State, Visible } from './protocol.ts';
 import type { Server } from './server.ts';
 
 /**
- * The state of the stream that all entities of a page share. It is `idle` while no entity is
- * watched, `connecting` during a request, and `live` while the stream is open.
+ * The state of the HTTP stream over which a client receives the updates of all entities that it
+ * watches. It is `idle` while no entity is watched, `connecting` during a request, and `live` while
+ * the stream is open.
  *
  * It is `polling` if the page reads its states periodically instead. A page polls every 2 s if a
  * proxy buffers its stream, or if four other tabs are already streaming, because HTTP/1.1 allows
- * only six connections to a host. Only pages on HTTPS or localhost can detect those tabs. A hidden
- * page polls every 15 s, unless it has `whenHidden: 'stream'`.
+ * only six connections to a host. A tab can detect that other tabs are streaming only if the site
+ * is served over HTTPS or from localhost. A hidden page polls every 15 s, unless it has
+ * `whenHidden: 'stream'`.
  *
  * It is `offline` after a failed request, which is retried with a backoff that starts at up to 250
  * ms, and doubles up to 1 s for events and 5 s for streams. A request to a process that hangs takes
  * 15 s to fail, so let your proxy skip dead processes, as nginx does by default.
  *
  * The stream restarts whenever the page begins or stops watching an entity. It also restarts if the
- * response to an event has shown a state that the stream has not delivered 2 s later. So that
- * constant restarts cannot starve the page, every third stream may deliver its initial states
- * before it is replaced.
+ * response to an event has shown a state that the stream has not delivered 2 s later. A client that
+ * kept changing its subscriptions would thus never receive a state. So after two streams in a row
+ * were cut short, such a change waits until the third has delivered its initial states.
  */
 export interface ConnectionState {
   readonly status: 'idle' | 'connecting' | 'live' | 'polling' | 'offline';
@@ -33,13 +35,14 @@ export interface ConnectionState {
    * Why the handler refused the request. Absent after a network failure.
    *
    * With the status `live` or `polling`, it is `too_large` if the page watches more entities than
-   * the handler's `entitiesPerStream`. Those that the page subscribed to first stay up to date. The
-   * others are `unavailable`, or `stale` if they already have a state.
+   * the handler's `entitiesPerStream`. The entities that the client subscribed to first stay up to
+   * date. The others are `unavailable`, or `stale` if they already have a state.
    */
   readonly reason?: Reason;
   /**
    * The first error that `headers` or `fetch` has thrown, or an error which says that the stream
-   * has ended. If `reason` is set too, it describes the redirect that the server has answered with.
+   * has ended. If `reason` is set too, `cause` describes the redirect that the server has answered
+   * with.
    */
   readonly cause?: unknown;
 }

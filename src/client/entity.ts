@@ -25,11 +25,12 @@ export interface AskOptions {
   /**
    * The timeout of this event, including retries. Default: that of `connect`.
    *
-   * It includes the time in the entity's queue, which holds up to 1,000 events. Raise it for large
-   * bursts, but keep it below the `onceForMs` of the kind, after which a retried event would run
-   * again. An event that has spent 99% of its timeout in the queue is not sent, and rejects with
-   * `timeout` and `delivered: 'no'`. The time in which the computer sleeps counts, and so does a
-   * forward jump of its clock.
+   * The timeout includes the time that the event waits in the client's send queue for the entity,
+   * which holds up to 1,000 events. Raise the timeout for large bursts, but keep it below the
+   * `onceForMs` of the kind, after which a retried event would run again. An event that has spent
+   * 99% of its timeout in the queue is not sent, and rejects with `timeout` and `delivered: 'no'`.
+   * Time during which the user's computer sleeps counts towards the timeout, and so does a forward
+   * jump of that computer's clock.
    */
   readonly timeoutMs?: number;
 }
@@ -40,12 +41,13 @@ export interface SendOptions<TEvent> extends AskOptions {
    * behind a slow connection. Return one event of the same type, or `undefined` to send both.
    *
    * It is called only if both events have the same type, both were sent by the same user with
-   * `merge` and without `once`, and the earlier one is still in the queue. The result replaces that
-   * event in `pending`, and takes the later of the two deadlines. Both arguments are frozen.
+   * `merge` and without `once`, and the earlier one is still in the queue. The merged event
+   * replaces the earlier event in `pending`, and times out at the later of the two events'
+   * deadlines. Both arguments are frozen.
    *
    * If `merge` throws or returns anything else, the new event fails with `bad_request` and a
-   * `cause`, and the waiting one is sent unchanged. Keep the result below the handler's
-   * `bodyBytes`, or all events in it fail together with `too_large`.
+   * `cause`, and the waiting one is sent unchanged. Keep the merged event smaller than the
+   * handler's `bodyBytes`, or all events that were merged into it fail together with `too_large`.
    */
   readonly merge?: ((waiting: TEvent, next: TEvent) => TEvent | undefined) | undefined;
 }
@@ -68,21 +70,22 @@ type Forwarded<TEvent> = TEvent extends Shape['event']
   : never;
 
 /**
- * An actor that represents a server's entity in a page. The server deduplicates the retries of an
- * event, and `ask` rejects if the event fails. The client sends the events of an entity one at a
- * time, and retries each under one idempotency key until `timeoutMs` is over, also while the page
- * is offline or rate-limited. Creations are retried in the same way, and a retry does not bring
- * back an entity that `forget` has deleted.
+ * An actor in the browser that represents an entity on the server. The server deduplicates the
+ * retries of an event, and `ask` rejects if the event fails. The client sends the events of an
+ * entity one at a time, and retries each under one idempotency key until `timeoutMs` is over, also
+ * while the page is offline or rate-limited. Creations are retried in the same way, and a retry
+ * does not bring back an entity that `forget` has deleted.
  *
  * If the machine keeps the `replyTo` of an event, the call waits for the reply, and the page's
  * later events for that entity wait behind it. The server logs a wait of more than `askMs`, unless
  * the rule `answers` lists the event. If an answer takes over 15 s to arrive, the event runs, but
  * rejects with `timeout` and `delivered: 'maybe'`.
  *
- * Streams and answers carry only the changes of a view. Reordering a list resends that list. The
- * whole view is sent in each poll and at the start of each stream, and thus at least once in
- * `streamMs`. An answer contains the whole view if that is at most 1 kB, or if the server process
- * has not answered this page about the entity within `streamMs`.
+ * Streams and responses carry only the changes to a view (the data that the server exposes).
+ * Reordering a list resends that list. The whole view is sent in each poll and at the start of each
+ * stream, and thus at least once in `streamMs`. An answer contains the whole view if that is at
+ * most 1 kB, or if the server process has not answered this page about the entity within
+ * `streamMs`.
  *
  * Data travels as JSON, so a `Date` arrives as a string, and an instance of a class as its public
  * fields. The client refuses a value that JSON would lose, such as `NaN`, a `Map` or a `FormData`,
@@ -99,8 +102,9 @@ export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapsh
     options?: SendOptions<{ type: NoInfer<TEvent>['type'] } & TShape['event']> | Forwarded<TEvent>,
   ): void;
   /**
-   * Resolves when the event is stored and the snapshot shows it. The snapshot of an entity beyond
-   * the handler's `entitiesPerStream` stays `unavailable`.
+   * Resolves when the event is stored and the snapshot shows it. If the client watches more
+   * entities than the handler's `entitiesPerStream`, the snapshots of the excess entities stay
+   * `unavailable`.
    *
    * @throws AskError
    */

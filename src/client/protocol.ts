@@ -18,9 +18,10 @@ import type { Patch } from '../codec/patch.ts';
  *   finished.
  * - `exists` (409): the entity was created with another input.
  * - `once_conflict` (409): another event has run with this `once`.
- * - `other_caller` (409): somebody else has logged in since the click.
+ * - `other_caller` (409): another user has logged in since the client queued the request.
  * - `too_large` (413): the request has too many bytes or entities, or is nested too deeply.
- * - `invalid` (422): the event is not listed, or a schema refuses it. See `issues`.
+ * - `invalid` (422): the rules of `expose` do not list the event, or a schema refuses it. See
+ *   `issues`.
  * - `too_many_streams` (429): this caller, or all callers, have too many streams.
  * - `too_many_requests` (429): this caller exceeds its rate, or 1,000 events are waiting.
  * - `failed` (500): a rule or the machine has thrown. The log has the error under `id`.

@@ -17,10 +17,12 @@ export interface ConnectOptions {
    * `'stream'`, it stays up to date, for example to alert a player whose turn has come.
    *
    * HTTP/1.1 allows a browser six connections to a host, so at most two hidden tabs stream. Further
-   * ones poll every 2 s, and so do all hidden tabs of a page that is neither on HTTPS nor on
-   * localhost. A browser may still freeze a hidden tab, especially on a phone.
+   * hidden tabs poll every 2 s. If the site is served neither over HTTPS nor from localhost, all
+   * its hidden tabs poll at that rate. A browser may still freeze a hidden tab, especially on a
+   * phone.
    *
-   * Any other value makes `connect` throw a `TypeError` with the code `INVALID_WEB_OPTION`.
+   * A value other than `'poll'` or `'stream'` makes `connect` throw a `TypeError` with the code
+   * `INVALID_WEB_OPTION`.
    */
   readonly whenHidden?: 'poll' | 'stream' | undefined;
   /** Replaces the global `fetch`. */

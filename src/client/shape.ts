@@ -10,7 +10,7 @@ export interface Shape {
   delay: string;
   /** The `progress` rules, by step name. */
   progress?: unknown;
-  /** The arguments of `create` before its options; `never` if the kind offers none. */
+  /** The arguments of `create` before its options; `never` if the kind does not expose `create`. */
   creation: readonly unknown[];
 }
 

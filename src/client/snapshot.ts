@@ -7,24 +7,27 @@ import type { State, Visible } from './protocol.ts';
 import type { AsJson, ProgressOf, Shape } from './shape.ts';
 
 /**
- * The snapshot of an entity. Its status is never `error`, on which `useSelector` would throw.
+ * The snapshot of an entity. Its status is never `error`, because `useSelector` would throw for
+ * that status.
  *
  * Snapshots are deeply frozen. A state never goes backwards, whichever process serves the next
- * request, unless the store was restored from a backup. A slow page may skip states, and gets the
- * newest.
+ * request, unless the store was restored from a backup. A slow client may skip intermediate states,
+ * but gets the newest one.
  *
  * A state can be out of date without being `stale`, as when the server is busy. The client notices
- * a silent stream only after twice `pingMs`. If the server process has lost its cluster, the state
- * can lag until the stream ends, and after a failed hand-over of the entity for up to 48 s.
+ * a silent stream only after twice `pingMs`. If the server process is disconnected from its
+ * cluster, the state can lag until the stream ends. If the entity's move to another node fails, the
+ * state can lag for up to 48 s.
  *
  * `can` is true for the events that the rule `send` and the guards allow, and that the state does
- * not defer. The data of an event is unknown before the click, so a rule or guard that reads it
- * counts as allowing the event. If one throws without reading that data, `can` omits the event, and
- * the error is logged.
+ * not defer. An event's payload is unknown until the event is sent, so a rule or guard that reads
+ * the payload counts as allowing the event. If a rule or guard throws without reading the payload,
+ * `can` is false for the event, and the error is logged.
  *
  * `can` is computed at each transition and for each new stream, so it may be a minute late for a
- * guard that reads the clock. Use an `after` instead. These guards run on one copy of the context
- * for all watchers, so they must not modify it.
+ * guard that reads the clock. Model such a deadline as an `after` transition instead, which updates
+ * `can` when it fires. These guards run on one copy of the context for all watchers, so they must
+ * not modify it.
  */
 export type EntitySnapshot<TShape extends Shape> = {
   /** True while this state may be out of date, because no connection is confirming it. */

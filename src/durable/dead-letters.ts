@@ -20,7 +20,7 @@ export interface DeadLetterPage {
   readonly limit?: number | undefined;
 }
 
-/** Selects dead letters by id, by entity key, or all of the kind. */
+/** Selects dead letters by id, by entity key, or selects all dead letters of the kind. */
 export type DeadLetterSelection =
   { readonly ids: readonly string[] } | { readonly key: string } | { readonly all: true };
 
@@ -28,11 +28,11 @@ export interface DeadLetterCalls {
   /**
    * Lists the refused messages and posts, newest first.
    *
-   * The table `chartmesh_dead` keeps each for 14 days, or until its key is forgotten. The
-   * receiver's node also logs it, and emits it on `Cluster.actors.deadLetters$`. It is stored but
-   * not emitted if that node dies during the write. If the entity moves to another node before the
-   * write is confirmed, the emitted dead letter has `delivered: 'maybe'`, since the new node may
-   * still run the message.
+   * The table `chartmesh_dead` keeps each dead letter for 14 days, or until you call `forget` for
+   * its entity. The receiver's node also logs it, and emits it on `Cluster.actors.deadLetters$`. It
+   * is stored but not emitted if that node dies during the write. If the entity moves to another
+   * node before the write is confirmed, the emitted dead letter has `delivered: 'maybe'`, since the
+   * new node may still run the message.
    *
    * Any node or guest can list dead letters while a node serves the kind. A guest can `resend` and
    * `discard` only if the nodes have `guestsMayManage`.
@@ -49,8 +49,8 @@ export interface DeadLetterCalls {
    * it. If the store's response is lost, the number that `resend` or `discard` returns may be too
    * low.
    *
-   * - An event that is refused again becomes a new dead letter. A finished entity refuses
-   *   everything, so discard those with the reason `finished`.
+   * - An event that is refused again becomes a new dead letter. A finished entity refuses every
+   *   event, so discard the dead letters with the reason `finished`.
    * - The `once` key of a refused event is not remembered, so each repetition that is refused too
    *   becomes a separate dead letter. When any event with that `once` runs, all these dead letters
    *   are deleted, so a later `resend` cannot run it twice.

@@ -25,15 +25,15 @@ export interface DebounceOptions {
   readonly quietMs?: number | undefined;
   /**
    * A job starts at the latest this long after the first `run` of a burst, unless the key's
-   * previous job is unfinished. It requires `quietMs`, is at least that long, and may be
-   * `Infinity`. Default: ten times `quietMs`.
+   * previous job is unfinished. This option requires `quietMs`, must not be less than `quietMs`,
+   * and may be `Infinity`. Default: ten times `quietMs`.
    */
   readonly maxWaitMs?: number | undefined;
 }
 
 /**
- * The events of a debounced key. `run` requests a job with this input. `cancel` drops the input
- * that waits, and does not affect a job that has started.
+ * The events that a debounced entity accepts. `run` requests a job with this input. `cancel` drops
+ * the input that waits, and does not affect a job that has started.
  */
 export type DebounceEvent<TInput> =
   | (undefined extends TInput
@@ -41,7 +41,7 @@ export type DebounceEvent<TInput> =
       : { readonly type: 'run'; readonly input: TInput })
   | { readonly type: 'cancel' };
 
-/** The machine of a debounced key, which determines the type of its snapshots. */
+/** The machine of a debounced entity, which determines the type of its snapshots. */
 export type DebounceMachine<TInput> = StateMachine<
   {
     /** The input that waits, and the times of the first and the last `run` of its burst. */
@@ -99,7 +99,9 @@ const EVENT_SCHEMA: StandardSchema = {
 
 /**
  * Defines the kind `NAME.debounced`, which runs a job once after a burst of events. `job` is a kind
- * whose machine is a `sequence`. Serve both kinds, and post `{ type: 'run', input }` to any key.
+ * whose machine is a `sequence`. Serve both `job` and the returned kind. To request a job, post
+ * `{ type: 'run', input }` to an entity of the returned kind. Each entity key is debounced
+ * separately.
  *
  * Every `run` event is followed by a job that has its input, or the input of a later `run`. Only
  * one job runs at a time for each key. Any number of events that arrive while it runs cause one

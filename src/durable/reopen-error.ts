@@ -9,7 +9,8 @@ const REOPEN_ADVICE = {
       'Only a finished entity can be reopened. If it is active, send it an event. If it is halted, retry it. If it is unreadable, migrate it.',
     other_state: 'Check the key, and the final state that you passed as `from`.',
     bad_target: 'Choose another state, or correct the context with `changes`.',
-    undecided: 'List each risk of the plan in `accept`, or choose a later state.',
+    undecided:
+      'List each risk of the plan in `accept`, or set `to` to a state after the work that must not run again.',
     changed: 'Repeat the call, and review the new plan.',
   },
   retryable: ['changed'],

@@ -11,7 +11,10 @@ import { ReopenError } from './reopen-error.ts';
 import type { RepairChanges } from './repair.ts';
 import type { Router } from './routing/router.ts';
 
-/** `timeoutMs` and `signal` limit each of the two requests to the entity's node. */
+/**
+ * `timeoutMs` and `signal` apply separately to the two requests that `reopen` sends to the entity's
+ * node: one computes the plan, and the other applies it.
+ */
 export interface ReopenOptions extends AskOptions {
   /** The path of the final state in which the entity must be, such as `declined`. */
   readonly from: string;

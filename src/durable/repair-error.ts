@@ -5,7 +5,8 @@ import type { RepairPlan } from './entity/repair/plan.ts';
 const REPAIR_ADVICE = {
   hints: {
     not_found: 'Check the key.',
-    not_halted: 'Send the entity an event instead.',
+    not_halted:
+      'Only a halted or unreadable entity can be repaired. To change a running entity, send it an event.',
     unknown_invocation: 'Use the names in `plan.invocations`.',
     undecided:
       'For each invocation in `plan` that has a `doubt`, add its name to `inputs` or to `newKeys`. In `inputs`, {} accepts the input as it is.',

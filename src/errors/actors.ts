@@ -154,9 +154,10 @@ export const isAskReason = reasonIn(ASK_ADVICE);
  * - `yes` for `failed`, `not_serializable` and `overloaded`.
  * - `no` for all other reasons.
  *
- * After `no` it is safe to ask again. After `maybe`, retry only idempotent messages. After
- * `no_actor`, `stopped` and `stopping` the actor is gone or about to end, so look up or spawn one
- * for each attempt. `node_down` means that its node is unreachable: the actor may still run.
+ * If `delivered` is `no`, it is safe to ask again. If it is `maybe`, retry only idempotent
+ * messages. After `no_actor`, `stopped` and `stopping` the actor is gone or about to end, so look
+ * up or spawn an actor again before each retry. `node_down` means that its node is unreachable: the
+ * actor may still run.
  */
 export class AskError extends ReasonError<AskReason> {
   readonly code = 'ASK_FAILED';

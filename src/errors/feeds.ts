@@ -9,7 +9,7 @@ const FEED_ADVICE = {
     threw: `Correct the handler or its data, or make it skip this entry by returning. ${AGAIN}`,
     timeout: `Do slow work in a machine's step instead of the handler. On PostgreSQL \`timeoutMs\` raises the limit. ${AGAIN}`,
     swallowed: `Avoid the SQL error with \`on conflict\`, or recover from it with a savepoint and \`rollback to\`. ${AGAIN}`,
-    commit: `Check why the database refused it, for example because of a deferred constraint. ${AGAIN}`,
+    commit: `Check why the database refused the commit, for example because of a deferred constraint. ${AGAIN}`,
     unreadable: `${AGAIN} Upgrade chartmesh on this node. If the entry is damaged, delete its row from chartmesh_inbox by its id: the handler then never gets it.`,
     store: 'Check the store. No entry is lost, and the feed resumes automatically.',
     own_transaction:

@@ -66,7 +66,7 @@ export class MissingKeyHeaderError extends ShardingError {
   }
 }
 
-/** The value has no message type. */
+/** `messageTypeOf` could not determine the message type of a payload. */
 export class MessageTypeError extends ShardingError {
   readonly code = 'MESSAGE_TYPE_UNKNOWN';
   readonly hint =
@@ -94,7 +94,8 @@ export class UnknownMessageError extends ShardingError {
 }
 
 /**
- * A payload failed schema validation. With `of: 'output'`, the request has already been handled.
+ * A payload failed schema validation. If the error's field `of` is `'output'`, the invalid payload
+ * is the reply, so the request has already been handled.
  *
  * Payloads are JSON. Values that JSON would silently change are refused too: maps, sets, errors,
  * references, `NaN` and nested bytes.
@@ -121,7 +122,7 @@ export class InvalidPayloadError extends ShardingError {
 export class HandlerClosedError extends ShardingError {
   readonly code = 'HANDLER_CLOSED';
   readonly hint =
-    'The node is about to stop: try again, since another node takes over the shard. With fixed `shards`, as over NATS, you must start that node.';
+    'The node is about to stop: try again, since another node takes over the shard. With fixed `shards`, as over NATS, you must start a node for that shard yourself.';
   override readonly retryable = true;
   readonly delivered = 'no';
 
@@ -158,7 +159,8 @@ export class ActorEndedError extends ShardingError {
  */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';
-  readonly hint = 'The request would deadlock on its own handler: call the function directly.';
+  readonly hint =
+    'The request would deadlock on its own handler: call the code for that message directly, instead of sending a request.';
   readonly delivered = 'no';
 
   constructor() {

@@ -34,7 +34,7 @@ export class ActionRejectedError extends ClusterError {
 
 /**
  * A machine does something that works in a plain actor but not in an entity: it would not survive a
- * process restart, or it overloads the node. The message has the remedy.
+ * process restart, or it overloads the node. The error message says how to fix it.
  */
 export class NotDurableError extends ClusterError {
   readonly code = 'NOT_DURABLE';

@@ -15,8 +15,8 @@ export abstract class ShardingError extends ClusterError {
 }
 
 /**
- * A key, a seed or a node id cannot be hashed, because it is not a well-formed string, or contains
- * a NUL where none is allowed.
+ * A key, a hash seed (the option `seed`) or a node id cannot be hashed, because it is not a
+ * well-formed string, or contains a NUL where none is allowed.
  */
 export class UnhashableTextError extends ShardingError {
   readonly code = 'UNHASHABLE_TEXT';
@@ -173,15 +173,16 @@ export class NoShardSubscriberError extends ShardingError {
  * Nodes or clients of one transport are configured with different shard counts or hash seeds.
  *
  * Calls fail with this error, and so does `run()` of a new node. If nodes that are already running
- * connect later, they keep running, but warn with `CHARTMESH_SHARDS_DIFFER`. A node with `shards`
- * and without `numShards` cannot detect the difference. To change the values, stop all nodes first,
- * or give the new transports another `name`.
+ * connect later, they keep running, but warn with `CHARTMESH_SHARDS_DIFFER`. A `Node` that has the
+ * option `shards` but not `numShards` cannot detect the mismatch. To change `numShards` or `seed`,
+ * stop all nodes first. Alternatively, deploy the new values with a new `name` for the transport,
+ * since transports with different names do not communicate.
  */
 export class ShardsDifferError extends ShardingError {
   readonly code = 'SHARDS_DIFFER';
   readonly hint =
-    'Use the same `numShards` and `seed` on all nodes and clients, or rename the transport.';
-  /** The nodes or clients that disagree, with their shard counts and seeds. */
+    'Use the same `numShards` and `seed` on all nodes and clients, or give the transport a different `name`, so that it does not communicate with those that have other values.';
+  /** The nodes or clients that disagree, with their values of `numShards` and `seed`. */
   readonly reason: string;
   readonly delivered = 'no';
 
@@ -223,8 +224,8 @@ export class ShardOverloadedError extends ShardingError {
   override readonly retryable = true;
   readonly shard: number;
   /**
-   * Which queue is full: requests waiting for replies (`requests`), for the carrier (`carrier`),
-   * for a handler (`handlers`) or for their key (`key`).
+   * Which queue is full: requests waiting for replies (`requests`), for the transport to send or
+   * route them (`carrier`), for a handler (`handlers`) or for their key (`key`).
    */
   readonly full: OverloadedPart;
   readonly delivered = 'no';
@@ -267,10 +268,10 @@ export class RequestCancelledError extends ShardingError {
   }
 }
 
-/** The node was stopped before it began to serve requests. */
+/** The sharding `Node` was stopped before it began to serve requests. */
 export class NodeStoppedError extends ShardingError {
   readonly code = 'NODE_STOPPED';
-  readonly hint = 'A node can be started only once: create another one.';
+  readonly hint = 'A sharding `Node` can be started only once: create a new `Node`.';
   readonly nodeId: string;
   readonly delivered = 'no';
 

@@ -8,7 +8,7 @@ export const UNSETTLED_ADVICE =
 const STEP_ADVICE = {
   hints: {
     timeout:
-      'The attempt may have succeeded anyway: look up its idempotency key, or raise timeoutMs.',
+      'The attempt may have succeeded anyway: look up its idempotency key at the service that the step calls, or raise timeoutMs.',
     interrupted:
       'An attempt may have succeeded anyway. ' +
       'Unless a deploy or a halt explains it, look for code that exits, blocks the event loop or runs out of memory, or for a database outage longer than `leaseMs`.',
@@ -17,7 +17,7 @@ const STEP_ADVICE = {
     hand_over:
       "Without `atMostOnce`, the step runs again on the entity's next node. To let it finish, raise `handOverMs` of its kind: a running attempt gets half of that time.",
     inner_call:
-      'Make that call in a state of its own, with `askEntity` or another step. Or catch its error, and throw an error of your own that describes the whole attempt.',
+      'Move the chartmesh call that failed inside the step to a state of its own, with `askEntity` or another step. Or catch its error, and throw an error of your own that describes the whole attempt.',
     unsettled: UNSETTLED_ADVICE,
   },
   retryable: ['timeout'],

@@ -17,9 +17,9 @@ const STORE_ADVICE = {
     permission: 'Grant the role read and write access to all rows of the chartmesh_* tables.',
     full: 'Free some space on the disk of the store, or give it a larger one.',
     overloaded: 'Reduce the load, or move the store to a faster host.',
-    closed: 'The session was closed, or its cluster was stopped.',
+    closed: 'The connection to the store was closed, or the node that used it was stopped.',
     file_changed:
-      'Restart the node. Delete, move or restore its files only while all nodes are stopped. ' +
+      'Restart the node. Delete, move or restore the SQLite files only while all nodes are stopped. ' +
       'If this process opens the file with SQLite itself, pass that database to sqliteStore().',
     failed: 'Fix the problem that the database has reported.',
   },
@@ -48,10 +48,11 @@ const TEXTS: Record<StoreErrorReason, string> = {
  * SQLSTATE as `code`. The usual causes on PostgreSQL are:
  *
  * - `unreachable`: the server is down, the password is wrong, no connection is left, or the TLS
- *   settings do not fit. For the last two, the message names the setting to change.
+ *   settings do not fit. If the cause is the number of connections or TLS, the error message names
+ *   the setting to change.
  * - `connection_lost`: the server has crashed or restarted.
  * - `timeout`: a table is locked, or the synchronous standby is unavailable.
- * - `read_only`: the address leads to a standby.
+ * - `read_only`: the database address points to a read-only standby server.
  * - `full`: the disk is full. Writes resume when there is space.
  * - `permission`: a privilege is missing, or row level security has no policy.
  * - `refused`: a key or a state contains a character that the database's encoding cannot represent.
@@ -166,9 +167,10 @@ const TRANSACTION_ADVICE = {
       'Grant the role insert on chartmesh_inbox, and select on chartmesh_store and chartmesh_shard.',
     no_store:
       'Pass the database to Cluster.start({ store: sqliteStore(database) }), and await the start.',
-    unknown_kind: 'Correct the name, or pass the kind itself or its `store` to entities().',
+    unknown_kind:
+      'Correct the name of the kind. If it is right, pass entities() the result of defineKind(), or the `store` of the kind.',
     aborted:
-      'Roll back the transaction. To learn the exact reason, make `tx.query` resolve to `{ rows }`.',
+      'Roll back the transaction. The exact reason is unknown because your `tx.query` did not return its rows. Make it resolve to `{ rows }`, and the next error will name the reason.',
   },
   retryable: [],
 } as const;

@@ -9,8 +9,8 @@ export type DeadLetterReason =
   | 'node_down'
   /**
    * The message was still queued when the node was lost, or it was lost while the link was being
-   * replaced. In the second case the receiver reports the loss, and `count` includes messages of
-   * every kind.
+   * replaced. In the second case the receiver reports the loss, and `count` includes all lost
+   * messages, and not only those for actors.
    */
   | 'lost'
   /** The actor no longer exists. */
@@ -56,7 +56,7 @@ export interface DeadLetter {
    * are reported together.
    */
   readonly count: number;
-  /** The error that the actor threw, or the reason of the refusal. */
+  /** The error that the actor threw, or the error that explains why the message was refused. */
   readonly error?: unknown;
 }
 

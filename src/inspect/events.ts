@@ -31,7 +31,7 @@ export type SessionCause =
    * in time.
    */
   | 'released'
-  /** The secret of the session is no longer accepted. */
+  /** The secret with which the session was authenticated is no longer accepted. */
   | 'secret_retired'
   /** This node is stopping. */
   | 'stopped';
@@ -166,7 +166,10 @@ export type ClusterEvent =
   /** The address of a seed leads back to this node. The node stops dialling the seed. */
   | { readonly type: 'seed.self'; readonly seed: string }
   | {
-      /** Two live nodes have the same id. The first keeps the id; rename the other. */
+      /**
+       * Two live nodes have the same id. The node that had the id first keeps it. Give the other
+       * node a different `nodeName`.
+       */
       readonly type: 'name.conflict';
       readonly nodeId: NodeId;
       readonly address: string;
@@ -237,7 +240,7 @@ export type ClusterEvent =
   | {
       /**
        * An entity is halted until `retry` is called: its code threw, or its record is incompatible
-       * with the machine. Emitted once, by the node that marks the entity in the store.
+       * with the machine. Emitted once, by the node that marks the entity as halted in the store.
        */
       readonly type: 'entity.halted';
       /** Kind and key, like `orders/o-17`. */
@@ -308,7 +311,7 @@ export type ClusterEvent =
       readonly until: number;
       readonly isLong: boolean;
     }
-  /** A message reached no actor. `cluster.actors.deadLetters$` reports each of them. */
+  /** A message reached no actor. `cluster.actors.deadLetters$` reports every such message. */
   | DeadLetterEvent
   /**
    * This process was paused or busy. That time is not counted towards the heartbeat timeout of any

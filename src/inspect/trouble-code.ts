@@ -63,10 +63,15 @@ export type TroubleCode =
    */
   | 'INVALID_ARGUMENT'
   /**
-   * An `index` function has thrown, or returned an invalid value. Fix it, then call `migrateAll`.
+   * An `index` function has thrown, or returned an invalid value. Fix the function, and then call
+   * `migrateAll` to store the corrected values.
    */
   | 'INDEX_VALUE'
-  /** A `cron` or `keepAwake` has changed. Add `reschedule` to a migration, or call `forget`. */
+  /**
+   * An entity still follows an old schedule, because a `cron` or `keepAwake` has changed. For a
+   * changed `cron`, list its delay in a migration's `reschedule`. For a key that was removed from
+   * `keepAwake`, call `forget`.
+   */
   | 'SCHEDULE_CHANGED'
   /**
    * A kind's `schedule` has skipped some runs, for example after downtime. To make up for one, send
@@ -75,7 +80,10 @@ export type TroubleCode =
   | 'SCHEDULE_MISSED'
   /** A feed fails or lags. Fix or start its handler. */
   | `FEED_FAILED_${string}`
-  /** Another node serves the kind without one of its feeds. Finish the deploy, then `backfill`. */
+  /**
+   * Another node serves the kind without one of its feeds. Transitions on that node may be missing
+   * from the feed. If the feed is new, finish the deploy, and then call `backfill`.
+   */
   | 'FEEDS_DIFFER'
   /**
    * A step's limit has a different name on another node, so the two limits count their permits
@@ -88,13 +96,16 @@ export type TroubleCode =
    */
   | 'NEW_EVENT'
   /**
-   * Messages for a kind are waiting, and no node is processing them. Serve the kind, or fix its
-   * name.
+   * Messages for a kind are waiting, and no node is processing them. Start a node that serves the
+   * kind, or correct the kind's name in the sender.
    */
   | 'MESSAGES_WAIT'
-  /** Deferred events are missing from their queue. Look at the dead letters. */
+  /**
+   * Deferred events are missing from their queue. If a `forget` was interrupted, they are among the
+   * dead letters. Otherwise their rows were deleted from `chartmesh_inbox`.
+   */
   | 'DEFERRED_MISSING'
-  /** Entities wait because of `maxAwake`. Add nodes, or raise it. */
+  /** Entities wait because of `maxAwake`. Add nodes, or raise `maxAwake`. */
   | 'NO_PLACE'
   /**
    * The event loop was blocked while a step was running. Use a worker thread, or raise `leaseMs`.
@@ -113,12 +124,12 @@ export type TroubleCode =
   | 'STORES_DIFFER'
   /**
    * A kind was given its own store, but its entities are still in the cluster's store, and no
-   * longer run. Remove its `store` option.
+   * longer run. To run them again, remove the kind's `store` option.
    */
   | 'ENTITIES_LEFT_BEHIND'
   /**
-   * A kind was moved to another store, so this node does not serve it. Give it the store that the
-   * error names.
+   * A kind was moved to another store, so this node does not serve it. Set the kind's option
+   * `store` to the store that the error names.
    */
   | 'STORE_SETUP'
   /** An error that chartmesh did not foresee. Report it if it repeats. */

@@ -56,8 +56,8 @@ function components(id: string): NodeIdComponents {
 }
 
 /**
- * Whether the value is a node id in its canonical form. `App@HOST:1` can be parsed, but is not yet
- * a `NodeId`.
+ * Whether the value is a node id in its canonical form. `App@HOST:1` can be parsed, but is not
+ * canonical, because its host is in upper case.
  */
 export function isNodeId(value: unknown): value is NodeId {
   if (typeof value !== 'string') return false;
@@ -91,7 +91,10 @@ export const NodeId = {
     return typeof read(value) !== 'string';
   },
 
-  /** These four accessors accept any valid node id, and throw an InvalidNodeIdError otherwise. */
+  /**
+   * `components`, `getName`, `getHost` and `getPort` accept any valid node id, and throw an
+   * InvalidNodeIdError otherwise.
+   */
   components,
   getName: (id: string): string => components(id).name,
   getHost: (id: string): string => components(id).host,

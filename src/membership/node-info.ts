@@ -23,8 +23,8 @@ export interface NodeInfo {
   readonly uptimeMs: number;
   /**
    * The node's option `metadata`, or its last `setMetadata`. It is empty if this process has only
-   * heard of the node from others. That is the case on a guest for nodes that it has never
-   * connected to.
+   * heard of the node from others. For example, a guest sees empty metadata for the nodes that it
+   * has never connected to.
    */
   readonly metadata: Readonly<Record<string, string>>;
 }

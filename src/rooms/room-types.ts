@@ -30,8 +30,9 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * To move to another node, a room may have at most 1,000,000 values, and 4 MB of state and input
    * together. An array item counts as one value, and an object field as two. `snapshot`, `list` and
    * `snapshots$` allow 65,000 values, and `snapshots$` at most `limits.maxMessageBytes`. When a
-   * room reaches half of either, the node warns once with `CHARTMESH_LARGE_STATE`. It measures a
-   * room each time that the number of its events has doubled, so the warning may come late.
+   * room reaches half of either snapshot limit, the node warns once with `CHARTMESH_LARGE_STATE`.
+   * It measures a room each time that the number of its events has doubled, so the warning may come
+   * late.
    *
    * If the initial state cannot be moved to another node, creating the room fails as
    * `not_storable`. A room that reaches such a state later keeps running, but is lost in its next
@@ -73,7 +74,7 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    *
    * A refused `after` fires again every ten seconds until its state is left, also after a move, so
    * the room continues once a fix is deployed. After an hour of failures, the room ends. Retries
-   * run on a copy of the context, but what the first attempt has changed in place stays.
+   * run on a copy of the context, but any mutation of the context by the first attempt remains.
    *
    * With `'keep'`, each `viewer.left` is a transition of its own. If it throws, it is dropped, and
    * the caller has still left `online`. If an `always` transition throws once the caller is removed
@@ -129,14 +130,14 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   /**
    * Emits the state once the room exists, and then the latest state after each change. It follows
    * the room through moves, and may skip states, but never repeats one or goes back. The
-   * subscribers in a process share each emitted object, so do not modify it. Doing so would affect
-   * them, but neither the room nor its web pages.
+   * subscribers in a process share each emitted object, so do not modify it. A modification would
+   * affect the other subscribers, but neither the room nor the browsers that watch it.
    *
    * It completes in a final state, after `forget`, and when this node stops. Otherwise it fails
    * with an `EntityError`. The reason is `not_found` if the room is lost, is on the other side of a
    * partition, or is deleted while the subscription follows it to another node. It is `overloaded`
    * if this process already follows `limits.maxObservers` rooms. If the room's node cannot be
-   * reached for a minute, the reason is that of the last attempt.
+   * reached for a minute, the reason comes from the last failed attempt to subscribe.
    */
   readonly snapshots$: Observable<RoomState<TMachine>>;
 }
@@ -150,7 +151,7 @@ export type RoomCreateOptions = AskOptions & {
 /** All rooms of one kind in the cluster. */
 export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
   /**
-   * Returns the handle of a key, without sending anything.
+   * Returns the handle of the room with this key, without sending anything.
    *
    * @throws InvalidEntityOptionError
    */

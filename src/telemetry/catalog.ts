@@ -9,7 +9,7 @@ export const HISTOGRAMS = {
    */
   'chartmesh.ask.duration': {
     unit: 's',
-    description: 'Asks of this node, until their answer or failure',
+    description: 'The time from sending an ask on this node until its reply or failure',
     attributes: ['to', 'entity', 'outcome'],
   },
   'chartmesh.heartbeat.rtt': {
@@ -20,7 +20,7 @@ export const HISTOGRAMS = {
   /** How long after its due time an entity's delay has fired. */
   'chartmesh.delay.lateness': {
     unit: 's',
-    description: 'Between the due time of a delay of an entity and its event',
+    description: 'How long after its due time a delay of an entity has fired',
     attributes: ['entity'],
   },
   /**
@@ -29,13 +29,13 @@ export const HISTOGRAMS = {
    */
   'chartmesh.store.duration': {
     unit: 's',
-    description: 'Calls of the store of entities, with the wait for others',
+    description: 'The duration of a call to the store, including its wait behind other calls',
     attributes: ['operation', 'outcome'],
   },
   /** How long an attempt of a step has waited for its permit. */
   'chartmesh.step.wait': {
     unit: 's',
-    description: 'The wait of an attempt for its permit',
+    description: 'How long an attempt of a step has waited for its permit',
     attributes: ['entity', 'step'],
   },
 } as const;
@@ -59,19 +59,19 @@ export const COUNTERS = {
   /** Transitions of the statecharts with which this node tracks its peers. */
   'chartmesh.peer.transitions': {
     unit: '{transition}',
-    description: 'Transitions of the peer charts',
+    description: 'Transitions of the statecharts with which this node tracks its peers',
     attributes: ['from', 'to'],
   },
   /** Bytes exchanged with other nodes, not counting the overhead of TLS. */
   'chartmesh.link.bytes': {
     unit: 'By',
-    description: 'Bytes between nodes, without TLS',
+    description: 'Bytes exchanged with other nodes, not counting the overhead of TLS',
     attributes: ['direction'],
   },
   /** Records (the frames that carry messages) exchanged with other nodes. */
   'chartmesh.link.records': {
     unit: '{record}',
-    description: 'Records between nodes',
+    description: 'Records (the frames that carry messages) exchanged with other nodes',
     attributes: ['direction'],
   },
   /** Messages that could not be delivered to an actor, and became dead letters. */
@@ -83,7 +83,7 @@ export const COUNTERS = {
   /** Messages from a later release that this node does not understand, and has skipped. */
   'chartmesh.message.unknown': {
     unit: '{message}',
-    description: 'Skipped messages of later releases',
+    description: 'Messages from a later release that this node has skipped as unknown',
     attributes: [],
   },
   'chartmesh.reply.dropped': {
@@ -115,7 +115,7 @@ export const GAUGES = {
   /** The size of the messages that are queued for other nodes. */
   'chartmesh.outbox.bytes': {
     unit: 'By',
-    description: 'Messages that wait for other nodes',
+    description: 'The size of the messages that are queued for other nodes',
     attributes: [],
   },
   /**
@@ -163,7 +163,7 @@ export const STORE_GAUGES = {
    */
   'chartmesh.entity.halted': {
     unit: '{entity}',
-    description: 'Entities that wait for retry',
+    description: 'Entities that have halted after an error',
     attributes: ['entity'],
   },
   /**
@@ -199,18 +199,18 @@ export const STORE_GAUGES = {
    */
   'chartmesh.entity.outdated': {
     unit: '{entity}',
-    description: 'Records of older versions',
+    description: 'Entities that are still stored with an older version of their machine',
     attributes: ['entity'],
   },
   /**
    * Entities that have been in a state for longer than its `meta.stuckAfterMs`. Finished entities
    * are left out. An entity whose state value exceeds 2,000 bytes of JSON (about 50 parallel
-   * regions) is left out of the counts by state, and never counts as stuck. Find it with `--state`
-   * and `--older`.
+   * regions) is left out of the counts by state, and never counts as stuck. To find such an entity,
+   * use the command-line flags `--state` and `--older`.
    */
   'chartmesh.entity.stuck': {
     unit: '{entity}',
-    description: 'Beyond the time that the state declares',
+    description: 'Entities that have been in a state for longer than its meta.stuckAfterMs',
     attributes: ['entity', 'state'],
   },
   'chartmesh.feed.waiting': {
@@ -230,7 +230,7 @@ export const STORE_GAUGES = {
    */
   'chartmesh.entity.unserved': {
     unit: '{entity}',
-    description: 'Entities of a kind without a node',
+    description: 'Stored entities of a kind that no node serves',
     attributes: ['entity'],
   },
   /**
@@ -240,7 +240,7 @@ export const STORE_GAUGES = {
    */
   'chartmesh.entity.uncounted': {
     unit: '{kind}',
-    description: 'The store returns no statistics',
+    description: 'Whether the counts of a kind are unavailable (1) or available (0)',
     attributes: ['entity'],
   },
 } as const;

@@ -10,7 +10,9 @@ import type { Clock } from '../ports.ts';
 export interface Caller {
   /** Identifies the user, in at most 256 bytes. The machine receives it as `event.by`. */
   readonly id: string;
-  /** When the login expires, in milliseconds since 1970. Its streams close at that time. */
+  /**
+   * When the login expires, in milliseconds since 1970. The caller's streams close at that time.
+   */
   readonly until?: number | undefined;
 }
 

@@ -13,7 +13,8 @@ import { checkNames, type Exposure, exposureOf } from './expose.ts';
  * - `bodyBytes` (65,536): the size of a request body.
  * - `bodyDepth` (32): the nesting of objects and arrays.
  * - `bodyMs` (10,000): the time to receive a whole body.
- * - `entitiesPerStream` (100): the watched entities of one page. Further ones are `unavailable`.
+ * - `entitiesPerStream` (100): the entities that one browser tab watches. Further ones are
+ *   `unavailable`.
  * - `streamsPerCaller` (20): the open streams of one caller.
  * - `streams` (20,000): the open streams of all callers.
  * - `stateBytesPerCaller` (33,554,432): the memory of the states that one caller watches.
@@ -55,7 +56,8 @@ export interface WebOptions<TKinds, TExtra> {
   /** Overrides some of the default limits. */
   readonly limits?: Partial<Limits> | undefined;
   /**
-   * Receives server errors. The client sees only `id`. Default: a process warning.
+   * Receives server errors. The client receives only the error's `id`, and not the error itself.
+   * Default: a process warning.
    *
    * That warning is `CHARTMESH_WEB_FAILED`. The reason why an entity is `unavailable` is reported
    * in the same way, at most once a second for each kind.

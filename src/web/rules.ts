@@ -151,10 +151,11 @@ type ProgressRules<TRules> = Readonly<Record<string, ProgressRule | CallableFunc
  * The access rules of a kind. Rules are synchronous, and grant a permission only by returning
  * exactly `true`. Do asynchronous lookups in `caller`.
  *
- * At each transition, the rules run for every page that watches the entity. `send` then runs once
- * for each type in `events`, to compute the page's `can`. Each run gets its own copy of the fields
- * that it reads, which takes time for large ones, so show those with `shared`. An `Error` in the
- * context has only its name, message, code and causes.
+ * At each transition, the rules run for every page (browser tab) that watches the entity. `send`
+ * then runs once for each type in `events`, to compute the page's `can`. Each run gets its own copy
+ * of the fields that it reads, which is slow for large fields. List those in `shared` instead of
+ * returning them from `view`. An `Error` in the context has only its name, message, code and
+ * causes.
  *
  * See `docs/reference/web.md` for permissions that change during a request, and for deploys.
  */
@@ -184,9 +185,10 @@ export interface Rules<
    * pages, whereas the result of `view` is copied and compared for each page. Default: none.
    *
    * `view` must then return a plain object, such as `{}`, or the entity is `unavailable`. If that
-   * object has a field of the same name, the caller sees its value instead of the shared one, and
-   * `undefined` hides the field. Leaving a field out of the result does not hide it, and neither
-   * does modifying the context that `view` gets. So never list a field that contains secrets.
+   * object has a field with the name of a shared field, the caller sees the value from `view`
+   * instead of the shared one, and `undefined` hides the field. Leaving a field out of the result
+   * does not hide it, and neither does modifying the context that `view` gets. So never list a
+   * field that contains secrets.
    *
    * A listed field that the context lacks is absent from the page's context too.
    */
@@ -254,17 +256,19 @@ export interface Rules<
    * Progress reports stay on the server, unless a function here exposes them. The keys are the step
    * names from `setup({ actors })`. Pages read the result as `state.progress[name]`.
    *
-   * A function gets `{ caller, progress, all }`, and runs while a step of its name has a report.
-   * `all` has `{ id, progress }` for each such step, where `id` is the actor's id, or a path such
-   * as `child/actor`. `progress` is the first of these reports. If the function returns undefined,
-   * the page gets no progress for that name.
+   * A function gets `{ caller, progress, all }`, and runs while a step with the same name as the
+   * function has a progress report. `all` has `{ id, progress }` for each such step, where `id` is
+   * the actor's id, or a path such as `child/actor`. `progress` is the first of these reports. If
+   * the function returns undefined, the page gets no progress for that name.
    *
-   * A streaming page gets a report after 50 ms, even if it is not stored yet. `read` and this
-   * function run for each report. If a string in the result has grown, only the appended text is
-   * sent. If the exposed reports of an entity exceed 50 kB, the delay is 1 ms for each kB instead.
+   * A browser tab with an open stream gets a report after 50 ms, even if it is not stored yet.
+   * `read` and this function run for each report. If a string in the result has grown, only the
+   * appended text is sent. If the exposed reports of an entity exceed 50 kB, the delay is 1 ms for
+   * each kB instead.
    *
-   * Polling pages and the handler's method `read` get only stored reports, which are up to
-   * `reportMs` older. After a crash, a streaming page also returns to the last stored report.
+   * Browser tabs that poll and the handler's method `read` get only stored reports, which are up to
+   * `reportMs` older. After a crash, a tab with an open stream also goes back to the last stored
+   * report.
    */
   readonly progress?: TProgress & ProgressRules<TProgress>;
 }

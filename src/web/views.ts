@@ -84,7 +84,7 @@ class OtherVersionError extends ClusterError {
 class UnknownStateError extends ClusterError {
   readonly code = 'UNKNOWN_STATE';
   readonly hint =
-    'Finish the deploy. To keep pages current, deploy a new state before the transitions to it.';
+    'Finish the deploy. To keep browsers from going stale, deploy a new state before the transitions to it.';
 
   constructor({ name, terms }: Exposure['live'], cause: unknown) {
     const subject = terms.one.replace(/^a/, 'A');

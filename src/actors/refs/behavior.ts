@@ -15,7 +15,10 @@ export interface Server<State = unknown, Call = unknown, Cast = unknown> {
   ): readonly [unknown, State] | PromiseLike<readonly [unknown, State]>;
   /** Handles a message that expects no reply. Returns the new state. */
   handleCast(message: Cast, state: State): State | PromiseLike<State>;
-  /** Handles the events `down` and `restarting` of monitors. Default: `handleCast` gets them. */
+  /**
+   * Handles the `down` and `restarting` events that monitors send to this actor. Default:
+   * `handleCast` gets them.
+   */
   handleInfo?(message: unknown, state: State): State | PromiseLike<State>;
   terminate?(reason: string, state: State): unknown;
 }

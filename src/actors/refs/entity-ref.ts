@@ -10,9 +10,9 @@ export interface EntityAskOptions extends AskOptions {
    * An idempotency key, such as the id of a payment. The event runs once however often it is
    * retried with this key, and each retry gets the first reply.
    *
-   * The key has at most 1,024 bytes, and identifies one event for one entity, whether it is sent
-   * with `ask` or with `post`. A different event with the same key is refused with the reason
-   * `once_conflict`. The key is remembered for the `onceForMs` of the kind.
+   * The idempotency key has at most 1,024 bytes, and identifies one event for one entity, whether
+   * it is sent with `ask` or with `post`. A different event with the same key is refused with the
+   * reason `once_conflict`. The key is remembered for the `onceForMs` of the kind.
    */
   readonly once?: string | undefined;
   /** Who caused the event, as recorded in the history. The machine does not see it. */
@@ -122,7 +122,7 @@ export class EntityRef<
    * A process that dies loses the events that are not stored yet. `Cluster.stop()` waits up to a
    * second for them to be stored. An event that is refused, or not stored within 10 s, is logged
    * and emitted on the sender's `Cluster.actors.deadLetters$`, but is not stored. After a timeout,
-   * its `error.delivered` says whether it may have run.
+   * the dead letter's `error.delivered` says whether the event may have run.
    *
    * Other functions named `send` behave differently: the one in `chartmesh/client` retries its
    * event, and the command `send` waits until the entity has run the event.
@@ -184,7 +184,7 @@ export class EntityRef<
    *
    * It also completes when the entity is deleted. All subscribers in a process receive the same
    * state objects, so do not modify them. If the entity's move to another node fails, and a write
-   * of the old node reaches the store late, the subscription may not show that write for up to 48
+   * from the old node reaches the store late, the subscription may not show that write for up to 48
    * s.
    */
   get snapshots$(): Observable<TState> {

@@ -32,7 +32,10 @@ type Returning<TMessage, TResult> = [TResult] extends [Nothing]
   ? TMessage
   : Answered<TMessage, TResult>;
 
-/** The messages that a behavior accepts. For functions and servers, it includes the reply types. */
+/**
+ * The messages that a behavior accepts. For a function or a `Server`, this type includes the types
+ * of the replies.
+ */
 export type MessageOf<TBehavior> = TBehavior extends AnyActorLogic
   ? EventFromLogic<TBehavior>
   : TBehavior extends Server<infer _State, infer TCall, infer TCast>
@@ -44,8 +47,8 @@ export type MessageOf<TBehavior> = TBehavior extends AnyActorLogic
 type FirstOf<TList> = TList extends readonly [infer TFirst, unknown] ? TFirst : unknown;
 
 /**
- * A message for `ask`, without `replyTo`, which is added on delivery. For a server, it is a message
- * that `handleCall` takes.
+ * A message for `ask`, without `replyTo`, which is added on delivery. For a `Server` behavior, it
+ * is a message that `handleCall` takes.
  */
 export type Question<TMessage> = [Called<TMessage>] extends [never]
   ? WithoutReplyTo<TMessage>

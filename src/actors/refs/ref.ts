@@ -118,10 +118,10 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
   }
 
   /**
-   * The current state of the actor: a `LogicSnapshot` for XState logic, the state of a server, or
-   * undefined for a function. Child actors in the state are references. Rejects with the reason
-   * `not_serializable` for values that cannot be serialized, such as functions, and with `busy`
-   * during a restart.
+   * The current state of the actor: a `LogicSnapshot` for XState logic, the state of a `Server`
+   * behavior, or undefined for a function behavior. Child actors in the state are references.
+   * Rejects with the reason `not_serializable` for values that cannot be serialized, such as
+   * functions, and with `busy` during a restart.
    *
    * @throws AskError, OverloadedError
    */
@@ -138,8 +138,9 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
    *
    * Fails with an AskError in all other cases: `node_down`, `failed` (with the actor's error as
    * `cause`), `not_serializable`, `no_actor`, or `busy` when this node observes more than
-   * `limits.maxObservers` actors there. Fails with an OverloadedError when too many messages are
-   * queued for the node. It has no timeout: it waits for a slow node until that node is down.
+   * `limits.maxObservers` actors on the actor's node. Fails with an OverloadedError when too many
+   * messages are queued for the node. It has no timeout: it waits for a slow node until that node
+   * is down.
    */
   get snapshots$(): Observable<StateOf<TBehavior>> {
     const states$ = this.#host.snapshots(this.nodeId, this.uid, this.number);

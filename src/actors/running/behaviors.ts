@@ -70,7 +70,8 @@ export interface BehaviorOptions {
    * schema must be synchronous, and need not include `replyTo`.
    *
    * An invalid ask fails with the reason `invalid`. Any other invalid message becomes a dead
-   * letter. Monitor events for a server with `handleInfo` are not validated.
+   * letter. If the behavior is a `Server` with `handleInfo`, the `down` and `restarting` events
+   * from its monitors are not validated.
    */
   readonly schema?: StandardSchema | undefined;
   /**

@@ -19,7 +19,7 @@ export interface RestartPolicy {
    * this value for the first restart, and doubles with each further restart. Default 100.
    */
   readonly minDelayMs: number;
-  /** The upper limit of all delays, up to an hour. Default 5,000. */
+  /** The maximum backoff before a restart, which may be at most an hour. Default 5,000. */
   readonly maxDelayMs: number;
 }
 

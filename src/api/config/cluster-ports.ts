@@ -33,7 +33,9 @@ import type { EncryptionPorts } from './encryption.ts';
 export interface ClusterPorts extends Ports, EncryptionPorts {
   /** The actor runtime. It must not be shared between Cluster objects. */
   readonly actors: Actors;
-  /** Chooses the host for the id of a node that listens on every interface. */
+  /**
+   * Chooses the host address that appears in a node's id, if the node listens on every interface.
+   */
   readonly advertise: Advertise;
   /** Emits a process warning. The same warnings also appear in `events$`. */
   readonly warn: (message: string, code: string) => void;

@@ -29,8 +29,9 @@ export interface TlsOptions {
    * incoming and outgoing connections. It must name the node's host, or contain the URI
    * `chartmesh://<clusterName>/<nodeName>`.
    *
-   * The host is a DNS name or an IP address, and the URI is percent-encoded. The `nodeName` of a
-   * guest is `guest` by default. An `extendedKeyUsage` must allow `serverAuth` and `clientAuth`.
+   * The certificate may give the host as a DNS name or an IP address. The names in a `chartmesh://`
+   * URI must be percent-encoded. The `nodeName` of a guest is `guest` by default. If the
+   * certificate has an `extendedKeyUsage` extension, it must allow `serverAuth` and `clientAuth`.
    */
   readonly cert: Pem;
   /**

@@ -16,8 +16,8 @@ export interface ServiceCall<TMeta extends object = Record<string, unknown>> {
    */
   readonly meta: Partial<TMeta>;
   /**
-   * Aborted when the caller gives up or is lost, when a stop cuts off the call, and when the method
-   * throws anything but a `ServiceError`.
+   * Aborted when the caller gives up or is lost, when the replica stops before the call has
+   * finished, and when the method throws anything but a `ServiceError`.
    */
   readonly signal: AbortSignal;
   /** The time that remains of the caller's timeout when you read this field. It is at least 1. */

@@ -37,7 +37,7 @@ export class ServiceReplica {
    * Their signals are aborted, and the node warns with `CHARTMESH_DRAIN_TIMEOUT`.
    *
    * It does nothing if the node has stopped, or if `serve` has replaced these methods. A second
-   * call waits for the first one.
+   * call of `stop` waits for the first one.
    *
    * @throws InvalidArgumentError
    */

@@ -17,7 +17,7 @@ export interface BackfillOptions {
    * after you have emptied the table that the handler fills. Default: false.
    */
   readonly restart?: boolean | undefined;
-  /** Called after each page of entities, with the totals so far. */
+  /** Called after each batch of entities, with the totals so far. */
   readonly onProgress?: ((report: BackfillReport) => void) | undefined;
   /** How long the call may go without progress, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined;

@@ -98,8 +98,8 @@ export function receivedAt(self?: ActorRefLike): number {
  * of `now()` for the date of a scheduled run, which may start late after downtime. Before the first
  * delay, and outside an entity, it is the current time.
  *
- * Each later delay that fires changes the value, even a short wait between two steps. So copy it
- * into the context in the transition that the scheduled delay triggers.
+ * Each later delay that fires changes the value, even a short wait between two steps. So copy the
+ * value into the context in the transition that the scheduled delay triggers.
  */
 export function scheduledAt(self?: ActorRefLike): number {
   return timeOf(self)?.firedAt || now(self);

@@ -59,16 +59,16 @@ const NO_NODE = { entities: null };
 /**
  * The address of an entity, as a target for `sendTo`.
  *
- * The message is stored in the same write as the sender's new state, and the receiver removes it in
- * the same write as its own new state. So each message runs once, and the messages from one sender
- * to one receiver keep their order. Use the address only with `sendTo` and only in entities,
- * because elsewhere it drops events.
+ * The message is stored in the same write as the sender's new state, and the receiver removes it
+ * from its inbox in the same write as its own new state. So each message runs once, and the
+ * messages from one sender to one receiver keep their order. Use the address only with `sendTo` and
+ * only in entities, because events that are sent to it from anywhere else are dropped.
  *
  * After a crash, it can take up to 15 s until a node finds a waiting message. Messages wait while
- * their receiver is halted, or while no node serves its kind. A node reports the latter as
- * `MESSAGES_WAIT` once they have waited at least 10 s, and `chartmesh doctor` names the kind.
- * Messages between kinds in different stores need two nodes running at the same time: one that
- * serves the sender's store, and one that serves the receiver's kind.
+ * their receiver is halted, or while no node serves its kind. If no node serves the kind,
+ * `MESSAGES_WAIT` is reported once the messages have waited at least 10 s, and `chartmesh doctor`
+ * names the kind. Messages between kinds in different stores need two nodes running at the same
+ * time: one that serves the sender's store, and one that serves the receiver's kind.
  *
  * @throws InvalidArgumentError
  */
@@ -78,7 +78,7 @@ export function entity<TName extends KindName>(
 ): EntityAddress<EventOfKind<TName>> {
   checkKind(kind);
   if (typeof key !== 'string' || key === '') {
-    const reason = `the key of an entity of ${preview(kind)} must be a string, got ${preview(key)}`;
+    const reason = `the key of an entity of ${preview(kind)} must be a non-empty string, got ${preview(key)}`;
     throw new InvalidArgumentError(reason, 'key');
   }
   return new EntityRef(NO_NODE, kind, key);
@@ -110,15 +110,16 @@ const ASKED = Symbol.for('chartmesh.askEntity');
  * after a timeout, or after the machine has left the invoking state. In plain XState, outside an
  * entity, the invocation fails unless `provide` replaces this logic.
  *
- * If the receiver keeps the `replyTo` and finishes without a reply, `onDone` gets its output. To
- * start a workflow and await its end, use `runEntity`.
+ * If the receiver keeps the `replyTo` and finishes without a reply, `onDone` gets the receiver's
+ * output. To start a workflow and await its end, use `runEntity`.
  *
- * Its input is `{ key, payload }`, and it sends `{ ...payload, type }`. That event keeps its order
- * with the events that the machine sends with `sendTo`. `onDone` gets undefined if the receiver
- * takes the event without a reply. `onError` gets an `InvalidArgumentError` for an invalid `key` or
- * `payload`, and after `timeoutMs` an error with `delivered: 'maybe'`. A late reply is dropped.
- * Without `onError` the caller halts, and the error is kept until you `resolve` the request or
- * deploy a machine that handles it. `snapshot().questions` lists the pending requests.
+ * Its input is `{ key, payload }`, and it sends `{ ...payload, type }`. The receiver gets that
+ * event and the machine's `sendTo` events in the order in which they were sent. `onDone` gets
+ * undefined if the receiver takes the event without a reply. `onError` gets an
+ * `InvalidArgumentError` for an invalid `key` or `payload`, and after `timeoutMs` an error with
+ * `delivered: 'maybe'`. A late reply is dropped. Without `onError` the caller halts, and the error
+ * is kept until you `resolve` the request or deploy a machine that handles it.
+ * `snapshot().questions` lists the pending requests.
  *
  * If the receiver passes the `replyTo` to another entity in a field that is not named `replyTo`,
  * the request stays pending until it gets a reply, or fails as `forgotten` if that entity is
@@ -196,6 +197,6 @@ function timeoutIn(options: AskEntityOptions = {}): number | undefined {
 /** Checks the name of a kind. @throws InvalidArgumentError */
 export function checkKind(kind: unknown): void {
   if (typeof kind === 'string' && kind !== '' && !kind.includes('/')) return;
-  const reason = `the name of a kind must be a string without a slash, got ${preview(kind)}`;
+  const reason = `the name of a kind must be a non-empty string without a slash, got ${preview(kind)}`;
   throw new InvalidArgumentError(reason, 'kind');
 }

@@ -25,10 +25,10 @@ export interface NatsTransportOptions extends TransportOptions, NatsServerOption
    * other options of that package. The transport does not close the connection.
    *
    * Create it with `maxReconnectAttempts: -1`, `ignoreAuthErrorAbort: true` and
-   * `pingInterval: 5_000`. Otherwise the client gives up after ten attempts or two refused logins,
-   * and needs minutes to notice a hanging server. Do not set `noEcho`, or the process cannot reach
-   * its own shards. Such a connection does not later try the servers that were down when it was
-   * created.
+   * `pingInterval: 5_000`. Otherwise the NATS client gives up after ten attempts to reconnect or
+   * two refused logins, and needs minutes to notice a hanging server. Do not set `noEcho`, or the
+   * process cannot reach its own shards. Such a connection does not later try the servers that were
+   * down when it was created.
    */
   readonly connection?: NatsConnection | undefined;
 }
@@ -42,7 +42,8 @@ const OPTIONS = [...SERVER_OPTIONS, 'prefix', 'inboxPrefix', 'connection'];
  * keeps trying to reconnect.
  *
  * It needs the package `@nats-io/transport-node`, and no chartmesh cluster. The call rejects with
- * `TransportDownError` if no server answers, or if the account may not subscribe to the inbox.
+ * `TransportDownError` if no server answers, or if the account may not subscribe to the NATS
+ * subjects for replies (see `inboxPrefix`).
  *
  * The `clusterSecret` and `tls` of a node do not protect these messages, so use a `connection` with
  * TLS, and restrict the permissions of the NATS accounts.

@@ -23,18 +23,21 @@ export interface ClientOptions {
   /** The transport that delivers requests to the nodes. */
   readonly transport: ClientTransport;
   /**
-   * The number of shards. All nodes and clients must use the same number and the same seed.
-   * Otherwise a client sends a key to the wrong shard.
+   * The number of shards. All nodes and clients must use the same values for `numShards` and
+   * `seed`. Otherwise a client sends a key to the wrong shard.
    */
   readonly numShards: number;
   /** The seed for hashing keys to shards. Default: none. */
   readonly seed?: string | undefined;
-  /** Default options for all messages. A scoped client or a single call can override them. */
+  /**
+   * Options that apply to all messages. A client from `key()` or `shard()`, or a single call, can
+   * override them.
+   */
   readonly envelopeOptions?: readonly EnvelopeOption[] | undefined;
   /**
-   * Default timeout for requests, in milliseconds. If it is not set, the timeout is the remaining
-   * time of the handler passed as `within`. Without such a handler it is the message's TTL, and
-   * without a TTL it is 5,000.
+   * The timeout for requests that do not set their own, in milliseconds. If it is not set, the
+   * timeout is the remaining time of the handler passed as `within`. Without such a handler it is
+   * the message's TTL, and without a TTL it is 5,000.
    */
   readonly timeoutMs?: number | undefined;
   /** The clock for message timestamps. Pass `node.clock` in a simulation. */
@@ -42,7 +45,7 @@ export interface ClientOptions {
 }
 
 /**
- * Sends messages to shards, and to the shards of keys.
+ * Sends messages to a shard, which you address either by its number or by a key that hashes to it.
  *
  * A request arrives at most once, as a copy, and ends with one reply or a `ShardingError`.
  *
@@ -156,7 +159,10 @@ export class Client {
     );
   }
 
-  /** Like `notifyShard`, to the shard of a key. @throws ShardingError */
+  /**
+   * Like `notifyShard`, but sends the message to the shard that the key hashes to.
+   * @throws ShardingError
+   */
   notifyKey(key: string, type: string, data?: Bytes, ...options: readonly EnvelopeOption[]): void {
     markSendErrors(() => this.tell({ shard: this.#targetShard(key), type, data }, key, options));
   }

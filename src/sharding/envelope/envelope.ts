@@ -70,8 +70,8 @@ export class Envelope {
   readonly #expiresAt: number;
 
   /**
-   * `leftMs` is the remaining TTL of a received envelope, since its creation time comes from
-   * another host's clock.
+   * For a received envelope, pass the remaining TTL as `leftMs`. It cannot be computed reliably
+   * from the creation time, which comes from another host's clock.
    */
   constructor(init: EnvelopeInit, dates: EnvelopeClock = systemClock, leftMs?: number) {
     const { ttlMs = 0, createdAtMs = 0 } = init;

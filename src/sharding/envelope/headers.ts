@@ -4,7 +4,10 @@ import { SHARDING } from '../../limits/sharding.ts';
 
 export type Headers = Readonly<Record<string, string>>;
 
-/** The header with the key of a request. All other names with the prefix `x-clstr-` are refused. */
+/**
+ * The header with the key of a request. All other header names with the prefix `x-clstr-` are
+ * refused.
+ */
 export const KEY_HEADER = 'x-clstr-key';
 
 /** The most UTF-8 bytes for one UTF-16 unit. */

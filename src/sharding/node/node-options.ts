@@ -48,8 +48,9 @@ export interface GivenShardsOptions extends CommonOptions {
    */
   readonly shards: readonly number[];
   /**
-   * The total number of shards, as in the clients. With this option, the node refuses keys that
-   * were sent to the wrong shard with `ShardsDifferError`. Default: the node accepts every key.
+   * The total number of shards, which must equal the clients' `numShards`. With this option, the
+   * node refuses keys that were sent to the wrong shard with `ShardsDifferError`. Default: the node
+   * accepts every key.
    */
   readonly numShards?: number | undefined;
   /** The hash seed, the same as in the clients. Requires `numShards`. Default: none. */
@@ -57,17 +58,21 @@ export interface GivenShardsOptions extends CommonOptions {
 }
 
 /**
- * Options of a node that shares the shards with the connected nodes automatically. All must use the
- * same shard count and seed. The node has the id of its cluster node, which must be running.
+ * Options of a sharding `Node` whose shards are assigned automatically among the connected nodes.
+ * All of them must use the same `numShards` and `seed`. The `Node` takes its id from the cluster
+ * node that its `meshTransport` uses, so start that cluster node first.
  */
 export interface LiveShardsOptions extends CommonOptions {
-  /** Omit it: the node has the id of its cluster node. */
+  /**
+   * Do not set this option. The sharding `Node` takes its id from the cluster node that its
+   * `meshTransport` uses.
+   */
   readonly nodeId?: undefined;
   /** A `meshTransport`, which also reports which nodes share the shards. */
   readonly transport: LiveTransport;
   /**
-   * Omit it: the node computes which shards are its own. To list the shards, see
-   * `GivenShardsOptions`.
+   * Do not set this option, because the shards are assigned automatically. To assign them yourself,
+   * see `GivenShardsOptions`.
    */
   readonly shards?: undefined;
   /**

@@ -12,7 +12,8 @@ export interface TestClockOptions {
   readonly startWallMs?: number;
   /**
    * The limit for events at one virtual moment. Default 100,000. More events throw the
-   * `SimulationError` `clock_stuck`, since a timer without delay probably restarts itself.
+   * `SimulationError` `clock_stuck`, because the likely cause is a timer with no delay that keeps
+   * rescheduling itself.
    */
   readonly maxEventsPerMoment?: number;
 }
@@ -57,7 +58,7 @@ export class TestClock implements Clock {
   }
 
   /**
-   * Moves the date of all nodes by `byMs`, without any effect on `now`.
+   * Shifts the wall-clock time of all nodes by `byMs`, without any effect on `now`.
    *
    * @throws SimulationError `invalid_argument` unless `byMs` is a finite number
    */

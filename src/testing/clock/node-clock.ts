@@ -67,7 +67,7 @@ export class NodeClock implements Clock {
   }
 
   /**
-   * Moves the date of this node by `byMs`.
+   * Shifts the wall-clock time of this node by `byMs`.
    *
    * @throws SimulationError `invalid_argument` unless `byMs` is a finite number
    */
@@ -112,7 +112,7 @@ export class NodeClock implements Clock {
     this.#schedule(runOnceRead, 0, 'timer');
   }
 
-  /** Delivers data of the memory network to the node. After a thaw, the timers run first. */
+  /** Delivers data from the in-memory network to the node. After a thaw, the timers run first. */
   deliver(run: () => void, delayMs = 0): void {
     if (delayMs > 0) {
       this.#schedule(run, delayMs, 'io');

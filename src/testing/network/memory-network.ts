@@ -100,7 +100,8 @@ class SimulatedNetwork {
   }
 
   /**
-   * Sets the conditions of one path. Without `conditions`, restores the conditions of the network.
+   * Sets the conditions of one path. If you omit `conditions`, the path returns to the network's
+   * defaults.
    *
    * @throws SimulationError `invalid_argument` for an unknown name, or a value outside of its range
    */

@@ -6,8 +6,8 @@ import type { SimulatedNode } from './simulated-node.ts';
 import type { StoreConditions } from './simulated-store.ts';
 
 /**
- * The configuration of a simulated node. The simulation sets the name, the address and the seeds.
- * `tls` is refused, as simulated connections are not encrypted.
+ * The configuration of a simulated node. The simulation sets the options `nodeName`, `host` and
+ * `seeds` itself. `tls` is refused, as simulated connections are not encrypted.
  */
 export type SimulatedConfig = Partial<Omit<ClusterConfig, 'nodeName' | 'host' | 'seeds'>>;
 
@@ -41,7 +41,9 @@ export interface SimulationOptions {
   readonly config?: SimulatedConfig;
   /** The delays and losses of all paths between the nodes, from the start. */
   readonly network?: Omit<MemoryNetworkOptions, 'clock' | 'random'>;
-  /** Conditions between the nodes and `store`, the store for entities. */
+  /**
+   * The latency and losses of requests from the nodes to the simulated store, and of its replies.
+   */
   readonly store?: StoreConditions;
   /** Addresses of other host names. `setAddresses` changes these addresses. */
   readonly hosts?: Readonly<Record<string, readonly string[]>>;

@@ -17,13 +17,14 @@ import { convergenceLimitMs, shutdownLimitMs } from './simulation-plan.ts';
  * write. There is no congestion window, slow start or keep-alive. A `cut` applies to IP addresses,
  * so a host that gets a new address is no longer cut off.
  *
- * Simultaneous events run in an order that is fixed for each seed, but differs between seeds. For
- * random values of your own, use `seededRandom(sim.seed).fork(label)`. The real time that a
- * simulation takes grows with the square of the number of nodes.
+ * Simultaneous events run in an order that is determined by the simulation's random `seed`, and
+ * differs from one value of `seed` to another. For random values of your own, use
+ * `seededRandom(sim.seed).fork(label)`. The real time that a simulation takes grows with the square
+ * of the number of nodes.
  *
  * If a callback, timer, subscriber or condition throws, the call that advances the clock rejects
- * with a `SimulationError` that has the `cause`, the seed and the end of the trace. An exception
- * after an `await` in your own code goes to your test runner instead.
+ * with a `SimulationError` that has the `cause`, the random seed and the end of the trace. An
+ * exception after an `await` in your own code goes to your test runner instead.
  *
  * @example
  * ```ts
@@ -105,7 +106,7 @@ export class Simulation extends SimulatedWorld {
    * Fast-forwards through a long time, such as thirty days. All nodes are frozen while no entity
    * has work to do, and each entity's delays still fire on time. The nodes also run when the grace
    * period of a shortened `forgetAfterMs` or `history.keepMs` ends. The application's own timers do
-   * not run during the jumps.
+   * not run while the nodes are frozen.
    *
    * @throws SimulationError like `advance`
    */
@@ -205,7 +206,10 @@ export class Simulation extends SimulatedWorld {
     return this.record.tail();
   }
 
-  /** A hash of all lines and events so far. The same seed and calls give the same hash anywhere. */
+  /**
+   * A hash of all lines and events so far. The same random seed and calls give the same hash
+   * anywhere.
+   */
   get traceHash(): string {
     return this.record.hash;
   }

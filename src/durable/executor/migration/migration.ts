@@ -35,16 +35,16 @@ type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T
  * The compiler checks the new names only in the migration to the current version, and cannot check
  * the type that you declare for an old context or input. Only `check` tests the earlier migrations.
  *
- * If the context contains references, return the same objects, without copying them. A migration
- * fails if it copies an actor or a `replyTo`, as `structuredClone` does, or replaces an entity's
- * address with a plain `{ kind, key }`. If you keep the address and also make a copy of it, the
- * copy is plain data, and `sendTo` throws if you use it as a target. During a migration, a
- * reference to a child has only its `id`, as a string. Compare children with `===`, and other
- * references with `equals`.
+ * If the context contains references to actors or entities, return the same objects, without
+ * copying them. A migration fails if it copies an actor or a `replyTo`, as `structuredClone` does,
+ * or replaces an entity's address with a plain `{ kind, key }`. If you keep the address and also
+ * make a copy of it, the copy is plain data, and `sendTo` throws if you use it as a target. During
+ * a migration, a reference to a child has only its `id`, as a string. Compare children with `===`,
+ * and other references with `equals`.
  *
  * `check` and `migrateAll` run without a node. They fail for an entity if its migration, or an
- * `assign` or guard of the work that it starts, calls a method of a reference, such as `send`. Use
- * `sendTo`.
+ * `assign` or guard of the work that it starts, calls a method of a reference, such as `send`. Send
+ * such events with the action `sendTo` instead.
  */
 export interface Migration<TMachine = AnyStateMachine> {
   /**
@@ -83,8 +83,9 @@ export interface Migration<TMachine = AnyStateMachine> {
    * and only if the step's input then ends up equal to the migrated data. Some parts of the step's
    * input are left unchanged: a top-level field that the migration removes, or from which it only
    * removes nested fields, and any value that already differed from the context. The input of an
-   * `invoke` and the items of an `each` stay as they are too. `check` adds a note whenever one of
-   * these is left out of a change. It also notes the paths that change in a step's input.
+   * `invoke` and the items of an `each` stay as they are too. `check` adds a note whenever a change
+   * to the context is not applied to one of these values. It also notes the paths that change in a
+   * step's input.
    */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */
@@ -108,8 +109,8 @@ export interface Migration<TMachine = AnyStateMachine> {
    *
    * After a rollback, an entity no longer remembers that it has completed an invocation which the
    * old machine lacks. If you then deploy this version again while the entity is still in that
-   * state, the invocation runs again, with a new idempotency key. To prevent that, remove it from
-   * `start` before you deploy again.
+   * state, the invocation runs again, with a new idempotency key. To prevent that, remove the actor
+   * from `start` before you deploy again.
    */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];

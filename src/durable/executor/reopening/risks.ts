@@ -21,8 +21,8 @@ import { enterableFrom, type Target, transitionsOf } from './targets.ts';
  * `accept`. These names exist:
  *
  * - The name of each actor that could run again: any that the machine can invoke, or start with
- *   `spawnChild`, in the target state or a later one, regardless of guards. Each such `start` part
- *   of a sequence is listed too. An inline actor is listed by its id.
+ *   `spawnChild`, in the target state or a later one, regardless of guards. Each `start` part of a
+ *   sequence that could run again is listed too. An inline actor is listed by its id.
  * - `start:KIND` for each `startEntity` that the machine can reach, and for each `ifFailed` of a
  *   sequence.
  * - `entry:STATE` for a target state whose entry actions do not run, and `entry` for those of the
@@ -31,8 +31,8 @@ import { enterableFrom, type Target, transitionsOf } from './targets.ts';
  * - `new:context.PATH` for each field of `changes` that the context lacks.
  * - `:overdue` for a deadline that has already passed.
  * - `:parent` for the parent of a `runEntity`, which gets no second output. If the parent is a
- *   debounced entity, a job with a newer input may already have run, so post `run` again instead of
- *   reopening.
+ *   debounced entity, a job with a newer input may already have run, so post `run` to the debounced
+ *   entity again instead of reopening the old job.
  */
 export interface ReopenRisk {
   readonly name: string;

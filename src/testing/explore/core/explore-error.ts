@@ -74,7 +74,7 @@ export class ExploreError extends ReasonError<ExploreErrorReason> {
 
   /**
    * What happened in the failed run, as lines of text. It is a getter, so that test runners do not
-   * print them twice.
+   * print the trace twice.
    */
   get trace(): readonly string[] {
     return this.#trace;

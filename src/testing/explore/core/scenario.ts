@@ -38,7 +38,10 @@ export interface Play<TWorld, TKinds extends AnyKind = AnyKind> extends RunState
    * happens.
    */
   may(name: string, act: () => unknown): void;
-  /** Returns false in one run and true in another. Returning true counts as a choice. */
+  /**
+   * Makes the search try both outcomes: the call returns false in one run and true in another.
+   * Returning true counts as a choice.
+   */
   maybe(name: string): boolean;
 }
 
@@ -46,7 +49,7 @@ export interface WillOptions<TWorld, TKinds extends AnyKind = AnyKind> {
   /**
    * Delays the action until this condition is true. It is checked whenever the node is idle. Later
    * actions do not wait for it. In a run in which the condition stays false, the action does not
-   * happen. If that is so in every run, the search fails.
+   * happen. If the condition stays false in every run, the search fails.
    */
   readonly when?: (run: RunState<TWorld, TKinds>) => boolean | undefined;
 }
@@ -126,7 +129,10 @@ export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
    * `kind.provide({ actions })`.
    */
   readonly steps?: NoInfer<Fakes<TKinds, [play: Play<TWorld, TKinds>]>>;
-  /** Sets up each run. Faults begin once it has resolved. */
+  /**
+   * Sets up each run. The search injects faults only after this function has finished and its
+   * promise, if any, has resolved.
+   */
   readonly start: (play: NoInfer<Play<TWorld, TKinds>>) => unknown;
   /**
    * Invariants that are checked whenever the node is idle. Messages between entities take time, so
@@ -154,9 +160,10 @@ export interface ExploreOptions {
   readonly choices?: number;
   /**
    * Searches only the runs with these faults and choices, in this order. Each of them is tried at
-   * every moment at which it can occur. Take the list from an `ExploreError`, to keep a bug as a
-   * regression test. The search fails with the reason `stale_replay` if they no longer occur.
-   * `faults` and `choices` are ignored.
+   * every moment at which it can occur. To turn a bug that the search has found into a regression
+   * test, pass the `only` property of its `ExploreError`. The search fails with the reason
+   * `stale_replay` if the listed faults and choices no longer occur. `faults` and `choices` are
+   * ignored.
    */
   readonly only?: readonly string[];
   /**
@@ -223,12 +230,16 @@ export interface ExploreResult {
    * `CHARTMESH_SLOW_SEARCH`. The usual causes are:
    *
    * - A call other than `create`, `ask`, `post`, `send`, `deliver` and `retry`, or an option such
-   *   as `tx`. To read an entity, use `state` instead.
-   * - An action that makes another call after a `post`. Give each `post` its own action.
-   * - A fake that is actor logic or changes its input, or a result that is not plain data.
+   *   as `tx`. To read an entity without causing the fallback, call `play.state` instead of the
+   *   entity's `snapshot()`.
+   * - An action that makes another call after a `post`. To avoid the fallback, put each `post` in a
+   *   separate `will` or `may`.
+   * - A fake that is XState actor logic instead of a function, a fake that modifies its input, or a
+   *   result that is not plain data.
    *
    * A kind whose machine has actions does not need the full simulation, but its transitions cannot
-   * be cached, so each run computes them again. To avoid that, replace each action with `() => {}`.
+   * be cached, so each run computes them again. To allow caching, use `kind.provide({ actions })`
+   * to replace each of the machine's actions with `() => {}`.
    */
   readonly fallback: string | null;
 }

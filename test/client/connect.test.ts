@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { connect, type Readable } from '../../src/client/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 import { SECRET } from '../web/orders.ts';
-import { type Api, Shop } from '../web/shop.ts';
+import { type Api, WebNodes } from '../web/web-nodes.ts';
 
 const ADD = { type: 'add', cents: 1 } as const;
 
@@ -48,7 +48,7 @@ function browser() {
 }
 
 /** A `fetch` whose responses to one action wait, from `hold()` until `release()`. */
-function gate(shop: Shop, action: string) {
+function gate(shop: WebNodes, action: string) {
   let open: Promise<void> | undefined;
   let release = () => {};
   const fetch = async (url: string, init: RequestInit) => {
@@ -74,7 +74,7 @@ describe('an entity in the browser client', () => {
   test('follows the state on the server, with `matches`, `can`, tags and a countdown that corrects for clock skew', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ nodes: 2 });
+    const shop = await WebNodes.open({ nodes: 2 });
     const { clock } = shop.sim;
     const anHourAhead = {
       wallNow: () => clock.wallNow() + 3_600_000,
@@ -110,7 +110,7 @@ describe('an entity in the browser client', () => {
   test('shows `missing` and then the new state when it is created, deleted and created again', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ nodes: 2 });
+    const shop = await WebNodes.open({ nodes: 2 });
     const order = shop.client('ann').entity('orders', 'o-2');
     const cents = changes(order, centsOf);
     await shop.sim.advance(500);
@@ -124,7 +124,7 @@ describe('an entity in the browser client', () => {
   });
 
   test('has the new state when `create` resolves, although its last subscriber has just unsubscribed', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const { fetch, hold, release } = gate(shop, 'watch');
     const client = shop.client('ann', { fetch });
     const order = client.entity('orders', 'o-2');
@@ -142,7 +142,7 @@ describe('an entity in the browser client', () => {
   });
 
   test('has the new state when `create` resolves, although its stream ended before the request reached the server', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const client = shop.client('ann', {
       async fetch(url, init) {
         const delayMs = url.endsWith('create') ? 2_000 : 0;
@@ -159,7 +159,7 @@ describe('an entity in the browser client', () => {
   });
 
   test('reports a failure through `ask` and the snapshot, and does not retry a refusal', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     const error = await shop.settle(order.ask({ type: 'crash' }).catch((thrown) => thrown));
     expect(error).toMatchObject({ name: 'AskError', reason: 'failed', id: shop.errors[0]?.id });
@@ -175,7 +175,7 @@ describe('an entity in the browser client', () => {
   });
 
   test('keeps the `failure` of an event that the client refused, although another event of the same tick succeeds', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     order.send({ type: 'add', cents: Number('12,50') });
     order.send(ADD);
@@ -191,7 +191,7 @@ describe('an entity in the browser client', () => {
   ] as const)(
     'clears `failure` on the next `send`, so that an effect reacts only once to a refusal by %s',
     async (_, refused) => {
-      const shop = await Shop.open();
+      const shop = await WebNodes.open();
       const order = shop.client('ann').entity('orders', 'o-1');
       let effects = 0;
       // React and Vue run effects in a microtask, and again at once if an effect changes the state.
@@ -208,7 +208,7 @@ describe('an entity in the browser client', () => {
   );
 
   test('does not hang the page while an effect repeats an event that the client refuses', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     let cents = Number('12,50');
     let effects = 0;
@@ -228,7 +228,7 @@ describe('an entity in the browser client', () => {
   });
 
   test('empties `pending` even if a UI framework replaces its events with copies', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     // A Solid store does this with the frozen items of each array that is not frozen itself.
     order.subscribe(({ pending }) => {
@@ -241,7 +241,7 @@ describe('an entity in the browser client', () => {
   });
 
   test('sends a queued event unchanged, even if a UI framework mutates the events in `pending`', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     for (const cents of [1, 10, 100]) order.send({ type: 'add', cents });
     // With `merge`, Solid's `reconcile` writes each new snapshot into the unfrozen objects of the
@@ -252,7 +252,7 @@ describe('an entity in the browser client', () => {
   });
 
   test('works without a subscriber, as in a serverless function, and leaves no timer', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const { clock } = shop.sim;
     const timers = new Set<unknown>();
     const counting = {
@@ -271,7 +271,7 @@ describe('an entity in the browser client', () => {
 
 describe('the browser client never shows an older state after a newer one', () => {
   test('when the stream lags behind the replies', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const stream = gate(shop, 'watch');
     const order = shop.client('ann', stream).entity('orders', 'o-1');
     const cents = changes(order, centsOf);
@@ -284,7 +284,7 @@ describe('the browser client never shows an older state after a newer one', () =
   });
 
   test('when the stream reports late that access had been revoked', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const stream = gate(shop, 'watch');
     const order = shop.client('ann', stream).entity('orders', 'o-1');
     const cents = changes(order, centsOf);
@@ -301,15 +301,15 @@ describe('the browser client never shows an older state after a newer one', () =
   });
 
   test.each([
-    ['a later state', (shop: Shop) => shop.ask('ann', ADD), [2]],
+    ['a later state', (shop: WebNodes) => shop.ask('ann', ADD), [2]],
     [
       'the end of the right',
-      (shop: Shop) => shop.tell({ type: 'transfer', to: 'bob' }),
+      (shop: WebNodes) => shop.tell({ type: 'transfer', to: 'bob' }),
       ['missing'],
     ],
     [
       'another life',
-      async (shop: Shop) => {
+      async (shop: WebNodes) => {
         await shop.settle(shop.orders().forget('o-1'));
         await shop.sim.advance(100);
         await shop.settle(shop.orders().create('o-1', { owner: 'ann', cents: 50 }));
@@ -317,7 +317,7 @@ describe('the browser client never shows an older state after a newer one', () =
       ['missing', 50],
     ],
   ])('when a delayed reply arrives after the stream has reported %s', async (_, change, last) => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const answers = gate(shop, 'ask');
     const order = shop.client('ann', answers).entity('orders', 'o-1');
     const cents = changes(order, centsOf);
@@ -336,7 +336,7 @@ describe('the browser client never shows an older state after a newer one', () =
     'and each ask runs exactly once, while nodes crash (seed %i)',
     { tags: 'slow' },
     async (seed) => {
-      const shop = await Shop.open({ nodes: 3, seed });
+      const shop = await WebNodes.open({ nodes: 3, seed });
       const order = shop.client('ann', { timeoutMs: 120_000 }).entity('orders', 'o-1');
       const tabs = [order, shop.client('ann').entity('orders', 'o-1')];
       const seen = tabs.map((tab) => changes(tab, ({ context }) => context?.cents ?? -1));
@@ -360,7 +360,7 @@ describe('the browser client never shows an older state after a newer one', () =
 
 describe('an event from the browser client', () => {
   test('that is sent while offline is queued, and runs once and in order after reconnecting', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const { navigator } = browser();
     const order = shop.client('ann').entity('orders', 'o-1');
     navigator.onLine = false;
@@ -378,7 +378,7 @@ describe('an event from the browser client', () => {
   });
 
   test('runs although `navigator.onLine` is false, if the server answers', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     browser().navigator.onLine = false;
     const fetch = (url: string, init: RequestInit) => shop.api()(new Request(url, init));
     const order = shop.client('ann', { fetch }).entity('orders', 'o-1');
@@ -386,7 +386,7 @@ describe('an event from the browser client', () => {
   });
 
   test('that is redirected to a login service that a browser cannot reach is `unauthenticated`', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     browser();
     const fetch = async (_: string, { redirect }: RequestInit) => {
       if (redirect !== 'manual') throw new TypeError('Failed to fetch');
@@ -400,7 +400,7 @@ describe('an event from the browser client', () => {
   });
 
   test('rejects after 30 s offline, and never runs later', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const { navigator } = browser();
     navigator.onLine = false;
     const began = shop.sim.clock.now();
@@ -420,7 +420,7 @@ describe('an event from the browser client', () => {
     'whose reply is replaced by %s is retried, and runs once',
     { tags: 'slow' },
     async (_, lost) => {
-      const shop = await Shop.open();
+      const shop = await WebNodes.open();
       let losses = 2;
       const fetch = async (url: string, init: RequestInit) => {
         const response = await shop.fetch(url, init);
@@ -438,7 +438,7 @@ describe('an event from the browser client', () => {
   test('in a large backlog is not lost to the rate limit of its caller', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ limits: { requestBurst: 20, requestsPerSecond: 10 } });
+    const shop = await WebNodes.open({ limits: { requestBurst: 20, requestsPerSecond: 10 } });
     const { navigator } = browser();
     const order = shop.client('ann').entity('orders', 'o-1');
     navigator.onLine = false;
@@ -449,7 +449,7 @@ describe('an event from the browser client', () => {
   });
 
   test('that gets status 502 seven times in a row succeeds in less than 6 s', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     let losses = 7;
     const fetch = async (url: string, init: RequestInit) =>
       losses-- > 0 ? new Response(null, { status: 502 }) : shop.fetch(url, init);
@@ -461,7 +461,7 @@ describe('an event from the browser client', () => {
   });
 
   test('still runs if `send` gets null as its options', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     order.send(ADD, null as never);
     await shop.sim.advance(500);
@@ -469,7 +469,7 @@ describe('an event from the browser client', () => {
   });
 
   test('is refused at once when a thousand are queued', { tags: 'slow' }, async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     browser().navigator.onLine = false;
     const order = shop.client('ann').entity('orders', 'o-1');
     for (let n = 0; n < 1_000; n += 1) order.send(ADD);
@@ -479,7 +479,7 @@ describe('an event from the browser client', () => {
 
 describe('the connection of the browser client', () => {
   test('does not run into `streamsPerCaller` behind a proxy that keeps closed streams open', async () => {
-    const shop = await Shop.open({ limits: { streamsPerCaller: 2 } });
+    const shop = await WebNodes.open({ limits: { streamsPerCaller: 2 } });
     const fetch = (url: string, init: RequestInit) =>
       shop.api()(new Request(url, { ...init, signal: null }));
     const client = shop.client('ann', { fetch });
@@ -492,7 +492,7 @@ describe('the connection of the browser client', () => {
   });
 
   test('is one stream for all entities, also for components that mount twice', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const client = shop.client('ann');
     const statuses = changes(client.connection, ({ status }) => status);
     const mount = () =>
@@ -508,7 +508,7 @@ describe('the connection of the browser client', () => {
   });
 
   test('reopens an expired stream without emitting a snapshot, and marks the state as `stale` while the server refuses it', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const client = shop.client('ann');
     const snapshots = changes(client.entity('orders', 'o-1'), (snapshot) => snapshot);
     await shop.sim.advance(130_000);
@@ -520,7 +520,7 @@ describe('the connection of the browser client', () => {
   });
 
   test('goes offline and reconnects when its stream falls silent', async () => {
-    const shop = await Shop.open({ nodes: 2 });
+    const shop = await WebNodes.open({ nodes: 2 });
     const client = shop.client('ann');
     const statuses = changes(client.connection, ({ status }) => status);
     client.entity('orders', 'o-1').subscribe(() => {});
@@ -532,7 +532,7 @@ describe('the connection of the browser client', () => {
   });
 
   test('falls back to polling behind a proxy that buffers the whole response', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const fetch = async (url: string, init: RequestInit) =>
       new Response(await (await shop.fetch(url, init)).text());
     const client = shop.client('ann', { fetch });
@@ -546,7 +546,7 @@ describe('the connection of the browser client', () => {
   test('falls back to polling behind a proxy that forwards only full 4 KiB buffers', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const fetch = async (url: string, init: RequestInit) => {
       let held = Buffer.alloc(0);
       const buffers = new TransformStream({
@@ -572,7 +572,7 @@ describe('the connection of the browser client', () => {
   });
 
   test('keeps its stream while one large frame takes longer than two ping intervals to arrive', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     await shop.tell({ type: 'note', text: 'x'.repeat(40_000) });
     const fetch = async (url: string, init: RequestInit) => {
       const slow = new TransformStream<Uint8Array>({
@@ -593,7 +593,7 @@ describe('the connection of the browser client', () => {
   test('loads all entities even on a network so slow that each stream expires before it has sent them all', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ limits: { streamMs: 10_000 } });
+    const shop = await WebNodes.open({ limits: { streamMs: 10_000 } });
     const fetch = async (url: string, init: RequestInit) => {
       const slow = new TransformStream({
         async transform(chunk, controller) {
@@ -613,7 +613,7 @@ describe('the connection of the browser client', () => {
   });
 
   test('reports an error from `headers`, which prevents the request', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const cause = new Error('The token cannot be renewed');
     const client = shop.client('ann', { headers: () => Promise.reject(cause) });
     client.entity('orders', 'o-1').subscribe(() => {});
@@ -622,7 +622,7 @@ describe('the connection of the browser client', () => {
   });
 
   test('sends no poll immediately after the tab is hidden, because the tab may be closing', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const { document } = browser();
     shop
       .client('ann')
@@ -638,7 +638,7 @@ describe('the connection of the browser client', () => {
   test('polls instead of streaming in the fifth tab of a browser, and in hidden tabs', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const { document } = browser();
     const tabs = Array.from({ length: 5 }, () => shop.client('ann'));
     const polling = () =>
@@ -663,7 +663,7 @@ describe('after the user of a page changes, the browser client', () => {
   ])(
     'shows the user "%s" no state of the previous user, not even of entities without subscribers',
     async (next, shown) => {
-      const shop = await Shop.open();
+      const shop = await WebNodes.open();
       browser();
       let user = 'ann';
       const client = shop.client(() => user);
@@ -678,7 +678,7 @@ describe('after the user of a page changes, the browser client', () => {
   );
 
   test("shows the new user's view immediately after `reconnect`", async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     let user = 'ann';
     const client = shop.client(() => user);
     const cents = changes(client.entity('orders', 'o-1'), centsOf);
@@ -692,7 +692,7 @@ describe('after the user of a page changes, the browser client', () => {
   test.each([true, false])(
     'does not run a queued event of the previous user (entity has a subscriber: %s)',
     async (isWatched) => {
-      const shop = await Shop.open();
+      const shop = await WebNodes.open();
       const { navigator } = browser();
       let user = 'ann';
       const client = shop.client(() => user);
@@ -711,7 +711,7 @@ describe('after the user of a page changes, the browser client', () => {
   );
 
   test('does not send an event of the previous user that was waiting for its auth headers', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     let logIn = (_: { user: string }) => {};
     const token = new Promise<{ user: string }>((resolve) => {
       logIn = resolve;
@@ -729,7 +729,7 @@ describe('after the user of a page changes, the browser client', () => {
 
 describe('a page that subscribes to new entities faster than the server answers', () => {
   async function busyPage() {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const client = shop.client('ann', {
       async fetch(url, init) {
         await new Promise<void>((resolve) => shop.sim.clock.setTimeout(resolve, 300));
@@ -775,7 +775,7 @@ describe('a page that subscribes to new entities faster than the server answers'
 });
 
 test('the browser client does not send events that have timed out while they were queued behind an unanswered one', async () => {
-  const shop = await Shop.open();
+  const shop = await WebNodes.open();
   let requests = 0;
   const fetch = (_: string, { signal }: RequestInit) => {
     requests += 1;
@@ -792,7 +792,7 @@ test('the browser client does not send events that have timed out while they wer
 });
 
 test('after the computer wakes from sleep, the browser client sends no event whose timeout passed during the sleep', async () => {
-  const shop = await Shop.open();
+  const shop = await WebNodes.open();
   const { clock } = shop.sim;
   /** The timers of a browser pause during the sleep, while its date advances. */
   const own = createSimulation({ seed: 1, nodes: 1 });
@@ -826,13 +826,13 @@ test('after the computer wakes from sleep, the browser client sends no event who
 });
 
 describe('a server-rendered state that is passed as `initial`', () => {
-  const firstOf = (shop: Shop, user: string) => {
+  const firstOf = (shop: WebNodes, user: string) => {
     const request = new Request('http://shop.test/', { headers: { user } });
     return shop.settle(shop.api().read(request, 'orders', 'o-1'));
   };
 
   test('is shown until the stream delivers a state, and is ignored for another key', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const initial = await firstOf(shop, 'ann');
     await shop.ask('ann', ADD);
     browser();
@@ -846,7 +846,7 @@ describe('a server-rendered state that is passed as `initial`', () => {
   test('does not replace a newer state when a component mounts again after garbage collection', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const initial = await firstOf(shop, 'ann');
     browser();
     const outcome = await shop.ask('ann', ADD);
@@ -864,7 +864,7 @@ describe('a server-rendered state that is passed as `initial`', () => {
   });
 
   test('is ignored after `reconnect`, because it may belong to the previous user', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const initial = await firstOf(shop, 'ann');
     browser();
     const client = shop.client('bob');
@@ -873,7 +873,7 @@ describe('a server-rendered state that is passed as `initial`', () => {
   });
 
   test('is not cached by a client on the server, which renders pages for all users', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const client = shop.client('');
     const shown = [await firstOf(shop, 'ann'), await firstOf(shop, 'bob'), undefined].map(
       (initial) => centsOf(client.entity('orders', 'o-1', { initial }).getSnapshot()),

@@ -8,7 +8,7 @@ import { entities, memoryStore } from '../../src/durable/index.ts';
 import { toNode } from '../../src/web/index.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { orderKind } from '../web/orders.ts';
-import { type Api, apiOn } from '../web/shop.ts';
+import { type Api, apiOn } from '../web/web-nodes.ts';
 
 const ADD = { type: 'add', cents: 1 } as const;
 

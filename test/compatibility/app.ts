@@ -1,5 +1,5 @@
 /**
- * Runs a test's own program on a node or guest of any build since 1e0283a1. `Site` starts them:
+ * Runs a test's own program on a node or guest of any build since 1e0283a1. `MixedCluster` starts them:
  *
  *     const program = ({ cluster, durable, xstate }: AppScene) => {
  *       const kind = durable.defineKind({ name: 'jobs', machine: xstate.createMachine({}) });

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
+import { describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores } from './site.ts';
 
 const OLD = '121bcbef';
 
@@ -25,9 +25,9 @@ function program({ cluster, durable, xstate }: AppScene, feeds: readonly string[
 }
 
 describeRelease(OLD, 'the backfill of a feed, in a cluster with release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('`backfill` fails while an old node serves the kind, and after a rollback an old node consumes the backfilled entries', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.startApp(OLD, 'old', program, { input: [] });
       await old.call(
         async ({ carts }) => void (await (await carts.create('a')).ask({ type: 'add' })),

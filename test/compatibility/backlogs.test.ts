@@ -6,8 +6,8 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { freePort } from '../../harness/free-port.mjs';
 import { releaseFolder } from '../../harness/release.mjs';
+import { describePostgresClusters } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describePostgresSites } from './site.ts';
 
 const OLD = 'e189fb79';
 const IMPORTS = `
@@ -143,12 +143,12 @@ describeRelease(OLD, 'programs with a backlog of jobs, written for release', () 
       expect(result).toBeLessThan(10_000);
     });
 
-    describePostgresSites((openSite) => {
+    describePostgresClusters((openCluster) => {
       test('concurrent creations with `tx` are rolled back with their savepoint, or committed with their transaction', async () => {
         const result = resultOf(`
           import { createCluster } from 'chartmesh';
           import pg from 'pg';
-          const pool = new pg.Pool(${JSON.stringify((await openSite()).store)});
+          const pool = new pg.Pool(${JSON.stringify((await openCluster()).store)});
           const cluster = createCluster();
           const config = { host: '127.0.0.1', port: ${await freePort()}, clusterSecret: '${'s3cret'.repeat(6)}' };
           await cluster.start({ ...config, store: postgresStore(pool) });

@@ -2,8 +2,8 @@
 /** Which node runs the entities of a kind while the release and today's build both serve it. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';
+import { ask, describeStores, snapshot, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { ask, describeStores, snapshot, stop } from './site.ts';
 
 const OLD = '66eb89d5';
 
@@ -11,9 +11,9 @@ const OLD = '66eb89d5';
 const SHARING_MS = 4_000;
 
 describeRelease(OLD, 'new nodes beside those of release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('a single new node (a canary) runs no entity while an old node still serves the kind, and can be rolled back', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const load = new Load();
       const [first, second] = [await site.start(OLD), await site.start(OLD)];
       await ask(first, 'orders', 'resting', { type: 'reserve' });
@@ -41,7 +41,7 @@ describeRelease(OLD, 'new nodes beside those of release', () => {
     });
 
     test('an old node that starts after the upgrade is complete runs no entity, but its asks are answered', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const load = new Load();
       const last = await site.start(OLD);
       await load.start(last, 'ab');
@@ -61,7 +61,7 @@ describeRelease(OLD, 'new nodes beside those of release', () => {
     });
 
     test('messages from entities on old nodes reach entities of a kind that was upgraded first', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const load = new Load();
       const tellers = await site.start(OLD, ['tellers']);
       const ledgers = await site.start(OLD, ['ledgers']);
@@ -74,7 +74,7 @@ describeRelease(OLD, 'new nodes beside those of release', () => {
     });
 
     test('messages from entities that were upgraded first arrive in order once the receiving kind is upgraded too', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const ledgers = await site.start(OLD, ['ledgers']);
       const tellers = await site.start('today', ['tellers']);
       for (const n of [1, 2, 3]) await ask(tellers, 'tellers', 't', { type: 'note', n, to: 'l' });

@@ -7,8 +7,8 @@ import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { AppScene } from './app.ts';
 import { command } from './command.ts';
+import { sqliteCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { sqliteSite, stop } from './site.ts';
 
 const OLD = 'e7da767b';
 /** On a busy machine, a shorter lease or grace could give a permit to two nodes. */
@@ -37,7 +37,7 @@ function program({ build, cluster, durable, machine, xstate, record }: AppScene)
 describeRelease(OLD, 'a step whose `limit` is a function, in a cluster with release', () => {
   describeSqlite('in SQLite', () => {
     test('old and new nodes share the limit, and it stays paused and keeps its queue after a rollback', async () => {
-      const site = sqliteSite();
+      const site = sqliteCluster();
       const [old, today] = await Promise.all([
         site.startApp(OLD, 'old', program, { config }),
         site.startApp('today', 'today', program, { config }),

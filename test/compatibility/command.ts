@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { run } from '../../harness/child-process.mjs';
 import { type Build, folderOf, type StartedMember } from './member.ts';
-import { SECRET } from './site.ts';
+import { SECRET } from './mixed-cluster.ts';
 
 /** The JSON lines that the command of this build prints. A failure of the command rejects. */
 export async function command(build: Build, seed: StartedMember, args: readonly string[]) {

@@ -1,8 +1,8 @@
 /** Nodes of 1.0.0 post to debounced keys and run their jobs, but cannot serve the keys. */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
+import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, stop } from './site.ts';
 
 /** Only the release serves the jobs, so that all of a key's requests go to the other build. */
 async function program({ build, cluster, durable, machine, record, newStore }: AppScene) {
@@ -33,9 +33,9 @@ async function program({ build, cluster, durable, machine, record, newStore }: A
 }
 
 describeRelease('a24a56e3', 'debounced jobs in one cluster with release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     async function start() {
-      const site = await openSite();
+      const site = await openCluster();
       const config = { leaseMs: 600_000 };
       const old = await site.startApp('a24a56e3', 'old', program, { config });
       const post = (page: string, input: unknown) =>

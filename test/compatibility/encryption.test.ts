@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterConfig } from '../../src/index.ts';
 import { type Build, Member, type Scene } from './member.ts';
+import { SECRET } from './mixed-cluster.ts';
 import { describeRelease, describeReleases } from './release.ts';
-import { SECRET } from './site.ts';
 
 async function start(build: Build, config: ClusterConfig) {
   const member = await Member.start(build, { ...config, clusterSecret: SECRET });

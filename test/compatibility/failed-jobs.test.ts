@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { App, AppScene } from './app.ts';
 import { command } from './command.ts';
+import { describeStores, sqliteCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, sqliteSite, stop } from './site.ts';
 
 const OLD = '7119e738';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
@@ -50,9 +50,9 @@ const retry = (node: Node, key: string) =>
   );
 
 describeRelease(OLD, 'failed jobs, on today’s build and on release', () => {
-  describeStores((newSite) => {
+  describeStores((openCluster) => {
     test('after a rollback the release reads, continues and reopens failed jobs, and no later retry uses a stale idempotency key', async () => {
-      const site = await newSite();
+      const site = await openCluster();
       const first = await site.startApp('today', 'a', program);
       for (const key of ['read', 'retried', 'reopened']) await run(first, key);
       await first.call(({ limits }) => limits.pause('gate'));
@@ -92,7 +92,7 @@ describeRelease(OLD, 'failed jobs, on today’s build and on release', () => {
 
   describeSqlite('in one cluster', () => {
     async function startBoth() {
-      const site = sqliteSite();
+      const site = sqliteCluster();
       const [old, today] = await Promise.all([
         site.startApp(OLD, 'old', program, { config }),
         site.startApp('today', 'today', program, { config }),

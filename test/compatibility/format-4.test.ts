@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 import { jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
+import { describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores } from './site.ts';
 import { bodyOf, workflowsProgram } from './workflows.ts';
 
 const OLD = 'e7da767b';
@@ -20,11 +20,11 @@ const OPTIONS = { input: 3_000, config: { leaseMs: 600_000 } };
 const NOTES = Array.from({ length: 120 }, (_, index) => `note ${index}`);
 
 describeRelease(OLD, 'the stored data of release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test.each(DEPLOYS)(
       'an exhausted rate limit and deferred events in the inbox, stored by %s, still apply on %s',
       async (first, second) => {
-        const site = await openSite();
+        const site = await openCluster();
         const leaver = await site.startApp(first, 'a', jobsProgram, OPTIONS);
         let jobs = jobsAt(leaver);
         const mail = async (key: string) => {
@@ -67,7 +67,7 @@ describeRelease(OLD, 'the stored data of release', () => {
     test.each(DEPLOYS)(
       'a parent that waits for its child entity, stored by %s, finishes on %s',
       async (first, second) => {
-        const site = await openSite();
+        const site = await openCluster();
         const leaver = await site.startApp(first, 'a', workflowsProgram);
         await leaver.call(async ({ orders }) => void (await orders.create('o', { key: 's' })));
         const formats = async () =>

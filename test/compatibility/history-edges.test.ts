@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { Build } from './member.ts';
+import { sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { sqliteSite } from './site.ts';
 import { haltPayment, paymentAt, workflowsProgram } from './workflows.ts';
 
 const OLD = 'e7da767b';
@@ -14,7 +14,7 @@ const OLD = 'e7da767b';
 describeRelease(OLD, 'history entries with `edgeIds`, and release', () => {
   describeSqlite('in a rollback and another upgrade', () => {
     test('each build reads the history that the other has written, and appends to it', async () => {
-      const site = sqliteSite();
+      const site = sqliteCluster();
       let app = await site.startApp('today', 'a', workflowsProgram, { config: {} });
       const deploy = async (build: Build) => {
         await app.kill();

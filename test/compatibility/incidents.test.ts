@@ -8,8 +8,8 @@ import { releaseFolder } from '../../harness/release.mjs';
 import { fieldsOf } from '../../src/fields.ts';
 import { callProgram } from '../support/call-program.ts';
 import type { AppScene } from './app.ts';
+import { describeStores, SECRET, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, SECRET, stop } from './site.ts';
 
 const OLD = '7119e738';
 const PROGRAM = `

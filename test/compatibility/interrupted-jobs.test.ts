@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { describeStores } from './mixed-cluster.ts';
 import { type PaymentsApp, paymentsProgram } from './payments.ts';
 import { describeRelease } from './release.ts';
-import { describeStores } from './site.ts';
 
 const OLD = 'a24a56e3';
 const JOBS = [
@@ -18,14 +18,14 @@ const stateOf = (node: PaymentsApp, id: string) =>
   }, id);
 
 describeRelease(OLD, 'interrupted jobs, before and after release', () => {
-  describeStores((newSite) => {
+  describeStores((openCluster) => {
     test.each([
       ['today', OLD],
       [OLD, 'today'],
     ] as const)(
       'after a crash of %s, %s continues each step under its key, and repeats no payment',
       async (from, to) => {
-        const site = await newSite();
+        const site = await openCluster();
         const before = await site.startApp(from, 'a', paymentsProgram, { input: true });
         for (const job of JOBS) {
           await before.call(

@@ -7,10 +7,15 @@ import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
 import { expectAuditOfJobs, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
+import {
+  describePostgresClusters,
+  describeStores,
+  type MixedCluster,
+  sqliteCluster,
+} from './mixed-cluster.ts';
 import { describeReleases } from './release.ts';
-import { describePostgresSites, describeStores, type Site, sqliteSite } from './site.ts';
 
-async function startBoth(site: Site, [first, second]: readonly [Build, Build], more = {}) {
+async function startBoth(site: MixedCluster, [first, second]: readonly [Build, Build], more = {}) {
   // On a busy machine, a shorter lease could move an entity to the other build.
   const config: Partial<ClusterConfig> = { leaseMs: 600_000, ...more };
   const a = await site.startApp(first, 'a', jobsProgram, { config });
@@ -19,7 +24,7 @@ async function startBoth(site: Site, [first, second]: readonly [Build, Build], m
 }
 
 /** The highest number of attempts that have run at once. */
-function peakOf(site: Site): number {
+function peakOf(site: MixedCluster): number {
   let running = 0;
   return Math.max(...site.effects().map(({ what }) => (running += what === 'start' ? 1 : -1)));
 }
@@ -32,11 +37,11 @@ function testJobs(release: Release): void {
     ['today', release],
   ];
 
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test.each(orders)(
       'while steps on %s hold all permits of a limit, a step on %s waits for one',
       async (first, second) => {
-        const site = await openSite();
+        const site = await openCluster();
         const { a, b, keyOn } = await startBoth(site, [first, second]);
         const [viaA, viaB] = [jobsAt(a), jobsAt(b)];
         for (const node of [a, b]) await node.call(({ consume }) => consume());
@@ -87,7 +92,7 @@ function testJobs(release: Release): void {
     );
 
     test('a guest of each build calls the entities of both, and posts while no node runs', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const { a, b, keyOn } = await startBoth(site, [release, 'today']);
       const builds = [release, 'today'] as const;
       const guests = await Promise.all(builds.map((build) => site.startGuest(build, jobsProgram)));
@@ -113,9 +118,9 @@ function testJobs(release: Release): void {
     });
   });
 
-  describePostgresSites((openSite) => {
+  describePostgresClusters((openCluster) => {
     test('nodes of both builds reach each other’s entities with links through PostgreSQL', async () => {
-      const { a, b, keyOn } = await startBoth(await openSite(), [release, 'today'], {
+      const { a, b, keyOn } = await startBoth(await openCluster(), [release, 'today'], {
         links: 'store',
       });
       for (const [caller, owner] of [[a, b] as const, [b, a] as const]) {
@@ -130,7 +135,7 @@ function testJobs(release: Release): void {
     test.each(orders)(
       'work when the command line of %s is used with a node of %s',
       async (caller, owner) => {
-        const site = sqliteSite();
+        const site = sqliteCluster();
         const node = await site.startApp(owner, 'a', jobsProgram);
         const jobs = jobsAt(node);
         await jobs.create('j');

@@ -7,14 +7,14 @@ import { expect, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';
 import { expectAuditOfJobs, type JobsApp, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
+import { describeStores, type MixedCluster } from './mixed-cluster.ts';
 import { describeReleases } from './release.ts';
-import { describeStores, type Site } from './site.ts';
 
 /** A killed node keeps its permits for `input` milliseconds. */
 const OPTIONS = { input: 3_000, config: { environment: 'production', leaseMs: 600_000 } };
 
 /** Leaves two running steps and a queued one, each with deferred events, and a feed's backlog. */
-async function leaveWork(site: Site, app: JobsApp, build: Build, round: number) {
+async function leaveWork(site: MixedCluster, app: JobsApp, build: Build, round: number) {
   const jobs = jobsAt(app);
   const keys = ['first', 'second', 'queued'].map((role) => `${round}-${role}`);
   for (const [index, key] of keys.entries()) {
@@ -39,9 +39,9 @@ async function leaveWork(site: Site, app: JobsApp, build: Build, round: number) 
 describeReleases('the jobs of release', testJobs, { since: '121bcbef' });
 
 function testJobs(release: Release): void {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('survive an upgrade, a rollback and another upgrade', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       let build: Build = release;
       let app = await site.startApp(build, 'a', jobsProgram, OPTIONS);
       const deploy = async (next: Build) => {

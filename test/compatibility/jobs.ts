@@ -1,8 +1,8 @@
 /** A program with what 0.2.0 added to entities: limits, progress, deferred events and sorts. */
 import { expect } from 'vitest';
 import type { App, AppScene } from './app.ts';
+import type { MixedCluster } from './mixed-cluster.ts';
 import { expectAudit } from './orders.ts';
-import type { Site } from './site.ts';
 
 export type JobsApp = App<ReturnType<typeof jobsProgram>>;
 
@@ -152,7 +152,7 @@ export function jobsAt({ call }: JobsApp) {
 }
 
 /** Expects the feed to have delivered each entry of each history exactly once. */
-export async function expectAuditOfJobs(site: Site, app: JobsApp): Promise<void> {
+export async function expectAuditOfJobs(site: MixedCluster, app: JobsApp): Promise<void> {
   const { dearest, history } = jobsAt(app);
   const histories = await Promise.all((await dearest(100)).keys.map(history));
   await expectAudit(site, histories.flat());
@@ -161,7 +161,7 @@ export async function expectAuditOfJobs(site: Site, app: JobsApp): Promise<void>
 /**
  * Resolves when the entities have processed all posts, which means that deferred ones are stored.
  */
-export async function postsTaken(site: Site): Promise<void> {
+export async function postsTaken(site: MixedCluster): Promise<void> {
   const posts = () => site.query(`select key from chartmesh_inbox where kind = 'jobs'`);
   await expect.poll(posts).toEqual([]);
 }

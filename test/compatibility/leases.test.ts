@@ -2,14 +2,14 @@
  * Earlier releases ignore the lease duration that a node stores, and today's build warns of that.
  */
 import { expect, test } from 'vitest';
+import { ask, describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { ask, describeStores } from './site.ts';
 
 for (const release of ['66eb89d5', '1e0283a1'] as const) {
   describeRelease(release, 'a node with leaseMs beside release', () => {
-    describeStores((openSite) => {
+    describeStores((openCluster) => {
       test('warns that the old node ignores `leaseMs`, and loses its entities to that node after a freeze despite the long lease', async () => {
-        const site = await openSite();
+        const site = await openCluster();
         const old = await site.start(release);
         const today = await site.start('today', undefined, { leaseMs: 600_000 });
         const warning = await today.run(({ events$, until }) =>

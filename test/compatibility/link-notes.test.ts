@@ -2,8 +2,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { callProgram } from '../support/call-program.ts';
 import { command } from './command.ts';
 import { Member } from './member.ts';
+import { SECRET } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { SECRET } from './site.ts';
 
 const OLD = 'a24a56e3';
 

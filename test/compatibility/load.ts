@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { Asked } from './kinds.mjs';
 import type { Member } from './member.ts';
-import { ask, snapshot } from './site.ts';
+import { ask, snapshot } from './mixed-cluster.ts';
 
 /**
  * After this many asks, a lane (a loop of asks) has sent each variant of ask to each of its

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
 import type { Build } from './member.ts';
+import { describePostgresClusters, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describePostgresSites, stop } from './site.ts';
 
 const OLD = 'e189fb79';
 
@@ -42,9 +42,9 @@ async function program({ cluster, durable, machine, record, name, build }: AppSc
 }
 
 describeRelease(OLD, '100 kinds beside release', () => {
-  describePostgresSites((openSite) => {
+  describePostgresClusters((openCluster) => {
     test('during a rolling upgrade and a rollback, the shards of every kind are spread evenly and each job runs once', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       // On a busy machine, a shorter lease could expire and repeat a step.
       const start = (build: Build, name: string) =>
         site.startApp(build, name, program, { config: { leaseMs: 600_000 } });

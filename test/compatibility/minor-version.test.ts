@@ -1,8 +1,8 @@
 /** `minorVersion` beside nodes of release 1.0.0, which does not have that option. */
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
+import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, stop } from './site.ts';
 
 const OLD = 'a24a56e3';
 /** On a busy machine, a shorter lease could move a job to the other build. */
@@ -49,9 +49,9 @@ const count = (node: Node, status: 'done' | 'halted') =>
   node.call(({ jobs }, filter) => jobs.count(filter), { status });
 
 describeRelease(OLD, 'a kind with a `minorVersion`, beside nodes of release', () => {
-  describeStores((newSite) => {
+  describeStores((openCluster) => {
     test('runs all jobs on the new node, and after a rollback only the jobs inside the new step wait for it', async () => {
-      const site = await newSite();
+      const site = await openCluster();
       const old = await site.startApp(OLD, 'a', program, { config });
       await site.startApp(OLD, 'b', program, { config }).then((b) => b.call(({ open }) => open()));
       await old.call(({ open }) => open());

@@ -5,14 +5,14 @@ import type { Release } from '../../harness/release.mjs';
 import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
 import type { Build, StartedMember } from './member.ts';
+import { describeStores, type MixedCluster, sqliteCluster } from './mixed-cluster.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
 import { describeReleases } from './release.ts';
-import { describeStores, type Site, sqliteSite } from './site.ts';
 
 const PROBES = Array.from({ length: 16 }, (_, index) => `o-${index}`);
 
 /** Resolves once both builds run entities, with the key of an order that each of them runs. */
-async function startBoth(site: Site, release: Release, first: Build = release) {
+async function startBoth(site: MixedCluster, release: Release, first: Build = release) {
   const a = await site.startShop(first, 'a');
   const b = await site.startShop(first === release ? 'today' : release, 'b');
   const orders = ordersAt(a);
@@ -32,7 +32,7 @@ async function startBoth(site: Site, release: Release, first: Build = release) {
 describeReleases('entities in one cluster with release', testEntities, { since: '1e0283a1' });
 
 function testEntities(release: Release): void {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('both builds share a kind, and today’s node takes over when the old node, which started first, is killed', () =>
       shareOrders(release));
     test(
@@ -42,7 +42,7 @@ function testEntities(release: Release): void {
     );
 
     async function shareOrders(first: Build): Promise<void> {
-      const site = await openSite();
+      const site = await openCluster();
       const { a, b, keys } = await startBoth(site, release, first);
       const [viaA, viaB] = [ordersAt(a), ordersAt(b)];
       const logAt = (key: string) =>
@@ -91,7 +91,7 @@ function testEntities(release: Release): void {
     test('prints the fields that the release prints, whichever build runs the entity', {
       tags: 'full',
     }, async () => {
-      const { a, keys } = await startBoth(sqliteSite(), release);
+      const { a, keys } = await startBoth(sqliteCluster(), release);
       for (const key of keys) {
         const ask = ['ask', `orders/${key}`, '{"type":"note","text":"typed"}', '--once', 'typed'];
         for (const args of [ask, ['snapshot', `orders/${key}`], ['history', `orders/${key}`]]) {
@@ -108,7 +108,7 @@ function testEntities(release: Release): void {
     test('lists the same entities in the same order, whichever build answers', {
       tags: 'full',
     }, async () => {
-      const site = sqliteSite();
+      const site = sqliteCluster();
       const old = await site.startShop(release, 'a');
       for (const key of ['c', 'a', 'd', 'b']) await ordersAt(old).create(key, key);
       for (const key of ['d', 'c']) await ordersAt(old).ask(key, { type: 'reserve' });
@@ -134,7 +134,7 @@ function testEntities(release: Release): void {
 
   describeSqlite('the options of `retry`', () => {
     test('an old owner accepts the options that its release supports, and refuses newer ones with `not_served`', async () => {
-      const { b, keys } = await startBoth(sqliteSite(), release);
+      const { b, keys } = await startBoth(sqliteCluster(), release);
       const retry = (key: string, options: object) =>
         b.run(
           ({ shop }, id, given) => shop.orders.retry(id, given).catch(({ reason }) => reason),

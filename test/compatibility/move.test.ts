@@ -6,8 +6,13 @@ import { run } from '../../harness/child-process.mjs';
 import type { AppScene } from './app.ts';
 import type { Place } from './kinds.mjs';
 import { type Build, folderOf } from './member.ts';
+import {
+  describePostgresClusters,
+  type MixedCluster,
+  sqliteCluster,
+  stop,
+} from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describePostgresSites, type Site, sqliteSite, stop } from './site.ts';
 
 type Sent = { type: string; n: unknown };
 
@@ -28,13 +33,18 @@ const KILLS = [
   ['insert into chartmesh_shard', 'before'],
 ] as const;
 
-function urlOf({ store }: Site): string {
+function urlOf({ store }: MixedCluster): string {
   if (typeof store === 'string') return store;
   const { user, database, host } = store as Record<string, string>;
   return `postgres://${user}@/${database}?host=${host}`;
 }
 
-function move(from: Site, to: Site, kill?: (typeof KILLS)[number], build: Build = 'today') {
+function move(
+  from: MixedCluster,
+  to: MixedCluster,
+  kill?: (typeof KILLS)[number],
+  build: Build = 'today',
+) {
   const main = join(folderOf(build), 'dist/cli/main.js');
   const args = [main, 'move', 'parcels', '--store', urlOf(from), '--to', urlOf(to), '--yes'];
   const env = { ...process.env, DIE_AT: kill?.[0], DIE_WHEN: kill?.[1] };
@@ -122,19 +132,19 @@ async function program(scene: AppScene, target?: Place['store']) {
 
 const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);
 
-async function rowsOfParcels(site: Site) {
+async function rowsOfParcels(site: MixedCluster) {
   const counts = ['entity', 'field', 'history', 'dead', 'inbox', 'shard'].map(
     (table) => `(select count(*) from chartmesh_${table} where kind like 'parcels%')`,
   );
   return Number((await site.query(`select ${counts.join(' + ')} as count`))[0]?.count);
 }
 
-describePostgresSites((openSite) => {
+describePostgresClusters((openCluster) => {
   for (const type of ['PostgreSQL', 'SQLite']) {
     const name = `a kind moves from ${type} without loss, although the command is killed in each phase and others keep sending`;
     test(name, { tags: 'full', timeout: 300_000 }, async () => {
-      const from = type === 'SQLite' ? sqliteSite() : await openSite();
-      const to = await openSite();
+      const from = type === 'SQLite' ? sqliteCluster() : await openCluster();
+      const to = await openCluster();
       const node = await from.startApp('today', 'a', program, { input: to.store });
       await node.call(async ({ orders, parcels }) => {
         await parcels.get('p').post({ type: 'note', n: 'first' }, { once: 'first' });
@@ -230,7 +240,7 @@ describePostgresSites((openSite) => {
   }
 
   test('a node that was frozen during `chartmesh move` stops serving the kind, and reports where it has moved', async () => {
-    const [from, to] = [await openSite(), await openSite()];
+    const [from, to] = [await openCluster(), await openCluster()];
     const config = { leaseMs: 3_000 };
     const node = await from.startApp('today', 'a', program, { input: to.store, config });
     await node.call(({ parcels }) => parcels.get('p').ask({ type: 'note', n: 1 } as Sent));
@@ -269,7 +279,11 @@ describePostgresSites((openSite) => {
       'an empty kind that %s has moved twice is served and moved back by %s',
       { tags: 'full', timeout: 300_000 },
       async (mover, next) => {
-        const [main, second, third] = [await openSite(), await openSite(), await openSite()];
+        const [main, second, third] = [
+          await openCluster(),
+          await openCluster(),
+          await openCluster(),
+        ];
         await stop(await main.startApp(mover, 'a', serve));
         expect(await move(main, second, undefined, mover)).toMatchObject({ status: 0 });
         expect(await move(second, third, undefined, mover)).toMatchObject({ status: 0 });
@@ -285,7 +299,7 @@ describePostgresSites((openSite) => {
 
   describeRelease('121bcbef', 'with nodes of release', () => {
     test('`chartmesh move` is refused while an old node uses either store, whichever kind that node serves', async () => {
-      const [from, to] = [await openSite(), await openSite()];
+      const [from, to] = [await openCluster(), await openCluster()];
       const serve = async ({ cluster, durable, xstate }: AppScene, name = '') => {
         const kind = durable.defineKind({ name, machine: xstate.createMachine({}) });
         const served = durable.entities(cluster, kind);

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
+import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, stop } from './site.ts';
 
 async function program({ cluster, durable, xstate }: AppScene, knowsHold = false) {
   const machine = xstate.createMachine({ on: { look: {}, ...(knowsHold && { hold: {} }) } });
@@ -27,9 +27,9 @@ async function program({ cluster, durable, xstate }: AppScene, knowsHold = false
 }
 
 describeRelease('fb84526c', 'a deploy that adds an event, in a cluster with release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('of two nodes whose machine lacks the event, only the one of today’s build gives up its shards, and no shard moves back and forth', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const released = await site.startApp('fb84526c', 'a', program);
       const old = await site.startApp('today', 'b', program);
       const next = await site.startApp('today', 'c', program, { input: true });

@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { AppScene } from './app.ts';
+import { sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { sqliteSite } from './site.ts';
 
 const OLD = 'e7da767b';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
@@ -56,7 +56,7 @@ function program(scene: AppScene, options?: { atMostOnce?: boolean; version?: nu
 type Calls = ReturnType<typeof program>;
 
 async function startBoth(input: Parameters<typeof program>[1] = {}) {
-  const site = sqliteSite();
+  const site = sqliteCluster();
   const [old, today] = await Promise.all([
     site.startApp(OLD, 'old', program, { config }),
     site.startApp('today', 'today', program, { config, input }),

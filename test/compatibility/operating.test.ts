@@ -1,8 +1,8 @@
 /** `outputs`, `abort` and the migration of waiting jobs, beside a node of 0.5.0. */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
+import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, stop } from './site.ts';
 
 const OLD = 'e189fb79';
 
@@ -51,10 +51,10 @@ function payouts({ cluster, durable, machine }: AppScene, version = 1) {
   };
 }
 
-describeStores((openSite) => {
+describeStores((openCluster) => {
   describeRelease(OLD, 'release', () => {
     async function mixed(kind: string) {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.startApp(OLD, 'a', program);
       const today = await site.startApp('today', 'b', program);
       return { site, old, today, keyOn: await site.keysOf(kind, [old, today]) };
@@ -109,7 +109,7 @@ describeStores((openSite) => {
     ] as const)(
       'halts a job whose step input is then migrated exactly once on %s, at version %i',
       async ([build, version]) => {
-        const site = await openSite();
+        const site = await openCluster();
         const old = await site.startApp(OLD, 'a', payouts);
         await old.call(async ({ jobs }) => void (await jobs.create('p', { amount: 19 })));
         await expect

@@ -2,8 +2,8 @@
 import { expect } from 'vitest';
 import type { Filter } from '../../src/durable/index.ts';
 import type { Member } from './member.ts';
+import type { MixedCluster } from './mixed-cluster.ts';
 import type { ShopEvent, ShopKind } from './shop.mjs';
-import type { Site } from './site.ts';
 
 export function ordersAt(member: Member) {
   return {
@@ -35,7 +35,7 @@ export function ordersAt(member: Member) {
 }
 
 /** Expects the feed to have delivered each entry of each history exactly once. */
-export async function expectAuditOfHistories(site: Site, member: Member): Promise<void> {
+export async function expectAuditOfHistories(site: MixedCluster, member: Member): Promise<void> {
   const orders = ordersAt(member);
   const histories = await Promise.all((await orders.keys({})).map(orders.history));
   await expectAudit(site, histories.flat());
@@ -43,7 +43,7 @@ export async function expectAuditOfHistories(site: Site, member: Member): Promis
 
 /** Expects the table `audit` to have these transitions, and no others. */
 export async function expectAudit(
-  site: Site,
+  site: MixedCluster,
   transitions: readonly { key: string; seq: number; event: { type: string } }[],
 ): Promise<void> {
   const entries = transitions.map(({ key, seq, event }) => `${key} ${seq} ${event.type}`);

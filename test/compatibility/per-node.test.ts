@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
 import { command } from './command.ts';
+import { describePostgresClusters, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describePostgresSites, stop } from './site.ts';
 
 const OLD = 'e189fb79';
 /** On a busy machine, a shorter lease or grace could give a permit to two nodes. */
@@ -31,9 +31,9 @@ function program({ build, cluster, durable, machine, record }: AppScene) {
 }
 
 describeRelease(OLD, 'a limit with `perNode`, in a cluster with release', () => {
-  describePostgresSites((openSite) => {
+  describePostgresClusters((openCluster) => {
     test('jobs move to a new node with free capacity, both builds share the `concurrency`, and queued jobs survive a rollback', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const [old, full, free] = await Promise.all([
         site.startApp(OLD, 'old', program, { config }),
         site.startApp('today', 'full', program, { config }),

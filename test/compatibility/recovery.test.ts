@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
 import type { Build, StartedMember } from './member.ts';
+import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, type Site, stop } from './site.ts';
 import { bodyOf } from './workflows.ts';
 
 const OLD = 'fb84526c';
@@ -75,13 +75,13 @@ function program({ cluster, durable, machine, xstate, build, record }: AppScene,
 
 type Node = StartedMember & App<ReturnType<typeof program>>;
 
-async function replace(site: Site, node: Node, build: Build): Promise<Node> {
+async function replace(site: MixedCluster, node: Node, build: Build): Promise<Node> {
   await node.kill();
   return site.startApp(build, 'a', program, { replaces: node });
 }
 
 /** Halts an order on its charge, lets its label end afterwards, and retries it in a new process. */
-async function resultAfterFix(site: Site, build: Build) {
+async function resultAfterFix(site: MixedCluster, build: Build) {
   const buggy = await site.startApp('today', 'a', program, { input: true });
   await buggy.call(async ({ orders }) => void (await orders.create('o')));
   await expect.poll(() => site.list('orders')).toMatchObject([{ halted: 'a bug in onDone' }]);
@@ -119,16 +119,16 @@ const reopen = (node: Node, key: string) =>
     key,
   );
 
-const callsOf = (site: Site) =>
+const callsOf = (site: MixedCluster) =>
   site
     .effects()
     .map(({ build, what }) => `${what} on ${build}`)
     .sort();
-const countKeys = (site: Site) => new Set(site.effects().map(({ key }) => key)).size;
+const countKeys = (site: MixedCluster) => new Set(site.effects().map(({ key }) => key)).size;
 
-describeStores((openSite) => {
+describeStores((openCluster) => {
   test('the step outputs that a halted entity keeps survive kill -9, so `retry` does not call the steps again', async () => {
-    const site = await openSite();
+    const site = await openCluster();
     expect(await resultAfterFix(site, 'today')).toEqual({
       charge: 'charge of the buggy process',
       label: 'label of the buggy process',
@@ -138,7 +138,7 @@ describeStores((openSite) => {
 
   describeRelease(OLD, 'release', () => {
     test('ignores the step outputs that a halted entity keeps, and repeats the calls with the same idempotency keys', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       expect(await resultAfterFix(site, OLD)).toEqual({
         charge: `charge of ${OLD}`,
         label: `label of ${OLD}`,
@@ -153,7 +153,7 @@ describeStores((openSite) => {
     });
 
     test('runs an entity that today’s build has reopened, and a repeated `reopen` after the next upgrade is not applied again', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const today = await site.startApp('today', 'a', program);
       await decline(today, 'c');
       expect(await reopen(today, 'c')).toBe(true);
@@ -174,7 +174,7 @@ describeStores((openSite) => {
     });
 
     test('refuses `reopen` for an entity that it owns, and the call succeeds once a new node owns the entity', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.startApp(OLD, 'a', program);
       const today = await site.startApp('today', 'b', program);
       const keyOn = await site.keysOf('claims', [old, today]);

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
+import { sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { sqliteSite } from './site.ts';
 import { workflowsProgram } from './workflows.ts';
 
 const OLD = 'e7da767b';
@@ -17,7 +17,7 @@ describeRelease(OLD, 'a child whose key is taken, with release', () => {
     test('the parent gets the error `exists`, and the creation is also a dead letter unless parent and child both run on today’s build', {
       tags: 'full',
     }, async () => {
-      const site = sqliteSite();
+      const site = sqliteCluster();
       const old = await site.startApp(OLD, 'old', workflowsProgram, { config });
       const today = await site.startApp('today', 'today', workflowsProgram, { config });
       const orderOn = await site.keysOf('orders', [old, today]);

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
+import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, type Site, stop } from './site.ts';
 
 const OLD = 'e7da767b';
 const DAY_MS = 86_400_000;
@@ -44,7 +44,7 @@ function historiesOn({ call }: Shop) {
   });
 }
 
-async function remembered(site: Site) {
+async function remembered(site: MixedCluster) {
   const rows = await site.query(
     `select kind, at, body from chartmesh_history where kind = '' or key = 'retention/orders'`,
   );
@@ -54,16 +54,16 @@ async function remembered(site: Site) {
 }
 
 /** Moves the stored timestamps a month back, so that a shorter retention would delete the rows. */
-async function age(site: Site) {
+async function age(site: MixedCluster) {
   const month = 30 * DAY_MS;
   await site.query(`update chartmesh_history set at = at - ${month} where kind = 'orders'`);
   await site.query(`update chartmesh_entity set since = since - ${month}, due = due - ${month}`);
 }
 
 describeRelease(OLD, 'the retention periods that are recorded in the store, with release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('a rollback during a pending shortening loses no data, and the next upgrade restarts the one-day delay', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const first = await site.startApp(OLD, 'a', program, { config, input: LONG_MS });
       await close(first, 'o-1', 'o-2');
       await stop(first);
@@ -99,7 +99,7 @@ describeRelease(OLD, 'the retention periods that are recorded in the store, with
     ] as const)(
       'if a node of %s has a longer retention than a node of %s, the longer one applies',
       async (long, short) => {
-        const site = await openSite();
+        const site = await openCluster();
         const keeper = await site.startApp(long, 'a', program, { config, input: LONG_MS });
         await close(keeper, 'old');
         await age(site);

@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
+import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, type Site, stop } from './site.ts';
 
 const OLD = '121bcbef';
 /** On a busy host, a shorter lease could expire while the old node still runs. */
@@ -41,14 +41,14 @@ function close({ call }: App<ReturnType<typeof program>>, ...keys: string[]) {
   }, keys);
 }
 
-const keysIn = async (site: Site) => (await site.list('orders')).map(({ key }) => key);
+const keysIn = async (site: MixedCluster) => (await site.list('orders')).map(({ key }) => key);
 
 describeRelease(OLD, '`forgetAfterMs`, in a cluster with release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('entities that finished before `forgetAfterMs` was set are deleted only once no old node serves the kind', {
       timeout: 120_000,
     }, async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const first = await site.startApp(OLD, 'a', program, { config });
       const ancient = Array.from({ length: 20 }, (_, n) => `ancient-${n}`).sort();
       await close(first, ...ancient);
@@ -71,7 +71,7 @@ describeRelease(OLD, '`forgetAfterMs`, in a cluster with release', () => {
     });
 
     test('an entity that finished on today’s build still expires after a rollback', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const today = await site.startApp('today', 'a', program, { config, input: 3_000 });
       await close(today, 'o-17');
       await today.kill();

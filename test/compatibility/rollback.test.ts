@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';
 import type { Build, StartedMember } from './member.ts';
+import { describeStores, type MixedCluster } from './mixed-cluster.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
 import { describeRelease, describeReleases } from './release.ts';
-import { describeStores, type Site } from './site.ts';
 
 const ROLES = ['asking', 'done', 'halted', 'long', 'paused', 'queued', 'running', 'short'];
 
 /** Creates an order `NAME-ROLE` for each role, and crashes while all their work is unfinished. */
-async function leaveWork(site: Site, member: StartedMember, name: string) {
+async function leaveWork(site: MixedCluster, member: StartedMember, name: string) {
   const orders = ordersAt(member);
   const send = (role: string, type: string) =>
     orders.ask(`${name}-${role}`, { type, failsOn: name });
@@ -48,7 +48,7 @@ async function leaveWork(site: Site, member: StartedMember, name: string) {
 }
 
 async function expectWorkToFinish(
-  site: Site,
+  site: MixedCluster,
   member: StartedMember,
   { name, stepKeys, history, reserved }: Awaited<ReturnType<typeof leaveWork>>,
 ) {
@@ -89,7 +89,7 @@ async function expectWorkToFinish(
   await expectAuditOfHistories(site, member);
 }
 
-async function rowsOf(site: Site, name: string) {
+async function rowsOf(site: MixedCluster, name: string) {
   return (await site.list('orders')).filter(({ key }) => String(key).startsWith(`${name}-`));
 }
 
@@ -104,9 +104,9 @@ function deadLetters(member: StartedMember, key: string) {
 describeReleases('the data of release', testDeploys, { since: '1e0283a1' });
 
 function testDeploys(release: Release): void {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('survives an upgrade, a rollback and another upgrade', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       let member = await site.startShop(release, 'first');
       const deploys: readonly (readonly [leaver: string, next: Build, name: string])[] = [
         ['first', 'today', 'upgrade'],
@@ -123,9 +123,9 @@ function testDeploys(release: Release): void {
 }
 
 describeRelease('1e0283a1', 'stored deferred events (format 3) and a rollback to release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('an entity is unreadable after a rollback only if it has deferred events, and those survive until the next upgrade', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       let member = await site.startShop('1e0283a1', 'first');
       const deploy = async (build: Build) => {
         await member.kill();

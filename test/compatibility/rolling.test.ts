@@ -2,15 +2,15 @@
 /** A rolling upgrade from the release to today's build, while the entities are in use. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';
+import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, stop } from './site.ts';
 
 const OLD = '66eb89d5';
 
 describeRelease(OLD, 'a rolling upgrade from release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('while five nodes are replaced one by one, every ask is answered and every message runs once and in order', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const load = new Load();
       const places = [];
       for (const lanes of ['ab', 'cd', 'ef', 'gh', 'ij'])

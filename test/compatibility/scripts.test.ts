@@ -6,8 +6,8 @@ import { describeSqlite } from '../support/sqlite.ts';
 import type { AppScene } from './app.ts';
 import { command } from './command.ts';
 import { type Build, folderOf, type StartedMember } from './member.ts';
+import { SECRET, sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { SECRET, sqliteSite } from './site.ts';
 
 const OLD = '7119e738';
 const config = { guestsMayManage: true };
@@ -56,7 +56,7 @@ describeRelease(OLD, 'shell scripts that call the command line, written for rele
   describeSqlite('in SQLite', () => {
     describe.each([OLD, 'today'] as const)('on %s', (build) => {
       test('commands prefer an entity or an actor to a room of the same name', async () => {
-        const node = await sqliteSite().startApp(build, 'a', namesakes, { config });
+        const node = await sqliteCluster().startApp(build, 'a', namesakes, { config });
         const printed = ['orders/a', 'games/a'].map(async (target) => [
           (await command(build, node, ['snapshot', target]))[0].context.is,
           ...(await command(build, node, ['ask', target, 'who'])),
@@ -78,7 +78,7 @@ describeRelease(OLD, 'shell scripts that call the command line, written for rele
       });
 
       test('`doctor --strict` and `ls --strict` exit with 0 after an interrupted step and a failed job', async () => {
-        const site = sqliteSite();
+        const site = sqliteCluster();
         const crashed = await site.startApp(build, 'a', worker);
         await crashed.call(async ({ mails }) => void (await mails.create('a', { fails: false })));
         await expect.poll(() => site.effects()).toHaveLength(1);

@@ -1,7 +1,7 @@
 /** Today's build with `entities({ name, machine, store })`, on nodes that join through seeds. */
 import { expect, test } from 'vitest';
 import type { Member } from './member.ts';
-import { ask, describeStores, snapshot } from './site.ts';
+import { ask, describeStores, snapshot } from './mixed-cluster.ts';
 
 const TELLERS = Array.from({ length: 12 }, (_, index) => `t${index}`);
 const NUMBERS = [1, 2, 3, 4, 5, 6];
@@ -12,9 +12,9 @@ async function deliver(member: Member, teller: string, n: number): Promise<void>
   await expect.poll(() => ask(member, 'tellers', teller, event, `${n}`)).toMatchObject({ n });
 }
 
-describeStores((openSite) => {
+describeStores((openCluster) => {
   test('events and messages run once and in order, although the seed is killed', async () => {
-    const site = await openSite();
+    const site = await openCluster();
     const seed = await site.start('today');
     await site.start('today');
     const caller = await site.start('today', []);

@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { command } from './command.ts';
 import { type Build, Member } from './member.ts';
+import { SECRET } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { SECRET } from './site.ts';
 
 const RELEASE = 'a24a56e3';
 

@@ -6,8 +6,8 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
 import type { AppScene } from './app.ts';
+import { describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores } from './site.ts';
 
 const OLD = '3e7ea980';
 /**
@@ -108,9 +108,9 @@ describeRelease(OLD, 'programs with shared limits, written for release', () => {
     });
   });
 
-  describeStores((newSite) => {
+  describeStores((openCluster) => {
     test('an old node and a new node, whose lease also lists the limits of its steps, finish all jobs under one shared limit', async () => {
-      const site = await newSite();
+      const site = await openCluster();
       const today = await site.startApp('today', 'a', mailer);
       const old = await site.startApp(OLD, 'b', mailer);
       for (const [node, prefix] of [

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { KindName } from './kinds.mjs';
 import type { Member } from './member.ts';
+import { ask, describeStores, snapshot } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { ask, describeStores, snapshot } from './site.ts';
 
 const OLD = '66eb89d5';
 
@@ -29,9 +29,9 @@ async function expectLedger(member: Member, numbers: readonly number[]): Promise
 }
 
 describeRelease(OLD, 'today’s build, on the data stored by release', () => {
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('stored delays fire once without any call to the entity, and a long delay keeps its due time', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD);
       await ask(old, 'orders', 'long', { type: 'reserve' });
       const [reserved] = await site.list('orders');
@@ -52,7 +52,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     });
 
     test('an interrupted action runs again with the same idempotency key', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD);
       askInVain(old, 'orders', 'o', { type: 'remind', crash: true });
       await old.ended();
@@ -69,7 +69,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     });
 
     test('spawned and invoked children resume from their states', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD);
       for (const type of ['wrap', 'pack', 'deliver', 'knock']) {
         await ask(old, 'orders', 'o', { type, grams: 40 });
@@ -87,7 +87,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     });
 
     test('interrupted invocations restart without any call to the entity, with the same idempotency keys', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD);
       await ask(old, 'orders', 'parent', { type: 'pay' });
       for (const type of ['wrap', 'ship']) await ask(old, 'orders', 'child', { type });
@@ -116,7 +116,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     });
 
     test('messages and a forwarded request in flight arrive once and in order', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD, ['tellers']);
       const question = { type: 'question', n: 3, to: 'l' };
       for (const n of [1, 2]) await ask(old, 'tellers', 't', { type: 'note', n, to: 'l' });
@@ -137,7 +137,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     test.each(['note', 'question'])(
       'a %s that was delivered before its sender recorded the delivery does not arrive again',
       async (type) => {
-        const site = await openSite();
+        const site = await openCluster();
         const old = await site.start(OLD);
         const event = { type, n: 1, to: 'l', crash: true };
         askInVain(old, 'tellers', 't', event, 'e');
@@ -153,7 +153,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     );
 
     test('a forwarded ask whose `replyTo` the receiver has stored can still be answered', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD);
       const question = { type: 'keep', n: 1, to: 'l' };
       askInVain(old, 'tellers', 't', question, 'q');
@@ -168,7 +168,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     });
 
     test('`once` returns the first reply again, and refuses a different event', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD);
       const add = (member: Member, text: string, once: string) =>
         ask(member, 'orders', 'o', { type: 'add', text }, once);
@@ -186,7 +186,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     });
 
     test('a halted entity waits for `retry`, and none of its messages is lost', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD, ['tellers']);
       for (const n of [1, 2]) await ask(old, 'tellers', 't', { type: 'note', n, to: 'l' });
       await ask(old, 'tellers', 't', { type: 'break' });
@@ -208,7 +208,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
     });
 
     test('a finished entity keeps its output, and a forgotten one starts afresh', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const old = await site.start(OLD);
       for (const key of ['finished', 'forgotten'])
         await ask(old, 'orders', key, { type: 'add', text: 'a' });

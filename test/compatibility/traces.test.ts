@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { App, AppScene } from './app.ts';
 import { command } from './command.ts';
+import { describeStores, sqliteCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, sqliteSite, stop } from './site.ts';
 
 const OLD = '3e7ea980';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
@@ -46,9 +46,9 @@ const count = (node: Node, status: 'done' | 'delayed' | 'halted') =>
   node.call(({ mails }, wanted) => mails.count({ status: wanted }), status);
 
 describeRelease(OLD, 'the stored trace of a job’s attempts, with release', () => {
-  describeStores((newSite) => {
+  describeStores((openCluster) => {
     test('after a rollback the release reads and continues traced jobs, and the jobs that it has written have an empty trace', async () => {
-      const site = await newSite();
+      const site = await openCluster();
       const keys = ['succeeds', 'fails', 'halts', 'waits'];
       const snapshots = (node: Node) => Promise.all(keys.map((key) => snapshot(node, key)));
       const first = await site.startApp('today', 'a', program, { config });
@@ -90,7 +90,7 @@ describeRelease(OLD, 'the stored trace of a job’s attempts, with release', () 
 
   describeSqlite('in one cluster', () => {
     test('a worker of 0.7.0 refuses `retry` with `now: true`, and its job stays in its backoff', async () => {
-      const site = sqliteSite();
+      const site = sqliteCluster();
       const [old, today] = await Promise.all([
         site.startApp(OLD, 'old', program, { config }),
         site.startApp('today', 'today', program, { config }),

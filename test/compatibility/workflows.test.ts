@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { Build } from './member.ts';
+import { describeStores, type MixedCluster, sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
-import { describeStores, type Site, sqliteSite } from './site.ts';
 import { bodyOf, haltPayment, paymentAt, workflowsProgram } from './workflows.ts';
 
 const OLD = '121bcbef';
@@ -11,7 +11,7 @@ const OLD = '121bcbef';
 const config = { leaseMs: 600_000 };
 const TRACEPARENT = /00-[\da-f]{32}-[\da-f]{16}-01/g;
 
-async function startBoth(site: Site) {
+async function startBoth(site: MixedCluster) {
   const old = await site.startApp(OLD, 'old', workflowsProgram, { config });
   const today = await site.startApp('today', 'today', workflowsProgram, { config });
   const keysOf = (kind: string) => site.keysOf(kind, [old, today]);
@@ -21,7 +21,7 @@ async function startBoth(site: Site) {
 describeRelease(OLD, 'child entities and operator actions, in a cluster with release', () => {
   describeSqlite('calls from a new node', () => {
     test('an old owner refuses `resolve`, `retry` with an event and `replaceFinished` without changing the record, and accepts a plain `retry`', async () => {
-      const site = sqliteSite();
+      const site = sqliteCluster();
       const { old, today, keysOf } = await startBoth(site);
       const key = (await keysOf('payments'))(old);
       await haltPayment(today, key);
@@ -62,9 +62,9 @@ describeRelease(OLD, 'child entities and operator actions, in a cluster with rel
     });
   });
 
-  describeStores((openSite) => {
+  describeStores((openCluster) => {
     test('an old owner refuses to create a child entity, and treats records of format 4 as unreadable without changing them', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       const { old, today, keysOf } = await startBoth(site);
       const [orderOn, shipmentOn] = [await keysOf('orders'), await keysOf('shipments')];
       const place = (order: string, key: string) =>
@@ -109,7 +109,7 @@ describeRelease(OLD, 'child entities and operator actions, in a cluster with rel
     });
 
     test('history notes and stored trace contexts survive an upgrade, a rollback and another upgrade', async () => {
-      const site = await openSite();
+      const site = await openCluster();
       let app = await site.startApp(OLD, 'a', workflowsProgram, { config });
       const deploy = async (build: Build) => {
         await app.kill();

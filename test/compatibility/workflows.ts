@@ -1,7 +1,7 @@
 /** A program with what came after 0.2.0: child entities, resolutions, notes and stored traces. */
 import { expect } from 'vitest';
 import type { App, AppScene } from './app.ts';
-import type { Site } from './site.ts';
+import type { MixedCluster } from './mixed-cluster.ts';
 
 export type WorkflowsApp = App<ReturnType<typeof workflowsProgram>>;
 
@@ -107,7 +107,7 @@ export function paymentAt({ call }: WorkflowsApp, key: string) {
 }
 
 /** The stored envelope. It is an array of MessagePack, so its second byte is the format. */
-export async function bodyOf(site: Site, kind: string, key: string): Promise<Buffer> {
+export async function bodyOf(site: MixedCluster, kind: string, key: string): Promise<Buffer> {
   const [row] = await site.query(
     `select body from chartmesh_entity where kind = '${kind}' and key = '${key}'`,
   );

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { fromPromise, setup } from 'xstate';
 import { readRequest, writeRequest } from '../../src/durable/routing/frames.ts';
-import { Site } from './entities/site.ts';
+import { EntityNodes } from './entities/entity-nodes.ts';
 
 async function jobsThat(work: (signal: AbortSignal) => Promise<void>) {
   const machine = setup({
@@ -11,7 +11,7 @@ async function jobsThat(work: (signal: AbortSignal) => Promise<void>) {
     initial: 'working',
     states: { working: { invoke: { src: 'work', onDone: 'done' } }, done: {} },
   });
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     ({ name }) => (name === 'n1' ? [{ name: 'jobs', machine }] : []),
     2,
   );

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { assign, fromPromise, setup } from 'xstate';
 import { RepairError, type RepairPlan } from '../../src/durable/index.ts';
-import { Site } from './entities/site.ts';
+import { EntityNodes } from './entities/entity-nodes.ts';
 
 /** The bill `b` has halted on its currency. With `readsEvent` its input cannot be recomputed. */
 async function haltedBill(readsEvent = false) {
@@ -28,7 +28,7 @@ async function haltedBill(readsEvent = false) {
       paid: {},
     },
   });
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     ({ name }) => (name === 'n1' ? [{ name: 'bills', machine }] : []),
     2,
   );

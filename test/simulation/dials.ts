@@ -83,7 +83,7 @@ export class Dials {
     const known = status === 'running' ? this.#known(watch, to) : null;
     if (known?.length === 0 && !isWanted) this.#note(watch, 'I11', `dials ${address} for nobody`);
     for (const id of known ?? []) {
-      const isForgotten = this.#scene.graves.isForgotten(member.index, id);
+      const isForgotten = this.#scene.forgetting.isForgotten(member.index, id);
       if (isForgotten && !isWanted) this.#note(watch, 'I11', `dials ${id}, which is long dead`);
       const word = watch.word(id, indexOf(id));
       word.redialByMs = null;

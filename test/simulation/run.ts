@@ -1,7 +1,8 @@
 /** One simulation run, which is fully determined by its plan. */
+
+import { CheckedCluster } from './checked-cluster.ts';
 import { convergenceMs, goodbyeMs, meshedMs, type Plan } from './plan.ts';
 import type { Breach } from './scene.ts';
-import { World } from './world.ts';
 
 export interface Outcome {
   readonly hash: string;
@@ -49,7 +50,7 @@ class Broken extends Error {
 }
 
 export async function simulate(plan: Plan): Promise<Outcome> {
-  const world = new World(plan);
+  const world = new CheckedCluster(plan);
   let breach: Breach | null = null;
   try {
     await live(world);
@@ -71,15 +72,15 @@ export async function simulate(plan: Plan): Promise<Outcome> {
     requests: shards.requests.count,
     entityEvents: entities.ledger.count,
     names: traffic.names.given,
-    ends: traffic.vigils.told,
+    ends: traffic.monitors.told,
     breach,
     trace: sim.trace,
   };
 }
 
 /** Starts the nodes and injects the faults of the plan. Then it ends all faults. */
-async function live(world: World): Promise<void> {
-  const { plan, deeds } = world;
+async function live(world: CheckedCluster): Promise<void> {
+  const { plan, executor } = world;
   const joins = plan.joinsMs.map((atMs, node) => ({ type: 'boot' as const, node, atMs }));
   // The sort is stable: simultaneous steps stay in causal order.
   const steps = [...joins, ...plan.faults.flat()].sort((a, b) => a.atMs - b.atMs);
@@ -89,12 +90,12 @@ async function live(world: World): Promise<void> {
     if (plan.isBalanced && index === joins.length) await mesh(world, step.atMs);
     await world.advanceTo(step.atMs);
     assertUnbroken(world);
-    deeds.do(step);
+    executor.do(step);
     world.sim.clock.settle();
   }
   await world.advanceTo(plan.calmMs);
   assertUnbroken(world);
-  deeds.calm();
+  executor.calm();
   world.sim.clock.settle();
 }
 
@@ -102,7 +103,7 @@ async function live(world: World): Promise<void> {
  * I6: once all faults have ended and all nodes run, the nodes connect in time, and their membership
  * views agree.
  */
-async function converge(world: World): Promise<void> {
+async function converge(world: CheckedCluster): Promise<void> {
   const { plan } = world;
   const deadlineMs = plan.calmMs + convergenceMs(plan);
   await mesh(world, Math.min(plan.calmMs + meshedMs(plan), deadlineMs));
@@ -114,7 +115,7 @@ async function converge(world: World): Promise<void> {
   if (disagreement !== null) throw new Broken('I6', disagreement);
 }
 
-async function mesh(world: World, untilMs: number): Promise<void> {
+async function mesh(world: CheckedCluster, untilMs: number): Promise<void> {
   const { users } = world;
   const hung = [...users.hung.values()];
   while (!world.isMeshed()) {
@@ -126,7 +127,7 @@ async function mesh(world: World, untilMs: number): Promise<void> {
 }
 
 /** Without faults, connected nodes stay connected. */
-async function standStill(world: World): Promise<void> {
+async function standStill(world: CheckedCluster): Promise<void> {
   const { witness, plan, traffic } = world;
   const { ups, downs } = witness;
   const unsettled = traffic.unsettled();
@@ -152,7 +153,7 @@ async function standStill(world: World): Promise<void> {
 }
 
 /** K3: each shard is answered by its owner. */
-async function findOwners(world: World): Promise<void> {
+async function findOwners(world: CheckedCluster): Promise<void> {
   const { plan, shards } = world;
   // Probes several times, because the last node to connect needs time to announce its shards, and a
   // request may be refused at a limit.
@@ -165,7 +166,7 @@ async function findOwners(world: World): Promise<void> {
 }
 
 /** E1 to E7: every node reaches every entity, and their states match the events sent. */
-async function findEntities(world: World): Promise<void> {
+async function findEntities(world: CheckedCluster): Promise<void> {
   const { entities } = world;
   entities.probe();
   await world.advanceTo(world.now() + REACHED_MS);
@@ -183,12 +184,12 @@ async function findEntities(world: World): Promise<void> {
  * others unchanged. Random faults hardly ever lead to this: all nodes renew within the same few
  * milliseconds, so each finds that the others have renewed since its own last renewal.
  */
-async function loseStore(world: World): Promise<void> {
-  const { deeds, present, entities } = world;
+async function loseStore(world: CheckedCluster): Promise<void> {
+  const { executor, present, entities } = world;
   const others = present.slice(1).map(({ name }) => name);
   entities.store.cut(others);
   await world.advanceTo(world.now() + RENEWED_MS);
-  deeds.do({ type: 'store restart', downMs: SILENCE_MS });
+  executor.do({ type: 'store restart', downMs: SILENCE_MS });
   await world.advanceTo(world.now() + SILENCE_MS + RENEWED_MS);
   entities.store.heal(others);
   // The last statement that was lost has to time out first.
@@ -203,12 +204,12 @@ async function loseStore(world: World): Promise<void> {
 const DRAIN_MS = 2_000;
 
 /** I10: the nodes leave gracefully one by one, and leak nothing. */
-async function stopAll(world: World): Promise<void> {
-  const { plan, present, witness, deeds, sim, traffic } = world;
+async function stopAll(world: CheckedCluster): Promise<void> {
+  const { plan, present, witness, executor, sim, traffic } = world;
   for (const member of present) {
     const before = witness.goodbyes;
     const expected = witness.tellersOf(present, member.node.id);
-    deeds.do({ type: 'leave', node: member.index });
+    executor.do({ type: 'leave', node: member.index });
     await world.advanceTo(world.now() + DRAIN_MS + goodbyeMs(plan));
     assertOrdered(world);
     if (member.node.status !== 'stopped') throw new Broken('I10', 'still not stopped');
@@ -220,24 +221,24 @@ async function stopAll(world: World): Promise<void> {
   sim.stop();
   await world.advanceTo(world.now() + 5_000);
   assertUnbroken(world);
-  const untold = traffic.vigils.untold();
+  const untold = traffic.monitors.untold();
   if (untold !== undefined) throw new Broken('N2', `${untold} has told nothing in the end`);
   const [left] = sim.leftovers();
   if (left !== undefined) throw new Broken('I10', left);
 }
 
-function assertOrdered(world: World): void {
+function assertOrdered(world: CheckedCluster): void {
   assertUnbroken(world);
   const disorder = world.plan.shards ? world.shards.disorder() : null;
   if (disorder !== null) throw new Broken('K3', disorder);
 }
 
-function assertUnbroken({ breaches }: World): void {
+function assertUnbroken({ breaches }: CheckedCluster): void {
   const [first] = breaches;
   if (first) throw new Broken(first.rule, first.what);
 }
 
-function breachOf(world: World, error: unknown): Breach {
+function breachOf(world: CheckedCluster, error: unknown): Breach {
   const [first] = world.breaches;
   if (first) return first;
   const rule = error instanceof Broken ? error.rule : 'S0';

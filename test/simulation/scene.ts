@@ -1,6 +1,6 @@
 /** State that the checkers share: the plan, the faults, the reports of nodes, and violations. */
 import type { Dials } from './dials.ts';
-import type { Graves } from './graves.ts';
+import type { ForgettingCheck } from './forgetting-check.ts';
 import type { Member } from './member.ts';
 import type { Plan } from './plan.ts';
 import { node, pair, type Troubles } from './troubles.ts';
@@ -19,7 +19,7 @@ export interface Scene {
   readonly troubles: Troubles;
   readonly members: readonly Member[];
   readonly dials: Dials;
-  readonly graves: Graves;
+  readonly forgetting: ForgettingCheck;
   now(): number;
   /**
    * The recorded reports (`Watch`) of the node's current process, or undefined if it has no

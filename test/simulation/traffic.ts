@@ -8,11 +8,11 @@ import { FIXED } from '../../src/limits.ts';
 import { Asks } from './asks.ts';
 import type { Life, LifeListener, WatchedActors } from './life.ts';
 import { Mail, type Target } from './mail.ts';
+import { MessageSender } from './message-sender.ts';
+import { MonitorCheck } from './monitor-check.ts';
 import { Names } from './names.ts';
 import type { RoleName } from './roles.ts';
 import type { Scene } from './scene.ts';
-import { Speaker } from './speaker.ts';
-import { Vigils } from './vigils.ts';
 import type { Watch } from './watch.ts';
 
 /** Enough rounds of the microtask queue for the longest chain of promises in the public API. */
@@ -23,10 +23,10 @@ const MAX_MESSAGE_BYTES = 8_192;
 export class Traffic implements LifeListener {
   readonly mail: Mail;
   readonly asks: Asks;
-  readonly vigils: Vigils;
+  readonly monitors: MonitorCheck;
   readonly names: Names;
   readonly #scene: Scene;
-  readonly #speakers = new WeakMap<Watch, Speaker>();
+  readonly #senders = new WeakMap<Watch, MessageSender>();
   /** The size of the largest message sent over each association. */
   readonly #largestBytes = new WeakMap<Association, number>();
   readonly #targets = new Map<string, Target>();
@@ -39,7 +39,7 @@ export class Traffic implements LifeListener {
     this.#scene = scene;
     this.mail = new Mail(scene);
     this.asks = new Asks(scene, 'I8');
-    this.vigils = new Vigils(scene);
+    this.monitors = new MonitorCheck(scene);
     this.names = new Names(scene);
   }
 
@@ -55,7 +55,7 @@ export class Traffic implements LifeListener {
   /** Called when a process starts. */
   born(watch: Watch, actors: WatchedActors): void {
     if (this.#scene.plan.traffic === null) return;
-    this.#speakers.set(watch, new Speaker(watch, actors, this.#scene, this));
+    this.#senders.set(watch, new MessageSender(watch, actors, this.#scene, this));
   }
 
   /** Lets pending promises settle. */
@@ -115,7 +115,7 @@ export class Traffic implements LifeListener {
    */
   unsettled(): ReadonlyMap<string, string> {
     if (this.#scene.plan.traffic === null) return new Map();
-    return new Map([...this.vigils.unheard(), ...this.names.unsettled()]);
+    return new Map([...this.monitors.unheard(), ...this.names.unsettled()]);
   }
 
   // ---- what happens in the nodes ----------------------------------------------------------------
@@ -129,7 +129,7 @@ export class Traffic implements LifeListener {
     this.#isRestless = true;
     this.#assertOver(life, line);
     const watch = this.#scene.watchOf(life.index);
-    if (watch) this.#speakers.get(watch)?.lost(life, line);
+    if (watch) this.#senders.get(watch)?.lost(life, line);
   }
 
   stopped(life: Life): void {
@@ -137,7 +137,7 @@ export class Traffic implements LifeListener {
     for (const line of life.lines.values()) this.#assertOver(life, line);
     if (life.actorCount !== 0) this.#note(life, 'I10', `leaves ${life.actorCount} actors`);
     const watch = this.#scene.watchOf(life.index);
-    if (watch) this.#speakers.get(watch)?.stopped(life);
+    if (watch) this.#senders.get(watch)?.stopped(life);
   }
 
   /** I9: pending asks and queued bytes stay within the limits of the node. */

@@ -1,8 +1,9 @@
 /** What the users of nodes do: calls, disconnects, reconnects, and secret rotation. */
+
+import type { CheckedCluster } from './checked-cluster.ts';
 import { areTroubled } from './scene.ts';
 import type { Action, Direction } from './step.ts';
 import { node, pair } from './troubles.ts';
-import type { World } from './world.ts';
 
 type Of<T extends Action['type']> = Extract<Action, { readonly type: T }>;
 
@@ -10,13 +11,13 @@ type Of<T extends Action['type']> = Extract<Action, { readonly type: T }>;
 const HANDSHAKE_MS = 9_000;
 
 export class Users {
-  readonly #world: World;
+  readonly #world: CheckedCluster;
   /** Pairs that a user has disconnected, and from which side. */
   readonly hung = new Map<string, Direction>();
   /** When each pair of nodes was disconnected, for the pairs that had no other recent fault. */
   readonly parted = new Map<string, number>();
 
-  constructor(world: World) {
+  constructor(world: CheckedCluster) {
     this.#world = world;
   }
 

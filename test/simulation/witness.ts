@@ -84,14 +84,14 @@ export class Witness {
   }
 
   #moved(watch: Watch, status: ClusterStatus): void {
-    const { graves, troubles, now } = this.#scene;
+    const { forgetting, troubles, now } = this.#scene;
     const isLegal = NEXT[watch.status].includes(status);
     this.#demand(isLegal, watch, 'S1', `from ${watch.status} to ${status}`);
     watch.status = status;
     watch.statusAtMs = now();
     if (status === 'starting') {
       watch.bornAtMs = now();
-      graves.born(watch.member.node.id);
+      forgetting.born(watch.member.node.id);
     }
     watch.isDirty = true;
     if (status === 'running') troubles.end(node(watch.member.index), 'process', now());
@@ -99,7 +99,7 @@ export class Witness {
     if (status === 'stopping') for (const word of watch.words.values()) word.isTold = false;
     if (status !== 'stopped') return;
     watch.forget();
-    graves.died(watch.member.node.id);
+    forgetting.died(watch.member.node.id);
   }
 
   #event(watch: Watch, event: ClusterEvent): void {

@@ -7,7 +7,7 @@ import type { Outcome } from '../../src/client/protocol.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { callerOf, framesOf, type Options, requestOf } from './shop.ts';
+import { callerOf, framesOf, type Options, requestOf } from './web-nodes.ts';
 
 export const TEXT = 'x'.repeat(10_000);
 const TODAY = { createSimulation, defineKind, entities, expose, web };

@@ -7,12 +7,12 @@ import { createMachine } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { expose, web } from '../../src/web/index.ts';
 import { exposeOrders, orderKind } from './orders.ts';
-import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
+import { framesOf, requestOf, statesIn, WebNodes } from './web-nodes.ts';
 
 const never = () => new Promise<never>(() => {});
 
 /** The kind takes sizes up to 10, and the rules take any number. */
-async function padsOf(shop: Shop) {
+async function padsOf(shop: WebNodes) {
   const events = {} as { type: 'grow'; size: number } | { type: 'check' };
   const kind = defineKind({
     name: 'pads',
@@ -42,14 +42,14 @@ async function padsOf(shop: Shop) {
 }
 
 test('a `caller` function that hangs is reported to `onError`, and the page gets `unavailable` with `delivered: no`', async () => {
-  const shop = await Shop.open({ caller: never });
+  const shop = await WebNodes.open({ caller: never });
   const { error } = await shop.ask('ann', { type: 'pay' });
   expect(error).toEqual({ reason: 'unavailable', delivered: 'no', id: shop.errors[0]?.id });
   expect(String(shop.errors[0]?.error)).toContain('`caller` did not return within 10000 ms');
 });
 
 test('an async event schema that hangs is reported to `onError`, and the page gets `unavailable`', async () => {
-  const shop = await Shop.open();
+  const shop = await WebNodes.open();
   const post = await padsOf(shop);
   const answer = await post({ type: 'check' });
   expect(answer).toMatchObject({ error: { reason: 'unavailable', delivered: 'no' } });
@@ -57,13 +57,13 @@ test('an async event schema that hangs is reported to `onError`, and the page ge
 });
 
 test('a caller’s `until` in seconds instead of milliseconds causes a 500, and an error that says so', async () => {
-  const shop = await Shop.open({ caller: () => ({ id: 'ann', until: 1_800_000_000 }) });
+  const shop = await WebNodes.open({ caller: () => ({ id: 'ann', until: 1_800_000_000 }) });
   expect(await shop.ask('ann', { type: 'pay' })).toMatchObject({ status: 500 });
   expect(String(shop.errors[0]?.error)).toContain('`until` of a caller is in seconds');
 });
 
 test('an event that passes the schema of `expose` but not that of the kind is `invalid`, and is reported to `onError`', async () => {
-  const shop = await Shop.open();
+  const shop = await WebNodes.open();
   const post = await padsOf(shop);
   const answer = await post({ type: 'grow', size: 11 });
   expect(answer).toEqual({ error: { reason: 'invalid', delivered: 'no', id: shop.errors[0]?.id } });
@@ -71,7 +71,7 @@ test('an event that passes the schema of `expose` but not that of the kind is `i
 });
 
 test('a cluster that is not running is reported, for a stream and for an event', async () => {
-  const shop = await Shop.open();
+  const shop = await WebNodes.open();
   await shop.settle(shop.sim.node('n1').cluster.stop());
   const frames = await shop.watch({ user: 'ann' }, ['o-1', 'o-2']);
   await shop.sim.advance(21_000);
@@ -85,7 +85,7 @@ test('a cluster that is not running is reported, for a stream and for an event',
 test('a stream shorter than `askMs` reports an entity without a state as unavailable', {
   tags: 'slow',
 }, async () => {
-  const shop = await Shop.open({ limits: { streamMs: 5_000 } });
+  const shop = await WebNodes.open({ limits: { streamMs: 5_000 } });
   const client = shop.client('ann');
   const [shown, other] = [client.entity('orders', 'o-1'), client.entity('orders', 'o-2')];
   shown.subscribe(() => {});
@@ -99,7 +99,7 @@ test('a stream shorter than `askMs` reports an entity without a state as unavail
 
 test('a stream that ends early because of the caller’s `until` reports an entity without a state as unavailable', async () => {
   const caller = () => ({ id: 'ann', until: shop.sim.clock.wallNow() + 5_000 });
-  const shop: Shop = await Shop.open({ caller });
+  const shop: WebNodes = await WebNodes.open({ caller });
   await shop.settle(shop.sim.node('n1').cluster.stop());
   const shown = shop.client('ann').entity('orders', 'o-1');
   shown.subscribe(() => {});
@@ -109,7 +109,7 @@ test('a stream that ends early because of the caller’s `until` reports an enti
 });
 
 test('an unavailable entity does not end its stream before the other entities are reported', async () => {
-  const shop = await Shop.open({ nodes: 2 });
+  const shop = await WebNodes.open({ nodes: 2 });
   const ordersOn = (node: string) => entities(shop.sim.node(node).cluster, orderKind);
   const broken = expose(ordersOn('n1'), { read: () => true, view: () => new Set() });
   const away = exposeOrders(ordersOn('n2'));

@@ -6,7 +6,7 @@ import { defineKind, type EntitiesOf, entities } from '../../src/durable/index.t
 import { step } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { callerOf, framesOf, requestOf } from './shop.ts';
+import { callerOf, framesOf, requestOf } from './web-nodes.ts';
 
 export const TRANSCRIPT = 'all that was said before';
 

@@ -9,7 +9,7 @@ import { createSimulation, type SimulationOptions, seededRandom } from '../../sr
 import { expose, web } from '../../src/web/index.ts';
 import { type Engine, type Path, serve } from './engines.ts';
 import { through } from './node-bridge.ts';
-import { callerOf, framesOf, requestOf, statesIn } from './shop.ts';
+import { callerOf, framesOf, requestOf, statesIn } from './web-nodes.ts';
 
 type TableEvent =
   | PresenceEvent

@@ -6,7 +6,7 @@ import { expose, web } from '../../src/web/index.ts';
 import { SETUPS, serve } from './engines.ts';
 import { through } from './node-bridge.ts';
 import { orderKind } from './orders.ts';
-import { callerOf, framesOf, requestOf, Shop, statesIn } from './shop.ts';
+import { callerOf, framesOf, requestOf, statesIn, WebNodes } from './web-nodes.ts';
 
 const board = setup({
   types: {
@@ -22,7 +22,7 @@ const open = { read: () => true, view: () => ({}), events: { sign: null } };
 
 describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   async function boards(rules: object) {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const handle = serve(engine, shop.sim.node('n1').cluster, boardKind);
     const errors: string[] = [];
     const api = through(
@@ -109,7 +109,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test('a failing `answers` function is reported as a failure with the event delivered', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const handle = serve(engine, shop.sim.node('n1').cluster, boardKind);
     const exposed = expose(handle, { ...open, create: () => true, answers: { sign: () => 1n } });
     const api = through(
@@ -132,13 +132,13 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     [{ create: () => true }, 'no event creates an entity of "orders"'],
     [{ create: { schema: null, input: () => 1 } }, '`create.allow` must be a function'],
   ])('`expose` refuses the invalid rules %o', async (rules, text) => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const handle = entities(shop.sim.node('n1').cluster, orderKind);
     expect(() => Reflect.apply(expose, null, [handle, { ...open, ...rules }])).toThrow(text);
   });
 
   test('`expose` needs a kind with its machine, and `web` needs valid options', async () => {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const closed = { read: () => false, view: () => ({}) };
     expect(() => expose(shop.orders(), closed)).toThrow('needs the machine of "orders"');
     expect(() => Reflect.apply(expose, null, [orderKind, closed])).toThrow(
@@ -162,7 +162,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   async function webFor(origin: string) {
-    const shop = await Shop.open();
+    const shop = await WebNodes.open();
     const handle = serve(engine, shop.sim.node('n1').cluster, boardKind);
     return web({ caller: callerOf, kinds: { boards: expose(handle, open) }, origins: [origin] });
   }

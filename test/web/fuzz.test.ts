@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SETUPS } from './engines.ts';
 import { SECRET } from './orders.ts';
-import { requestOf, Shop } from './shop.ts';
+import { requestOf, WebNodes } from './web-nodes.ts';
 
 const seed = Number(process.env.SEED ?? 1);
 
@@ -48,7 +48,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test("no input crashes the handler, leaks a secret, or changes another user's order", {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, path, limits: { requestBurst: 10_000 } });
+    const shop = await WebNodes.open({ engine, path, limits: { requestBurst: 10_000 } });
     await shop.tell({ type: 'note', text: 'private' });
     await shop.settle(shop.orders().create('o-2', { owner: 'eve', cents: 0 }));
     const before = await shop.stored();

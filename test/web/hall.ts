@@ -6,7 +6,7 @@ import { defineKind } from '../../src/durable/index.ts';
 import { createSimulation, type SimulationOptions, seededRandom } from '../../src/testing/index.ts';
 import { expose, web } from '../../src/web/index.ts';
 import { type Engine, serve } from './engines.ts';
-import { callerOf, requestOf } from './shop.ts';
+import { callerOf, requestOf } from './web-nodes.ts';
 
 /** Enough rows for patches, both between nodes and to pages. */
 export const seats = (length = 100) =>

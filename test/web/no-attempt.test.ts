@@ -4,8 +4,8 @@ import { setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { hasNoAttempt, step } from '../../src/machine.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { KindSite } from '../durable/entities/kind-site.ts';
-import { callerOf, framesOf, requestOf, statesIn } from './shop.ts';
+import { KindNode } from '../durable/entities/kind-node.ts';
+import { callerOf, framesOf, requestOf, statesIn } from './web-nodes.ts';
 
 test('a page can cancel a queued step until its attempt begins', { tags: 'slow' }, async () => {
   const ends: (() => void)[] = [];
@@ -23,7 +23,7 @@ test('a page can cancel a queued step until its attempt begins', { tags: 'slow' 
     },
   });
   const kind = defineKind({ name: 'mails', machine });
-  const site = await KindSite.start([]);
+  const site = await KindNode.start([]);
   const served = entities(site.sim.node('n1').cluster, kind);
   await site.create(kind, 'first');
   await site.create(kind, 'second');

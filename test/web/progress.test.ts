@@ -2,7 +2,7 @@
 import { expect, expectTypeOf, test } from 'vitest';
 import { expose } from '../../src/web/index.ts';
 import { Chat, machine, TRANSCRIPT } from './chat.ts';
-import { statesIn } from './shop.ts';
+import { statesIn } from './web-nodes.ts';
 
 test('a step’s progress report reaches the page without resending the view, and is cleared when the step ends', {
   tags: 'slow',

@@ -6,7 +6,7 @@ import { liveRooms } from '../../src/rooms/live-rooms.ts';
 import { RoomClient } from '../../src/rooms/room-client.ts';
 import { expose, web } from '../../src/web/index.ts';
 import { openClub } from './club.ts';
-import { callerOf, framesOf, requestOf, statesIn } from './shop.ts';
+import { callerOf, framesOf, requestOf, statesIn } from './web-nodes.ts';
 
 const PLAY = { type: 'play' } as const;
 const rules = { present: undefined };

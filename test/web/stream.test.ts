@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
 import { SETUPS } from './engines.ts';
 import { SECRET } from './orders.ts';
-import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
+import { framesOf, requestOf, statesIn, WebNodes } from './web-nodes.ts';
 
 const ANN = { user: 'ann' };
 const MISSING = { status: 'missing' };
@@ -15,7 +15,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test('each caller gets its own view, and no frame for a transition that it cannot see', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, path, nodes: 2 });
+    const shop = await WebNodes.open({ engine, path, nodes: 2 });
     const ann = await shop.watch(ANN, ['o-1'], 'n2');
     const clerk = await shop.watch({ user: 'clerk' });
     const bob = await shop.watch({ user: 'bob' });
@@ -33,7 +33,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test('a transition can revoke a permission based on the context, and another can restore it', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const frames = await shop.watch(ANN);
     await shop.tell({ type: 'transfer', to: 'bob' });
     await shop.tell({ type: 'note', text: 'for Bob' });
@@ -47,7 +47,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('a stream ends when its token expires', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 3_000 });
     await shop.sim.advance(2_400);
     expect(frames.map(({ type }) => type)).toEqual(['hello', 'state']);
@@ -56,7 +56,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('no state is sent after the token expires, even if the wall clock has jumped', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 30_000 });
     shop.sim.jumpWall('n1', 31_000);
     await shop.tell({ type: 'note', text: 'late' });
@@ -65,7 +65,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('a stream pings, and ends within a minute, so that `caller` runs again', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const frames = await shop.watch(ANN);
     await shop.sim.advance(47_000);
     expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'ping', 'ping', 'ping']);
@@ -76,7 +76,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test('`forget` hides an entity, even a finished one, and the next one is a new generation', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, path, nodes: 2 });
+    const shop = await WebNodes.open({ engine, path, nodes: 2 });
     await shop.ask('ann', { type: 'add', cents: 1 });
     await shop.tell({ type: 'pay' });
     await shop.tell({ type: 'ship' });
@@ -93,7 +93,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test('a slow reader skips to the newest state, and does not delay other readers', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const slow = await shop.stream(ANN);
     const quick = await shop.watch(ANN);
     for (let n = 1; n <= 20; n += 1) {
@@ -107,7 +107,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('the stream of a client that reads nothing ends, stops counting toward `streamsPerCaller`, and delivers no state afterwards', async () => {
-    const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 1 } });
+    const shop = await WebNodes.open({ engine, path, limits: { streamsPerCaller: 1 } });
     const stuck = await shop.stream(ANN);
     await shop.sim.advance(60_000);
     expect((await shop.stream(ANN)).status).toBe(200);
@@ -117,7 +117,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('aborting a request ends its stream even after the Request object could have been garbage collected', async () => {
-    const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 1 } });
+    const shop = await WebNodes.open({ engine, path, limits: { streamsPerCaller: 1 } });
     const leaving = new AbortController();
     await shop.api()(new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal }));
     setFlagsFromString('--expose-gc');
@@ -130,7 +130,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('streams are limited per caller and in total, and one that ends frees its slot', async () => {
-    const shop = await Shop.open({ engine, path, limits: { streamsPerCaller: 2, streams: 3 } });
+    const shop = await WebNodes.open({ engine, path, limits: { streamsPerCaller: 2, streams: 3 } });
     const statusOf = async (user: string) => (await shop.stream({ user })).status;
     const cancelled = await shop.stream(ANN);
     const leaving = new AbortController();
@@ -151,7 +151,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('a stream has at most 100 entities, and a bad key does not affect the others', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const keys = ['o-1', '', '\0', ...Array.from({ length: 97 }, (_, n) => `none-${n}`)];
     const statuses = statesIn(await shop.watch(ANN, keys)).map(({ status }) => status);
     expect(statuses.sort()).toEqual(['active', ...Array(99).fill('missing')]);
@@ -159,14 +159,14 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('an entity that is named twice is watched once', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     expect(statesIn(await shop.watch(ANN, ['o-1', 'o-1']))).toHaveLength(1);
   });
 
   test.each(['stateBytesPerCaller', 'stateBytes'])(
     'an entity whose state would exceed the limit %s is unavailable, until another stream ends and frees memory',
     async (limit) => {
-      const shop = await Shop.open({ engine, path, limits: { [limit]: 30_000 } });
+      const shop = await WebNodes.open({ engine, path, limits: { [limit]: 30_000 } });
       await shop.settle(shop.orders().create('o-2', { owner: 'ann', cents: 0 }));
       for (const key of ['o-1', 'o-2'])
         await shop.tell({ type: 'note', text: 'x'.repeat(1e4) }, key);
@@ -189,7 +189,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   );
 
   test('a watch request with `poll: true` ends after one state for each entity', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const entities = ['o-1', 'o-2'].map((key) => ({ kind: 'orders', key }));
     const frames = framesOf(await shop.api()(requestOf('watch', { entities, poll: true })));
     await shop.sim.advance(500);
@@ -199,7 +199,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   // Rooms have no store.
   if (engine === 'entities') {
     test('an entity that cannot be read is unavailable, and its stream ends soon', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       shop.sim.store.cut('n1');
       const frames = await shop.watch(ANN);
       await shop.sim.advance(15_000);
@@ -210,7 +210,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   }
 
   test('a reader with several pending reads gets each frame once', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const reader = (await shop.stream(ANN)).body?.getReader();
     const reads = Promise.all(Array.from({ length: 5 }, () => reader?.read()));
     await shop.sim.advance(500);
@@ -219,7 +219,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   test('`close` ends all streams, and responds to later requests with 503', async () => {
-    const shop = await Shop.open({ engine, path });
+    const shop = await WebNodes.open({ engine, path });
     const frames = await shop.watch(ANN);
     shop.api().close();
     await shop.sim.advance(1);

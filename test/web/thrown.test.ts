@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { assign } from 'xstate';
 import { openClub, table } from './club.ts';
-import { requestOf } from './shop.ts';
+import { requestOf } from './web-nodes.ts';
 
 const count = assign((): never => {
   throw new Error('no score');

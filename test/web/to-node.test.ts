@@ -20,7 +20,7 @@ import { systemClock } from '../../src/system/clock.ts';
 import { toNode } from '../../src/web/index.ts';
 import { freePort } from '../support/free-port.ts';
 import { order, orderKind } from './orders.ts';
-import { type Api, apiOn, type Options } from './shop.ts';
+import { type Api, apiOn, type Options } from './web-nodes.ts';
 
 const HEADERS = { 'content-type': 'application/json', user: 'ann' };
 

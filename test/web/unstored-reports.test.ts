@@ -13,7 +13,7 @@ import { type StepArgs, step } from '../../src/machine.ts';
 import { createSimulation, type SimulationOptions, seededRandom } from '../../src/testing/index.ts';
 import { StoreLink } from '../../src/transport/store-link.ts';
 import { expose, web } from '../../src/web/index.ts';
-import { callerOf, framesOf, type Options, requestOf } from './shop.ts';
+import { callerOf, framesOf, type Options, requestOf } from './web-nodes.ts';
 
 interface Attempt extends Pick<StepArgs<unknown>, 'report'> {
   readonly node: string;

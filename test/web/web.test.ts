@@ -4,7 +4,7 @@ import { ClusterNotStartedError } from '../../src/errors.ts';
 import { WEB_LIMITS } from '../../src/limits/web.ts';
 import { SETUPS } from './engines.ts';
 import { SECRET } from './orders.ts';
-import { requestOf, Shop } from './shop.ts';
+import { requestOf, WebNodes } from './web-nodes.ts';
 
 const refusal = (status: number, reason: string, delivered = 'no') => ({
   status,
@@ -15,7 +15,7 @@ const ADD = { kind: 'orders', key: 'o-1', event: { type: 'add', cents: 5 }, once
 describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path) => {
   describe('an event', () => {
     test('is answered with the part of its reply that `answers` exposes, and with the caller’s view', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const outcome = await shop.ask('ann', { type: 'add', cents: 420 });
       expect(outcome).toEqual({
         status: 200,
@@ -35,13 +35,13 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test('reaches the machine with the caller’s id in `by`, whatever `by` the client has sent', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       await shop.ask('ann', { type: 'note', text: 'hi', by: 'clerk' });
       expect(await shop.stored()).toMatchObject({ note: 'ann: hi' });
     });
 
     test('with a number in `by` is refused, since the caller would replace it', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const reply = await shop.ask('ann', { type: 'note', text: 'hi', by: 5 });
       expect(JSON.stringify(reply)).toContain('The field `by` is kept for the caller');
       expect(await shop.stored()).not.toMatchObject({ note: 'ann: hi' });
@@ -50,20 +50,20 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     test.each(['review', 'xstate.after.payWithin.(machine).open', 'constructor', '*'])(
       'of the type %s, which is not listed in `events`, is refused',
       async (type) => {
-        const shop = await Shop.open({ engine, path });
+        const shop = await WebNodes.open({ engine, path });
         expect(await shop.ask('ann', { type })).toMatchObject(refusal(422, 'invalid'));
       },
     );
 
     test('that its schema refuses gets the validation issues, and nothing else from the schema', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const { error } = await shop.ask('ann', { type: 'add', cents: -1 });
       const issues = [{ message: 'Invalid value: Expected >=0 but received -1', path: ['cents'] }];
       expect(error).toEqual({ reason: 'invalid', delivered: 'no', issues });
     });
 
     test('is refused by a guard, by the rule `send`, and by a finished entity', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       expect(await shop.ask('ann', { type: 'pay' })).toMatchObject({
         error: { reason: 'refused' },
       });
@@ -78,7 +78,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test('of an unauthorized caller gets the same response as one for an unknown key or kind', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       for (const more of [{}, { key: 'o-2' }, { kind: 'invoices' }, { kind: '__proto__' }]) {
         expect(await shop.ask('bob', { type: 'pay' }, more)).toEqual(refusal(404, 'missing'));
       }
@@ -86,7 +86,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test('that throws gives the client an id, and the log the error under that id', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const { error } = await shop.ask('ann', { type: 'crash' });
       expect(error).toEqual({ reason: 'failed', delivered: 'no', id: shop.errors[0]?.id });
       expect(shop.errors).toMatchObject([{ error: { reason: 'threw' } }]);
@@ -95,7 +95,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     // Rooms have no store.
     if (engine === 'entities') {
       test('is unavailable during a store outage', async () => {
-        const shop = await Shop.open({ engine, path });
+        const shop = await WebNodes.open({ engine, path });
         shop.sim.store.cut('n1');
         expect(await shop.ask('ann', ADD.event)).toEqual(refusal(503, 'unavailable'));
         expect(shop.errors).toEqual([]);
@@ -104,14 +104,14 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     }
 
     test('that was queued under another user’s login is refused with `other_caller`', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       expect(await shop.ask('ann', ADD.event, { as: 'bob' })).toEqual(refusal(409, 'other_caller'));
     });
   });
 
   describe('`once`', () => {
     test('runs an event once, on whichever node it is retried', { tags: 'slow' }, async () => {
-      const shop = await Shop.open({ engine, path, nodes: 2 });
+      const shop = await WebNodes.open({ engine, path, nodes: 2 });
       for (const node of ['n1', 'n2', 'n1']) {
         expect(await shop.answerTo(requestOf('ask', ADD), node)).toMatchObject({ answer: 5 });
       }
@@ -121,7 +121,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test('is scoped to its caller', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       await shop.ask('ann', ADD.event, { once: 'a' });
       expect(await shop.ask('bob', ADD.event, { once: 'a' })).toEqual(refusal(404, 'missing'));
       await shop.tell({ type: 'transfer', to: 'bob' });
@@ -131,7 +131,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     // A room's `ask` has no option `once`.
     if (engine === 'entities') {
       test('is stored with a hash of its caller, since it outlasts `forget`', async () => {
-        const shop = await Shop.open({ engine, path });
+        const shop = await WebNodes.open({ engine, path });
         await shop.ask('ann', ADD.event, { once: 'a' });
         const once = 'web:SZFeDX1LQC4wF9AQvBwOg8rGx5fWwW5mNA_jJoaTpqE:a';
         const repeated = shop.orders().get('o-1').ask({ type: 'pay' }, { once });
@@ -140,7 +140,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     }
 
     test('makes a retry succeed even if the event has revoked its caller’s read access', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const giveAway = () => shop.ask('ann', { type: 'transfer', to: 'bob' }, { once: 'a' });
       const success = { status: 200, caller: 'ann', state: { status: 'missing' } };
       expect([await giveAway(), await giveAway()]).toEqual([success, success]);
@@ -149,7 +149,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     // After `forget`, a room no longer remembers which requests it has processed.
     if (engine === 'entities') {
       test('keeps an event from running again after the entity was forgotten and created anew', async () => {
-        const shop = await Shop.open({ engine, path });
+        const shop = await WebNodes.open({ engine, path });
         await shop.answerTo(requestOf('ask', ADD));
         await shop.settle(shop.orders().forget('o-1'));
         await shop.settle(shop.orders().create('o-1', { owner: 'ann', cents: 0 }));
@@ -164,7 +164,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     async function race(
       other: (n: number) => { type: 'review' } | { type: 'transfer'; to: string },
     ) {
-      const shop = await Shop.open({ engine, path, nodes: 2 });
+      const shop = await WebNodes.open({ engine, path, nodes: 2 });
       const asks: Promise<Response>[] = [];
       for (let n = 0; n < 60; n += 1) {
         const body = { ...ADD, event: { type: 'add', cents: 1 }, once: `e-${n}` };
@@ -193,11 +193,11 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   });
 
   describe('a creation', () => {
-    const create = (shop: Shop, user: string, key: string, data: unknown) =>
+    const create = (shop: WebNodes, user: string, key: string, data: unknown) =>
       shop.answerTo(requestOf('create', { kind: 'orders', key, data }, { user }));
 
     test('takes its input from the rule, and may be retried', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const created = { status: 200, state: { value: 'open', context: { cents: 7 } } };
       expect(await create(shop, 'bob', 'o-2', { cents: 7, owner: 'ann' })).toMatchObject(created);
       expect(await create(shop, 'bob', 'o-2', { cents: 7 })).toMatchObject(created);
@@ -207,7 +207,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     // Rooms have no history.
     if (engine === 'entities') {
       test('records its caller in the history, and so does each event', async () => {
-        const shop = await Shop.open({ engine, path });
+        const shop = await WebNodes.open({ engine, path });
         await create(shop, 'bob', 'o-2', { cents: 7 });
         await shop.ask('bob', { type: 'pay' }, { key: 'o-2' });
         await shop.ask('clerk', { type: 'ship' }, { key: 'o-2' });
@@ -217,7 +217,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     }
 
     test('is refused if the key is taken, the data fails the schema, or `allow` denies it', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       expect(await create(shop, 'bob', 'o-1', { cents: 0 })).toEqual(refusal(409, 'exists'));
       expect(await create(shop, 'bob', 'o-2', {})).toMatchObject(refusal(422, 'invalid'));
       expect(await create(shop, 'bob', 'x', { cents: 0 })).toEqual(refusal(403, 'forbidden'));
@@ -235,7 +235,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     test.each(['cross-site', 'same-site', 'none'])(
       'from an unlisted origin is refused when `sec-fetch-site` is %s',
       async (site) => {
-        const shop = await Shop.open({ engine, path, origins: ['https://app.test'] });
+        const shop = await WebNodes.open({ engine, path, origins: ['https://app.test'] });
         const response = await shop.api()(requestOf('ask', ADD, from(site, 'https://other.test')));
         expect([response.status, await response.json()]).toEqual([
           403,
@@ -248,14 +248,14 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     test.each(['text/plain', 'text/plain; application/json', 'application/json-seq', ''])(
       'is refused with the content type "%s", even without a `sec-fetch-site` header',
       async (type) => {
-        const shop = await Shop.open({ engine, path });
+        const shop = await WebNodes.open({ engine, path });
         const request = requestOf('ask', ADD, { user: 'ann', 'content-type': type });
         expect(await shop.answerTo(request)).toEqual(refusal(415, 'bad_request'));
       },
     );
 
     test('is accepted from a listed origin, like a same-origin or non-browser request', async () => {
-      const shop = await Shop.open({ engine, path, origins: ['https://app.test'] });
+      const shop = await WebNodes.open({ engine, path, origins: ['https://app.test'] });
       const listed = from('cross-site', 'https://app.test');
       for (const headers of [listed, from('same-origin', 'https://shop.test'), { user: 'ann' }]) {
         const response = await shop.settle(shop.api()(requestOf('ask', ADD, headers)));
@@ -267,7 +267,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test('gets a successful preflight only from a listed origin, and GET is never allowed', async () => {
-      const shop = await Shop.open({ engine, path, origins: ['https://app.test'] });
+      const shop = await WebNodes.open({ engine, path, origins: ['https://app.test'] });
       const statusOf = async (method: string, origin: string) => {
         const headers = { origin, user: 'ann' };
         return (await shop.api()(new Request('http://shop.test/ask', { method, headers }))).status;
@@ -280,7 +280,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
 
   describe('a caller', () => {
     test('is required, with a login that has not expired', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       for (const headers of [{}, { user: 'ann', until: '0' }]) {
         const outcome = await shop.answerTo(requestOf('ask', ADD, headers));
         expect(outcome).toEqual(refusal(401, 'unauthenticated'));
@@ -291,13 +291,13 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
       [{ user: 'a'.repeat(257) }, 'the id of a caller must be a string of 1 to 256 bytes'],
       [{ user: 'ann', until: 'tomorrow' }, '`until` of a caller must be milliseconds since 1970'],
     ])('with an invalid `id` or `until` causes a 500', async (headers, reason) => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       expect(await shop.answerTo(requestOf('ask', ADD, headers))).toMatchObject({ status: 500 });
       expect(shop.errors).toMatchObject([{ error: { reason } }]);
     });
 
     test('gets its initial state for a server-rendered page from `api.read`', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const read = (headers: Record<string, string>) =>
         shop.settle(
           shop.api().read(new Request('http://shop.test/', { headers }), 'orders', 'o-1'),
@@ -316,14 +316,14 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
       new Request(requestOf('ask', '', { user: 'ann', until }), { body, duplex: 'half' });
 
     test('on bytes lets the largest body pass, and refuses one byte more', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const sized = (bytes: number) => requestOf('ask', JSON.stringify(ADD).padEnd(bytes));
       expect(await shop.answerTo(sized(65_536))).toMatchObject({ status: 200 });
       expect(await shop.answerTo(sized(65_537))).toEqual(refusal(413, 'too_large'));
     });
 
     test('on bytes stops the reading of an endless body', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       let chunks = 0;
       const endless = streamed(
         new ReadableStream({
@@ -338,14 +338,14 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test('on time refuses a body that never ends', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const began = shop.sim.clock.now();
       expect(await shop.answerTo(streamed(new ReadableStream()))).toEqual(refusal(408, 'timeout'));
       expect(shop.sim.clock.now() - began).toBe(10_000);
     });
 
     test('on the lifetime of a login applies to a body that arrives after it expires', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const { clock } = shop.sim;
       const { readable, writable } = new TransformStream();
       clock.setTimeout(() => void new Response(JSON.stringify(ADD)).body?.pipeTo(writable), 2_000);
@@ -354,7 +354,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test('on nesting lets 32 levels pass, and refuses more', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const nested = (levels: number) => {
         const arrays = '['.repeat(levels - 2) + ']'.repeat(levels - 2);
         return shop.answerTo(requestOf('ask', JSON.stringify(note(null)).replace('null', arrays)));
@@ -365,13 +365,13 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     });
 
     test.each(['1e999', '{"__proto__":{"owner":"bob"}}'])('on values refuses %s', async (value) => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const body = JSON.stringify(note(null)).replace('null', value);
       expect(await shop.answerTo(requestOf('ask', body))).toEqual(refusal(400, 'bad_request'));
     });
 
     test('on the request rate answers 429 to one caller without affecting others, and admits that caller again later', async () => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const passing = async (user: string, count: number) => {
         const request = () => shop.api()(requestOf('watch', {}, { user }));
         const responses = await Promise.all(Array.from({ length: count }, request));
@@ -392,7 +392,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const caller = () => Promise.reject(new Error('first\nsecond'));
-    const shop = await Shop.open(
+    const shop = await WebNodes.open(
       Object.assign({ engine, path, caller }, { onError: onError as never }),
     );
     expect(await shop.ask('ann', ADD.event)).toMatchObject(refusal(500, 'failed'));
@@ -406,7 +406,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const caller = () => Promise.reject(new ClusterNotStartedError());
-    const shop = await Shop.open(
+    const shop = await WebNodes.open(
       Object.assign({ engine, path, caller }, { onError: undefined as never }),
     );
     await shop.ask('ann', ADD.event);
@@ -418,7 +418,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
   test.each(['list', 'count'])(
     'a browser gets a 404 for `%s`, so it cannot pass internal filters',
     async (call) => {
-      const shop = await Shop.open({ engine, path });
+      const shop = await WebNodes.open({ engine, path });
       const request = requestOf(call, { kind: 'orders', internal: { countUpTo: 1 } });
       expect(await shop.answerTo(request)).toEqual(refusal(404, 'missing'));
     },

@@ -23,7 +23,7 @@ import {
 } from '../../src/xstate/logic.ts';
 import { persistedAlone } from '../../src/xstate/snapshots.ts';
 import { isTarget, relay, withRelay } from '../../src/xstate/systems.ts';
-import { tick } from '../durable/executor/world.ts';
+import { tick } from '../durable/executor/effect-recorder.ts';
 import { versions } from './versions.ts';
 
 function fail(): never {

@@ -4,7 +4,7 @@ import type { Place } from '../../../src/console/protocol/place.ts';
 import type { Failure, MachineView, RowPage } from '../../../src/console/protocol/views.ts';
 import { defineKind } from '../../../src/durable/index.ts';
 import { sequence } from '../../../src/machine.ts';
-import { KindSite } from '../../durable/entities/kind-site.ts';
+import { KindNode } from '../../durable/entities/kind-node.ts';
 import { ADMIN, consoleOf, type Sent } from '../client.ts';
 
 const kind = defineKind({ name: 'mails', machine: sequence().sleep('due', 3_600_000).done() });
@@ -14,7 +14,7 @@ const READER = { id: 'bob', may: [] };
 type Table = MachineView & { page: RowPage & { failure?: string } };
 
 async function consoleWith(inputs: object[]) {
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   const created = inputs.map((input, n) => site.of(kind).create(`m${10_000 + n}`, input));
   await site.run(Promise.all(created));
   const { view, api } = consoleOf(site.sim.node('n1').cluster);

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import type { Batch } from '../../../src/console/protocol/actions.ts';
 import type { Place } from '../../../src/console/protocol/place.ts';
 import type { ClusterView, MachineView, SearchView } from '../../../src/console/protocol/views.ts';
-import { kindWith, Shop } from '../../durable/query/shop.ts';
+import { IndexedOrders, kindWith } from '../../durable/query/indexed-orders.ts';
 import { consoleOf } from '../client.ts';
 
 const machine = 'entity:orders';
 
-function viewsOf(shop: Shop) {
+function viewsOf(shop: IndexedOrders) {
   const open = () => consoleOf(shop.sim.node('n1').cluster);
   const view = <T>(route: string, place: Place) => shop.sim.settle(open().view<T>(route, place));
   const table = async (filters: Place) => {
@@ -19,13 +19,13 @@ function viewsOf(shop: Shop) {
   return { open, view, table };
 }
 
-const addAll = (shop: Shop, prefix: string, count: number) =>
+const addAll = (shop: IndexedOrders, prefix: string, count: number) =>
   shop.sim.settle(
     Promise.all(Array.from({ length: count }, (_, n) => shop.orders().create(`${prefix}${n}`, {}))),
   );
 
 test("the console's search and table find entities by a key prefix", { tags: 'slow' }, async () => {
-  const shop = await Shop.start(kindWith([]));
+  const shop = await IndexedOrders.start(kindWith([]));
   await addAll(shop, 'eu-', 30);
   await addAll(shop, 'us-', 3);
   await shop.add('eu-done', {}, 'pay', 'close');
@@ -52,7 +52,7 @@ test("the console's search and table find entities by a key prefix", { tags: 'sl
 test('the filter `since` lists the entities whose state has changed since a given time', {
   tags: 'slow',
 }, async () => {
-  const shop = await Shop.start(kindWith([]));
+  const shop = await IndexedOrders.start(kindWith([]));
   await addAll(shop, 'a-', 5);
   await shop.sim.advance(60_000);
   const since = `${Math.round(shop.sim.clock.wallNow())}`;
@@ -70,7 +70,7 @@ test('the filter `since` lists the entities whose state has changed since a give
 test('during a deploy, the console shows which nodes and entities have which version of a kind', {
   tags: 'slow',
 }, async () => {
-  const shop = await Shop.start(kindWith([]), kindWith([]));
+  const shop = await IndexedOrders.start(kindWith([]), kindWith([]));
   await addAll(shop, 'a-', 3);
   await shop.sim.advance(5_000);
   await shop.deploy(kindWith([], { version: 2, migrate: { 1: {} } }));

@@ -11,7 +11,7 @@ import {
 } from '../../../src/durable/index.ts';
 import type { TransactionRow } from '../../../src/durable/store/letters.ts';
 import { sequence } from '../../../src/machine.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const DAY_MS = 86_400_000;
 const SLOW = { tags: 'slow' };
@@ -37,7 +37,7 @@ async function start(options: DebounceOptions = { quietMs: 1_000 }, stepOptions 
   const calls: string[] = [];
   const job = indexKind(calls, stepOptions);
   const kind = debounced(job, options);
-  const site = await KindSite.start([job, kind]);
+  const site = await KindNode.start([job, kind]);
   const { sim } = site;
   const key = () => entities<typeof kind>(sim.node('n1').cluster, { name: kind.name }).get('home');
   const post = async (input: Edit, thenMs = 0) => {

@@ -14,7 +14,7 @@ import {
 } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { askEntity, entity, reply } from '../../../src/machine.ts';
-import { fail, keepError, keepOutput, Site } from './site.ts';
+import { EntityNodes, fail, keepError, keepOutput } from './entity-nodes.ts';
 
 /** These tests name any kind and key, whatever other files add to `Kinds`. */
 const ask = askEntity as (kind: string, type: string, options?: unknown) => AnyActorLogic;
@@ -68,7 +68,7 @@ function clerkOf(question: AnyActorLogic, handlesErrors = true) {
 }
 
 async function startClerk(clerk: (lives: number) => AnyActorLogic, nodes = 1) {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     ({ lives }) => [
       { name: 'desks', machine: desk },
       { name: 'clerks', machine: clerk(lives) },

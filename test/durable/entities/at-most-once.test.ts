@@ -5,7 +5,7 @@ import { CONFIRMED } from '../../../src/durable/admin.ts';
 import { defineKind } from '../../../src/durable/index.ts';
 import { limit, step } from '../../../src/machine.ts';
 import { startJobs } from './jobs.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const slow = { tags: 'slow' };
 const atMostOnce = true;
@@ -248,7 +248,7 @@ describe('with parallel `atMostOnce` steps', slow, () => {
       name: 'posts',
       machine: machineWith({ post }, { type: 'parallel', states }),
     });
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     await site.create(kind, 'p');
     const state = () => site.snapshot(kind, 'p');
     const retry = async (options?: object) =>
@@ -302,7 +302,7 @@ describe('after a deploy adds `atMostOnce`', slow, () => {
   ])('the call of %s is not repeated, and onError gets `not_repeated`', async (_, before) => {
     let calls = 0;
     const [old, next] = [kindWith(before), kindWith(step(async () => ++calls, { atMostOnce }))];
-    const site = await KindSite.start([old]);
+    const site = await KindNode.start([old]);
     await site.create(old, 'p');
     site.kinds = [next];
     await site.crash();

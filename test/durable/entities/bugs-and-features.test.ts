@@ -7,11 +7,11 @@ import { type AnyActorLogic, assign, enqueueActions, spawnChild } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { EntityError } from '../../../src/errors/durable.ts';
 import { type StepArgs, startEntity, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 async function created(call: AnyActorLogic, config: Parameters<typeof machineWith>[1]) {
   const kind = defineKind({ name: 'jobs', machine: machineWith({ call, other: call }, config) });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'j');
   const command = (name: string, ...args: unknown[]) => site.run(site.of(kind)[name]('j', ...args));
   return { site, command, state: () => site.snapshot(kind, 'j') };

@@ -5,7 +5,7 @@ import { defineKind } from '../../../src/durable/index.ts';
 import { step } from '../../../src/machine.ts';
 import { handleOf } from '../../../src/operations/handles.ts';
 import { deployOf } from './deploy.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 function kindWith(run: Parameters<typeof step>[0]) {
   const input = ({ event }: { event: object }) => Reflect.get(event, 'name');
@@ -31,7 +31,7 @@ test('entities with a backlog of deferred posts do not starve another entity tha
     order.push(input);
     return new Promise<void>((resolve) => site.sim.clock.setTimeout(resolve, 1_000));
   });
-  const site: KindSite = await KindSite.start([kind]);
+  const site: KindNode = await KindNode.start([kind]);
   for (const key of 'abcd') await site.create(kind, key);
   for (const name of 'abcabcabcabcd')
     await site.sim.settle(site.of(kind).get(name).post({ type: 'go', name }));

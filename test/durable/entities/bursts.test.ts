@@ -12,7 +12,7 @@ import {
 } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { fail, Site, sender, upTo } from './site.ts';
+import { EntityNodes, fail, sender, upTo } from './entity-nodes.ts';
 
 const SEATS = upTo(100).map((seat) => ({ seat, row: 1, cents: 900, isFree: true }));
 const counter = createMachine({
@@ -34,7 +34,7 @@ function spyOnStore<TName extends 'read' | 'write'>(name: TName) {
 test('10,000 sends at once are all stored, and their receipts do not fill the record', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(counters);
+  const site = await EntityNodes.start(counters);
   const writes = spyOnStore('write');
   for (let left = 10_000; left > 0; left -= 1) site.get('counters', 'c').send({ type: 'add' });
   await site.sim.advance(2_000);
@@ -47,7 +47,7 @@ test('10,000 sends at once are all stored, and their receipts do not fill the re
 test('the messages of 10,000 senders leave nothing in the record of their receiver', {
   tags: ['slow', 'full'],
 }, async () => {
-  const site = await Site.start(({ to }) => {
+  const site = await EntityNodes.start(({ to }) => {
     const report = sendTo(to('counters', 'c'), { type: 'add' });
     return [
       ...counters(),
@@ -65,7 +65,7 @@ test('the messages of 10,000 senders leave nothing in the record of their receiv
 test('large replies that a broken link has lost are sent again, and no event runs twice', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(({ name }) => (name === 'n1' ? counters() : []), 2);
+  const site = await EntityNodes.start(({ name }) => (name === 'n1' ? counters() : []), 2);
   site.sim.cut('n1', 'n2', { oneWay: true });
   const asks = Promise.all(
     upTo(1_000).map(() => site.get('counters', 'c', 'n2').ask({ type: 'seats' })),
@@ -79,7 +79,7 @@ test('large replies that a broken link has lost are sent again, and no event run
 
 test('no answer is dropped while a slow link is full', { tags: 'slow' }, async () => {
   const machine = createMachine({ on: { get: { actions: reply(() => new Uint8Array(500_000)) } } });
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     ({ name }) => (name === 'n1' ? [{ name: 'files', machine }] : []),
     2,
   );
@@ -109,7 +109,7 @@ test('600 overdue delays, each with an action, all fire in order', {
       },
     },
   });
-  const site = await Site.start(() => [{ name: 'plans', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'plans', machine }]);
   site.begin('plans', 'p');
   await site.sim.advance(100);
   site.sim.kill('n1', { power: false });
@@ -122,7 +122,7 @@ test('600 overdue delays, each with an action, all fire in order', {
 test('a state of 16 MiB is stored but fails `snapshot` with its size, and one of 21 MiB is refused with the path of the large field', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(counters);
+  const site = await EntityNodes.start(counters);
   const ref = site.get('counters', 'c');
   expect(await site.outcome(ref.ask({ type: 'fill', bytes: 16 * 2 ** 20 }))).toBeUndefined();
   expect(await site.outcome(ref.snapshot())).toMatchObject({
@@ -140,7 +140,7 @@ test('a state of 16 MiB is stored but fails `snapshot` with its size, and one of
 test('300 watchers of a key share one read per change, and each starts with the current state', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(({ name }) => (name === 'n1' ? counters() : []), 2);
+  const site = await EntityNodes.start(({ name }) => (name === 'n1' ? counters() : []), 2);
   const ref = site.get('counters', 'c', 'n2');
   const over = new Subject<void>();
   const seen = upTo(300).map((): unknown[] => []);
@@ -165,7 +165,7 @@ test('300 watchers of a key share one read per change, and each starts with the 
 /** Entities that are due in a minute, and then run a promise of 100 ms. */
 async function startReminders(count: number, options = {}) {
   const work = { running: 0, most: 0, done: 0 };
-  const site: Site = await Site.start(() => {
+  const site: EntityNodes = await EntityNodes.start(() => {
     const mail = fromPromise(async () => {
       work.running += 1;
       work.most = Math.max(work.most, work.running);
@@ -207,7 +207,7 @@ test('no more than `maxAwake` entities run at the same time, and all of them run
 test("sends beyond a node's limit of 100,000 pending ones immediately become dead letters", {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(() => []);
+  const site = await EntityNodes.start(() => []);
   const ref = site.get('counters', 'c');
   for (let left = 100_002; left > 0; left -= 1) ref.send({ type: 'add' });
   await site.sim.advance(1);
@@ -228,7 +228,7 @@ test.each([
   { tags: 'slow' },
   async (_, options) => {
     const rang: number[] = [];
-    const site: Site = await Site.start((life) => {
+    const site: EntityNodes = await EntityNodes.start((life) => {
       const tick = { target: 'on', reenter: true, actions: () => rang.push(site.sim.clock.now()) };
       const clock = createMachine({ initial: 'on', states: { on: { after: { 500: tick } } } });
       return [
@@ -251,7 +251,9 @@ test('an entity whose caller has given up frees its slot for one that is waiting
   const machine = createMachine({
     on: { look: {}, keep: { actions: assign(({ event }) => ({ asker: event.replyTo })) } },
   });
-  const site = await Site.start(() => [{ name: 'desks', machine, maxAwake: 1, idleMs: 3_600_000 }]);
+  const site = await EntityNodes.start(() => [
+    { name: 'desks', machine, maxAwake: 1, idleMs: 3_600_000 },
+  ]);
   const kept = site
     .get('desks', 'a')
     .ask({ type: 'keep' }, { timeoutMs: 2_000 })
@@ -280,7 +282,7 @@ test.each([
       never
     >(({ context, event }) => (event.isBad ? spoil() : { n: context.n + 1 }));
     const machine = createMachine({ context: { n: 0 }, on: { add: { actions: add } } });
-    const site = await Site.start(() => [{ name: 'counters', machine }]);
+    const site = await EntityNodes.start(() => [{ name: 'counters', machine }]);
     const writes = spyOnStore('write');
     for (const n of upTo(2_000))
       site.get('counters', 'c').send({ type: 'add', isBad: n % every === 1 });

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { type StepArgs, sequence, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 type Input = { users: { isSent?: boolean }[] };
 
 async function served(send: (args: StepArgs<Input>) => unknown) {
   const kind = defineKind({ name: 'jobs', machine: sequence<Input>().step('send', send).done() });
-  return { kind, site: await KindSite.start([kind]) };
+  return { kind, site: await KindNode.start([kind]) };
 }
 
 test.for([2, 20_000])(
@@ -42,7 +42,7 @@ test('a step of a machine that changes its input in place is reported, even if t
   const input = ({ self }: { self: unknown }) => ({ self, amount: 5 });
   const machine = machineWith({ charge }, { invoke: { id: 'charge', src: 'charge', input } });
   const kind = defineKind({ name: 'orders', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'o');
   expect(site.troubles).toEqual([expect.stringContaining("'charge' changes input.amount in")]);
 });

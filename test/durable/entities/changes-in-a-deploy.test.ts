@@ -9,7 +9,7 @@ import { assign } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { step } from '../../../src/machine.ts';
 import { deployOf, each } from './deploy.ts';
-import { machineWith } from './kind-site.ts';
+import { machineWith } from './kind-node.ts';
 
 interface Row {
   /** The states of each machine. The first is the initial one, and `right` is added. */

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
 import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
-import { tick } from '../executor/world.ts';
+import { tick } from '../executor/effect-recorder.ts';
 import { type Attempt, startJobs } from './jobs.ts';
 
 type Run = (args: StepArgs<string>) => void;

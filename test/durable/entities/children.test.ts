@@ -13,8 +13,8 @@ import {
 } from 'xstate';
 import { defineKind, memoryStore } from '../../../src/durable/index.ts';
 import { reply, runEntity } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
-import { fail } from './site.ts';
+import { fail } from './entity-nodes.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const slow = { tags: 'slow' };
 
@@ -81,7 +81,7 @@ function orderOf(input: unknown = TEA, logic: AnyActorLogic = ship) {
 
 async function started(machine: AnyActorLogic = orderOf(), stores = {}) {
   const orders = defineKind({ name: 'orders', machine, history: { keepMs: 1e9 } });
-  const site = await KindSite.start([orders, parcels], stores);
+  const site = await KindNode.start([orders, parcels], stores);
   await site.create(orders, 'o');
   return {
     site,
@@ -178,7 +178,7 @@ describe('onError of `runEntity`', slow, () => {
     const final = { type: 'final' } as const;
     const machine = createMachine({ initial: 'a', states: { a: {}, won: final, lost: final } });
     const orders = defineKind({ name: 'orders', machine: orderOf() });
-    const site = await KindSite.start([orders, defineKind({ name: 'parcels', machine })]);
+    const site = await KindNode.start([orders, defineKind({ name: 'parcels', machine })]);
     await site.create(orders, 'o');
     expect((await site.snapshot(orders, 'o')).context.ends).toEqual(['no_output']);
     expect(await site.snapshot(parcels, 'p')).toBe(undefined);

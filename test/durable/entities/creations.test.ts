@@ -16,8 +16,8 @@ import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';
 import { usePostgres } from '../store/postgres/lab.ts';
-import { KindSite } from './kind-site.ts';
-import { Site } from './site.ts';
+import { EntityNodes } from './entity-nodes.ts';
+import { KindNode } from './kind-node.ts';
 
 const slow = { tags: 'slow' };
 const REPLACE = { ifExists: 'replaceFinished' };
@@ -134,7 +134,7 @@ describePostgres('creations in a PostgreSQL store', () => {
 });
 
 test('create with `wait: false` leaves a conflict as a dead letter', slow, async () => {
-  const site = await KindSite.start([jobs]);
+  const site = await KindNode.start([jobs]);
   await site.create(jobs, 'j', 'first', { wait: false });
   expect(await site.create(jobs, 'j', 'second', { wait: false })).toMatchObject({ key: 'j' });
   expect((await site.snapshot(jobs, 'j')).context.input).toBe('first');
@@ -145,7 +145,7 @@ describe.each([true, false])("ifExists: 'replaceFinished' with wait: %s", slow, 
   const options = { ...REPLACE, wait };
 
   test('creates a missing entity, keeps a running one and replaces a finished one', async () => {
-    const site = await KindSite.start([jobs]);
+    const site = await KindNode.start([jobs]);
     const inputAfter = async (input: string) => {
       await site.create(jobs, 'j', input, options);
       return (await site.snapshot(jobs, 'j')).context.input;
@@ -164,7 +164,7 @@ describe.each([true, false])("ifExists: 'replaceFinished' with wait: %s", slow, 
       name: 'jobs',
       machine: createMachine({ ...(machine.config as object), entry }),
     });
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     await site.create(kind, 'j', 'brief');
     site.sim.store.loseReply('n1');
     await site.create(kind, 'j', 'brief', options);
@@ -187,7 +187,7 @@ test(
       },
     });
     const parents = defineKind({ name: 'parents', machine: parent });
-    const site = await KindSite.start([parents, jobs]);
+    const site = await KindNode.start([parents, jobs]);
     await site.create(parents, 'p');
     const handle = site.of(jobs);
     await site.run(
@@ -210,7 +210,7 @@ test(
       initial: 'open',
       states: { open: { always: 'closed' }, closed: { type: 'final' } },
     });
-    const site = await Site.start(
+    const site = await EntityNodes.start(
       ({ name }) => (name === 'n1' ? [{ name: 'jobs', machine: counted }] : []),
       2,
     );

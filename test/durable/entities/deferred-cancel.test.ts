@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { hasNoAttempt, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 test.for([
   ['reserve', { value: 'cancelled', calls: ['reserve'] }],
@@ -33,7 +33,7 @@ test.for([
       name: 'orders',
       machine: machineWith({ call }, { initial: 'reserving', states }),
     });
-    const site = await KindSite.start([orders]);
+    const site = await KindNode.start([orders]);
     await site.create(orders, 'o');
     await site.run(site.of(orders).get('o').post({ type: 'cancel' }));
     finish();

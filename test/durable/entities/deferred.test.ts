@@ -16,7 +16,7 @@ import { fieldsOf } from '../../../src/fields.ts';
 import { askEntity, reply, step } from '../../../src/machine.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { fail } from './site.ts';
+import { fail } from './entity-nodes.ts';
 
 const ask = askEntity as (kind: string, type: string) => AnyActorLogic;
 const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);

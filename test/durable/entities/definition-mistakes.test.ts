@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { createMachine, raise } from 'xstate';
 import { check, defineKind, memoryStore } from '../../../src/durable/index.ts';
 import { step } from '../../../src/machine.ts';
-import { KindSite } from './kind-site.ts';
+import { KindNode } from './kind-node.ts';
 
 const actors = { notify: step(async () => {}) };
 const kindOf = (config: object, delays: object = {}) =>
@@ -29,7 +29,7 @@ describe('a transition fails if a delay is invalid', { tags: 'slow' }, () => {
     [raised, () => new Date(0), `the delay of "send" in 'posts' must be a number`],
   ])('and the error names the delay (case %#)', async (config, due, text) => {
     const kind = kindOf(config, due && { due });
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     await site.create(kind, 'p');
     expect(await site.ask(kind, 'p', 'plan')).toMatchObject({
       reason: 'threw',
@@ -42,7 +42,7 @@ describe('a transition fails if a delay is invalid', { tags: 'slow' }, () => {
 describe('a migration', { tags: 'slow' }, () => {
   async function starting(delay: unknown) {
     const old = kindOf(waiting({}));
-    const site = await KindSite.start([old]);
+    const site = await KindNode.start([old]);
     await site.create(old, 'p');
     await site.ask(old, 'p', 'plan');
     const { machine } = kindOf(after, { due: () => delay });
@@ -104,7 +104,7 @@ test.each([
     const { ok, findings } = await check(kind, { store: memoryStore() });
     expect(findings.map(({ reason, name }) => `${reason} ${name}`)).toEqual(expected);
     expect(ok).toBe(expected.length === 0);
-    const { troubles } = await KindSite.start([kind]);
+    const { troubles } = await KindNode.start([kind]);
     expect(troubles).toEqual(findings.map(({ text }) => expect.stringContaining(text)));
   },
 );
@@ -114,5 +114,5 @@ test.each([
   [60_000, []],
 ])('a node warns of an onceForMs below a minute: %i', async (onceForMs, warnings) => {
   const kind = defineKind({ name: 'posts', machine: createMachine({}), onceForMs });
-  expect((await KindSite.start([kind])).troubles).toEqual(warnings);
+  expect((await KindNode.start([kind])).troubles).toEqual(warnings);
 });

@@ -5,7 +5,7 @@ import { defineKind } from '../../../src/durable/index.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
 import { wholeError } from '../../../src/durable/record/halt-error.ts';
 import { step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 test('after a crash, the snapshot and the cause of a StepError have the whole error', {
   tags: 'slow',
@@ -18,7 +18,7 @@ test('after a crash, the snapshot and the cause of a StepError have the whole er
   };
   const keep = assign({ cause: ({ event }) => String(event.error.cause) });
   const [old, next] = [kindWith({}), kindWith({ onError: { actions: keep } })];
-  const site = await KindSite.start([old]);
+  const site = await KindNode.start([old]);
   await site.create(old, 'l');
   await site.sim.advance(1_000);
   site.kinds = [next];

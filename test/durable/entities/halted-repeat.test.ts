@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { assign } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { reply, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 async function haltedBy(type: string) {
   const charge = step(() => Promise.reject(new Error('503')), { retries: 0 });
@@ -19,7 +19,7 @@ async function haltedBy(type: string) {
   const states = { open: { on }, charging: { invoke: { id: 'charge', src: 'charge' } } };
   const machine = machineWith({ charge }, { context: {}, initial: 'open', states });
   const kind = defineKind({ name: 'orders', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'o');
   const ask = (once: string, fields = {}) =>
     site.run(

@@ -9,7 +9,7 @@ import { defineKind } from '../../../src/durable/index.ts';
 import { HandOver } from '../../../src/durable/ownership/hand-over.ts';
 import { entity, reply, step } from '../../../src/machine.ts';
 import { deployOf, each } from './deploy.ts';
-import { machineWith } from './kind-site.ts';
+import { machineWith } from './kind-node.ts';
 
 const log = (word?: string) => ({
   actions: assign(({ context, event }) => ({ log: [...context.log, word ?? event.type] })) as never,

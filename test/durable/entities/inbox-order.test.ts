@@ -9,8 +9,8 @@ import { Deferred } from '../../../src/durable/support/deferred.ts';
 import { step } from '../../../src/machine.ts';
 import { telemetry } from '../../../src/telemetry/index.ts';
 import { Collected } from '../../support/telemetry.ts';
-import { KindSite, machineWith } from './kind-site.ts';
-import { upTo } from './site.ts';
+import { upTo } from './entity-nodes.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 /** One step runs at a time, and none ends before `release`. */
 async function start(initial: 'printing' | 'paused') {
@@ -41,7 +41,7 @@ async function start(initial: 'printing' | 'paused') {
     },
   );
   const kind = defineKind({ name: 'prints', machine, idleMs: 1_000 });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   const release = async () => {
     gate.resolve();
     await site.sim.advance(1_000);

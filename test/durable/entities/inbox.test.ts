@@ -7,13 +7,22 @@ import { assign, createMachine, sendTo } from 'xstate';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
-import { adds, bug, deprecated, type Life, list, Site, sender, upTo } from './site.ts';
+import {
+  adds,
+  bug,
+  deprecated,
+  EntityNodes,
+  type Life,
+  list,
+  sender,
+  upTo,
+} from './entity-nodes.ts';
 
 const kinds = (life: Life) => [
   { name: 'lists', machine: list },
   { name: 'senders', machine: sender(life, 'lists') },
 ];
-const tell = (site: Site, events: readonly object[], from = 's') =>
+const tell = (site: EntityNodes, events: readonly object[], from = 's') =>
   site.outcome(site.get('senders', from).ask({ type: 'tell', to: 'a', events }));
 
 afterEach(() => {
@@ -21,7 +30,7 @@ afterEach(() => {
 });
 
 test('messages keep their order between events that throw', { tags: 'slow' }, async () => {
-  const site = await Site.start(kinds, 3);
+  const site = await EntityNodes.start(kinds, 3);
   for (let at = 0; at < 40; at += 4) {
     site
       .get('senders', 's')
@@ -35,7 +44,7 @@ test('messages keep their order between events that throw', { tags: 'slow' }, as
 });
 
 test('a refused message is a stored dead letter, and stays refused after a crash', async () => {
-  const site = await Site.start(kinds);
+  const site = await EntityNodes.start(kinds);
   await tell(site, [
     ...adds(1),
     { type: 'bad' },
@@ -59,7 +68,7 @@ test('a refused message is a stored dead letter, and stays refused after a crash
 });
 
 test('a message whose notification is lost with its node arrives within two seconds', async () => {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
     2,
   );
@@ -73,7 +82,7 @@ test('a message whose notification is lost with its node arrives within two seco
 });
 
 test('a message does not run again when its notification arrives after it has run', async () => {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
     2,
   );
@@ -88,7 +97,7 @@ test('a message does not run again when its notification arrives after it has ru
 test.each(['sender', 'receiver'])(
   "a message runs once if the store's reply to the write of the %s is lost",
   async (who) => {
-    const site = await Site.start(
+    const site = await EntityNodes.start(
       (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
       2,
     );
@@ -102,7 +111,7 @@ test.each(['sender', 'receiver'])(
 test('messages wait for an unserved kind, which is reported once, and outlive their sender', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start((life) => kinds(life).slice(1));
+  const site = await EntityNodes.start((life) => kinds(life).slice(1));
   await tell(site, adds(...upTo(1_000)));
   await site.sim.settle(site.of('senders').forget('s'));
   await site.sim.advance(120_000);
@@ -115,7 +124,7 @@ test('messages wait for an unserved kind, which is reported once, and outlive th
 });
 
 test('messages wait for a halted receiver, and run before asks made after its retry', async () => {
-  const site = await Site.start(kinds);
+  const site = await EntityNodes.start(kinds);
   bug.isThere = true;
   await site.outcome(site.get('lists', 'a').ask({ type: 'break' }));
   await site.sim.advance(100);
@@ -132,7 +141,7 @@ test('messages wait for a halted receiver, and run before asks made after its re
 test('messages that waited for a halted entity run without a further call, even if the node dies right after `retry`', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(kinds);
+  const site = await EntityNodes.start(kinds);
   bug.isThere = true;
   await site.outcome(site.get('lists', 'a').ask({ type: 'break' }));
   await site.sim.advance(100);
@@ -169,7 +178,7 @@ test('messages run once even if the previous owner commits them after the new ow
     }
   }
   const store = memoryStore({ createTables: () => new Overtaken() });
-  const site = await Site.start((life) => kinds(life).map((kind) => ({ ...kind, store })));
+  const site = await EntityNodes.start((life) => kinds(life).map((kind) => ({ ...kind, store })));
   await tell(site, adds(1, 2));
   await site.sim.advance(5_000);
   expect([rivals, await site.context('lists', 'a')]).toEqual([1, { seen: [1, 2] }]);
@@ -179,7 +188,7 @@ test('messages reach a kind in another store once and in order, despite crashes'
   tags: 'slow',
 }, async () => {
   const other = memoryStore();
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     (life) => [
       life.name === 'n2'
         ? { name: 'lists', machine: list, store: other }
@@ -206,7 +215,7 @@ test('a message above the size limit of a link reaches another store in parts', 
     on: { text: { actions: assign({ length: ({ event }) => event.text.length }) } },
   });
   const other = memoryStore();
-  const site = await Site.start(({ to }) => {
+  const site = await EntityNodes.start(({ to }) => {
     const large = { type: 'text', text: 'x'.repeat(3_000_000) };
     return [
       { name: 'sizes', machine: sizes, store: other },
@@ -224,7 +233,7 @@ test('a message above the size limit of a link reaches another store in parts', 
 test('a forwarded request is answered by its receiver, or fails with the actual reason', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(kinds, 3);
+  const site = await EntityNodes.start(kinds, 3);
   const pass = (as: string) =>
     site.outcome(site.get('senders', 's').ask({ type: 'pass', to: 'a', as }));
   expect(await pass('typo')).toMatchObject({
@@ -239,7 +248,7 @@ test('a forwarded request is answered by its receiver, or fails with the actual 
 });
 
 test('a request that is nested in messages stays open for days until one receiver answers, although another receiver ignores it', async () => {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     deprecated(({ to }) => {
       const wrapped = ({ event }: { event: object }) => ({ type: 'note', request: event });
       const desk = createMachine({
@@ -273,7 +282,7 @@ test('a request that is nested in messages stays open for days until one receive
 });
 
 test('messages for a finished entity are dead letters, and an ask gets its output', async () => {
-  const site = await Site.start(deprecated(kinds));
+  const site = await EntityNodes.start(deprecated(kinds));
   await site.outcome(site.get('lists', 'a').ask({ type: 'close' }));
   expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toBeUndefined();
   site.get('lists', 'a').send({ type: 'bad' });
@@ -288,7 +297,7 @@ test('messages for a finished entity are dead letters, and an ask gets its outpu
 });
 
 test('a finished entity does not expire while its forwarded request is pending', async () => {
-  const site = await Site.start(({ to }) => {
+  const site = await EntityNodes.start(({ to }) => {
     const pass = { target: 'over', actions: sendTo(to('slows', 's'), ({ event }) => event) };
     const front = createMachine({
       initial: 'new',
@@ -316,7 +325,7 @@ test('a first message that only a later state handles creates the entity, and be
     initial: 'new',
     states: { new: { on: { open: 'open' } }, open: { on: { credit: 'open' } } },
   });
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     deprecated((life) => [
       { name: 'senders', machine: sender(life, 'accounts') },
       { name: 'accounts', machine: account },

@@ -1,11 +1,11 @@
 /** Each entity gets its own copy of the machine's initial context. */
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, assign, createMachine, fromTransition } from 'xstate';
-import { Site } from './site.ts';
+import { EntityNodes } from './entity-nodes.ts';
 
 /** Sends an event to one entity and then to another, and returns the context of the second. */
 async function secondContext(machine: AnyActorLogic) {
-  const site = await Site.start(() => [{ name: 'carts', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'carts', machine }]);
   for (const key of 'ab') await site.sim.settle(site.get('carts', key).ask({ type: 'go' }));
   return site.context('carts', 'b');
 }

@@ -9,7 +9,7 @@ import { Client, meshTransport } from '../../../src/entries/sharding.ts';
 import { AskError } from '../../../src/errors/actors.ts';
 import { isDefiniteFailure, type StepOptions, step } from '../../../src/machine.ts';
 import { explore } from '../../../src/testing/index.ts';
-import { keepError, list, Site } from './site.ts';
+import { EntityNodes, keepError, list } from './entity-nodes.ts';
 
 const ONCE = { atMostOnce: true, retries: 1 };
 const EVENT = { type: 'unknown' };
@@ -32,7 +32,7 @@ const jobOf = (work: AnyActorLogic) =>
     },
   }).provide({ actors: { work } });
 
-type Call = (site: Site) => unknown;
+type Call = (site: EntityNodes) => unknown;
 
 /** Runs a step that makes the call, after an `await` if `isLate`. */
 async function run(call: Call, isLate: boolean, options: StepOptions, keys = 'a') {
@@ -42,7 +42,7 @@ async function run(call: Call, isLate: boolean, options: StepOptions, keys = 'a'
     if (isLate) await Promise.resolve();
     await call(site);
   }, options);
-  const site: Site = await Site.start(() => [{ name: 'jobs', machine: jobOf(work) }]);
+  const site: EntityNodes = await EntityNodes.start(() => [{ name: 'jobs', machine: jobOf(work) }]);
   await site.sim.settle(
     entities(nodeOf(site).cluster, defineKind({ name: 'lists', machine: list })).create('l'),
   );
@@ -55,8 +55,8 @@ async function run(call: Call, isLate: boolean, options: StepOptions, keys = 'a'
   };
 }
 
-const nodeOf = (site: Site) => site.sim.node('n1');
-const actorsOf = (site: Site) => nodeOf(site).cluster.actors;
+const nodeOf = (site: EntityNodes) => site.sim.node('n1');
+const actorsOf = (site: EntityNodes) => nodeOf(site).cluster.actors;
 const askList: Call = (site) => site.get('lists', 'l').ask(EVENT);
 
 describe.each<[string, Call]>([
@@ -119,7 +119,7 @@ describe('for an `atMostOnce` step in plain XState', () => {
   const plain = (work: () => Promise<unknown>) =>
     toPromise(createActor(step(work, { atMostOnce: true, retries: 0 })).start());
 
-  async function expectBoth(site: Site, call: () => Promise<unknown>) {
+  async function expectBoth(site: EntityNodes, call: () => Promise<unknown>) {
     const errors = [plain(call), plain(() => Promise.resolve().then(call))];
     expect(await site.sim.settle(Promise.allSettled(errors))).toMatchObject([
       { reason: { delivered: 'no' } },
@@ -128,7 +128,7 @@ describe('for an `atMostOnce` step in plain XState', () => {
   }
 
   test('an undelivered ask to an actor or a singleton becomes `inner_call` only after an `await`', async () => {
-    const site = await Site.start(() => []);
+    const site = await EntityNodes.start(() => []);
     const actors = actorsOf(site);
     actors.behaviors.register('list', list);
     const ref = await site.sim.settle(actors.spawn('list'));
@@ -139,7 +139,7 @@ describe('for an `atMostOnce` step in plain XState', () => {
   });
 
   test('an undelivered ask to a group that tries several members becomes `inner_call` only after an `await`', async () => {
-    const site = await Site.start(() => [], 3);
+    const site = await EntityNodes.start(() => [], 3);
     const group = actorsOf(site).group('lists');
     for (const name of ['n2', 'n3']) {
       const { actors } = site.sim.node(name).cluster;

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { assign } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { isDefiniteFailure, type StepOptions, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
-import { fail, Site } from './site.ts';
+import { EntityNodes, fail } from './entity-nodes.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const slow = { tags: 'slow' };
 
@@ -46,7 +46,7 @@ async function charging(options: StepOptions<unknown> = { retries: 0 }, hangs = 
     },
   );
   const kind = defineKind({ name: 'orders', machine, history: { keepMs: 1e9 } });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'o');
   const orders = () => site.of(kind);
   return {
@@ -109,7 +109,7 @@ describe('`resolve`', slow, () => {
 
   test('succeeds if its node dies after the write, and the entity then expires', async () => {
     let owner = '';
-    const site = await Site.start(({ name }) => {
+    const site = await EntityNodes.start(({ name }) => {
       const charge = step(
         async () => {
           owner = name;
@@ -185,7 +185,7 @@ describe('`resolve`', slow, () => {
       },
     );
     const kind = defineKind({ name: 'orders', machine });
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     await site.create(kind, 'o');
     const resolve = (name: string) => site.run(site.of(kind).resolve('o', name, { output: 1 }));
     expect(await resolve('charge')).toMatchObject({

@@ -7,7 +7,7 @@ import { assign } from 'xstate';
 import { describe as logLine } from '../../../src/api/reports/log.ts';
 import { check, defineKind, migrateAll } from '../../../src/durable/index.ts';
 import { type StepOptions, sequence, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 /** An order whose steps run in parallel, and answer when the test says so. */
 async function shop(names: readonly string[], options: StepOptions = {}) {
@@ -59,7 +59,7 @@ async function shop(names: readonly string[], options: StepOptions = {}) {
     states: Object.fromEntries(names.map((name) => [name, regionOf(name)])) as never,
   });
   const kind = defineKind({ name: 'orders', machine, idleMs: 100 });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'o');
   return {
     site,
@@ -277,7 +277,7 @@ test('`retry` of a sequence whose `each` selector has thrown does not repeat the
     )
     .done();
   const kind = defineKind({ name: 'jobs', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'j');
   isFixed = true;
   await site.run(site.of(kind).retry('j'));
@@ -301,7 +301,7 @@ test('`repair` calls a step again if onDone throws again on its stored output', 
   expect([calls.length, site.troubles]).toEqual([2, [expect.stringContaining('is called again')]]);
 });
 
-test.for<[string, (store: KindSite['sim']['store']) => void]>([
+test.for<[string, (store: KindNode['sim']['store']) => void]>([
   ['a lost reply', (store) => store.loseReply('n1')],
   ['a short outage', (store) => store.restart({ downMs: 200 })],
 ])(
@@ -360,7 +360,7 @@ test.for(['on loading', 'by migrateAll', 'by a removed migration'])(
       version: 2,
       migrate: { 1: { states: names, actors: names } },
     });
-    const site = await KindSite.start([old]);
+    const site = await KindNode.start([old]);
     await site.create(old, 'j');
     site.kinds = [next];
     await site.crash();

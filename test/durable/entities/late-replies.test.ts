@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { reply } from '../../../src/machine.ts';
-import { Site } from './site.ts';
+import { EntityNodes } from './entity-nodes.ts';
 
 const auction = createMachine({
   context: { seller: undefined, cents: 500 },
@@ -15,7 +15,7 @@ const auction = createMachine({
     },
   },
 });
-const start = () => Site.start(() => [{ name: 'auctions', machine: auction }]);
+const start = () => EntityNodes.start(() => [{ name: 'auctions', machine: auction }]);
 
 test('`reply(to, answer)` answers an earlier ask whose `replyTo` was stored, and a repeat of its `once` key gets the same answer', async () => {
   const site = await start();

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
 import { type StepOptions, sequence } from '../../../src/machine.ts';
-import { KindSite } from './kind-site.ts';
+import { KindNode } from './kind-node.ts';
 
 const HUNG = Number.POSITIVE_INFINITY;
 const BACKOFF = { minDelayMs: 20_000, maxDelayMs: 20_000 };
@@ -49,7 +49,7 @@ async function started(
       note(`output ${write}`);
     });
   const kind = defineKind({ name: 'jobs', machine, idleMs, maxAwake });
-  const site: KindSite = await KindSite.start([kind]);
+  const site: KindNode = await KindNode.start([kind]);
   const zero: number = site.sim.clock.now();
   await site.create(kind, 'j');
   return { site, kind, log, state: () => site.snapshot(kind, 'j') };

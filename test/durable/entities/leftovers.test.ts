@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { createMachine, setup, spawnChild, stopChild } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
+import { EntityNodes } from './entity-nodes.ts';
 import { Service } from './service.ts';
-import { Site } from './site.ts';
 
 test('a large reply stays in the stored record only until the entity goes to sleep', {
   tags: 'slow',
@@ -37,7 +37,7 @@ test('spawning a child with the id of a running child is reported, but reusing t
     { on: { add: { actions: spawn }, replace: { actions: [stopChild('mail'), spawn] } } },
     { actors: { mail: createMachine({}) } },
   );
-  const site = await Site.start(() => [{ name: 'desks', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'desks', machine }]);
   const ask = (type: string) => site.sim.settle(site.get('desks', 'a').ask({ type }));
   await ask('add');
   await ask('replace');

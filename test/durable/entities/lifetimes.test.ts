@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { fieldsOf } from '../../../src/fields.ts';
 import { DURABLE } from '../../../src/limits/durable.ts';
+import { EntityNodes, list } from './entity-nodes.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
-import { list, Site } from './site.ts';
 
 const MINUTE_MS = 60_000;
 const add = (number: number) => ({ type: 'add', number }) as const;
@@ -67,7 +67,7 @@ test.each([
   ['removed', {}, 'closed'],
   ['lengthened', { forgetAfterMs: 60_000 }, undefined],
 ])('forgetAfterMs that a deploy has %s applies to finished entities', async (_, option, later) => {
-  const site = await Site.start(({ lives }) => [
+  const site = await EntityNodes.start(({ lives }) => [
     { name: 'lists', machine: list, ...(lives === 1 ? { forgetAfterMs: 10_000 } : option) },
   ]);
   const state = async () =>

@@ -2,8 +2,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { entities, StoreError } from '../../../src/durable/index.ts';
 import { createSimulation, type Simulation } from '../../../src/testing/index.ts';
+import { EntityNodes, upTo } from './entity-nodes.ts';
 import { counter } from './machines.ts';
-import { Site, upTo } from './site.ts';
 
 test("an ask fails with `delivered: 'maybe'` if its owner stops before the store has confirmed the write", async () => {
   const sim: Simulation = createSimulation({
@@ -71,7 +71,7 @@ test('none of 12,000 refused sends runs after a later event when their replies a
     initial: 'safe',
     states: { safe: { on: { arm: 'armed' } }, armed: { on: { fire: 'fired' } }, fired: {} },
   });
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     ({ name }) => (name === 'n2' ? [{ name: 'guns', machine }] : []),
     2,
   );

@@ -12,7 +12,7 @@ import {
 import { fieldsOf } from '../../../src/fields.ts';
 import { reply } from '../../../src/index.ts';
 import { askEntity, entity } from '../../../src/machine.ts';
-import { deprecated, Site } from './site.ts';
+import { deprecated, EntityNodes } from './entity-nodes.ts';
 
 const actors = { mail: createMachine({}), ask: askEntity('middle', 'price') };
 const machineOf = (config: object) => createMachine(config, { actors });
@@ -20,7 +20,7 @@ const onGo = (...actions: readonly unknown[]) => ({ on: { go: { actions } } });
 
 async function toldBy(config: object, others: Readonly<Record<string, object>> = {}) {
   const all = Object.entries({ desks: config, ...others });
-  const site = await Site.start(() =>
+  const site = await EntityNodes.start(() =>
     all.map(([name, each]) => ({
       name,
       machine: machineOf(each),
@@ -100,7 +100,7 @@ test.each([
   ['go', 0],
   ['begin', 0],
 ])('a first event %s creates its entity, and is reported %i times', async (type, count) => {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     deprecated(() => [{ name: 'desks', machine: machineOf(onGo(() => {})) }]),
   );
   site.get('desks', 'a').send({ type });
@@ -111,7 +111,7 @@ test.each([
 });
 
 test('a first event of an unknown type is a dead letter if it has fields', async () => {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     deprecated(() => [{ name: 'desks', machine: machineOf(onGo(() => {})) }]),
   );
   site.get('desks', 'a').send({ type: 'payout', cents: 500 });
@@ -135,7 +135,7 @@ describe('when a machine finishes as soon as it starts, the event that creates i
     ['send', { type: 'begin' }, []],
     ['ask', { type: 'look' }, []],
   ] as const)('sent by %s as %j leaves the dead letters %j', async (call, event, letters) => {
-    const site = await Site.start(deprecated(() => [{ name: 'desks', machine }]));
+    const site = await EntityNodes.start(deprecated(() => [{ name: 'desks', machine }]));
     void site.get('desks', 'a')[call](event);
     await site.sim.advance(1_000);
     expect(await site.sim.settle(site.get('desks', 'a').snapshot())).toMatchObject({
@@ -156,7 +156,7 @@ describe('when a machine finishes as soon as it starts, the event that creates i
         },
         output: 'closed',
       });
-      const site = await Site.start(
+      const site = await EntityNodes.start(
         deprecated(() => [{ name: 'desks', machine: counting, forgetAfterMs: 1_000 }]),
       );
       const desk = site.get('desks', 'a');
@@ -178,7 +178,7 @@ describe('when a machine finishes as soon as it starts, the event that creates i
     'asked with the options %j (output: %s) becomes a dead letter, even if the node dies after the write',
     async (options, output) => {
       const desks = { name: 'desks', machine: machineOf({ ...machine.config, output }) };
-      const site = await Site.start(
+      const site = await EntityNodes.start(
         deprecated(({ name }) => (name === 'n2' ? [desks] : [])),
         2,
       );
@@ -205,7 +205,7 @@ describe('when a machine finishes as soon as it starts, the event that creates i
           failed: {},
         },
       });
-      const site = await Site.start(() => [
+      const site = await EntityNodes.start(() => [
         { name: 'desks', machine },
         { name: 'orders', machine: asker },
       ]);

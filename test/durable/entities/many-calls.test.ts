@@ -7,7 +7,7 @@ import { MemorySession } from '../../../src/durable/store/memory/memory-session.
 import { pause } from '../../../src/durable/support/timers.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { upTo } from './site.ts';
+import { upTo } from './entity-nodes.ts';
 
 const machine = createMachine({
   types: { input: {} as { n: unknown }, events: {} as { type: 'mark' } },

@@ -17,7 +17,7 @@ import { askEntity, reply, step } from '../../../src/machine.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { recordOf } from '../../../src/testing/explore/core/decode.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { fail } from './site.ts';
+import { fail } from './entity-nodes.ts';
 
 const ask = askEntity as (kind: string, type: string) => AnyActorLogic;
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, n) => from + n);

@@ -1,11 +1,11 @@
 /** A refused message is reported even when its entity leaves the node during the write. */
 import { expect, test } from 'vitest';
 import { EntityError } from '../../../src/durable/index.ts';
-import { list, Site, sender } from './site.ts';
+import { EntityNodes, list, sender } from './entity-nodes.ts';
 
 /** n1 sends, and n2 hosts the receiver until its short handover timeout expires. */
 async function started() {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     (life) =>
       life.name === 'n1'
         ? [{ name: 'senders', machine: sender(life, 'lists') }]

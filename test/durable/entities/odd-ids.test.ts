@@ -1,7 +1,7 @@
 /** Unusual ids and references that XState accepts still work after the entity has slept. */
 import { expect, test } from 'vitest';
 import { assign, cancel, createMachine, raise, sendParent, stopChild } from 'xstate';
-import { Site } from './site.ts';
+import { EntityNodes } from './entity-nodes.ts';
 
 /** XState's types require strings, but JavaScript programs may pass numbers. */
 const [ONE, TWO] = JSON.parse('[17, 18]');
@@ -26,7 +26,7 @@ test.each([
     },
   };
   const machine = createMachine(config, { actors: { child } });
-  const site = await Site.start(() => [{ name: 'desks', machine, idleMs: 200 }]);
+  const site = await EntityNodes.start(() => [{ name: 'desks', machine, idleMs: 200 }]);
   for (let round = 0; round < 2; round += 1) {
     await site.sim.settle(site.get('desks', 'a').ask({ type: 'go' }));
     expect(await site.context('desks', 'a')).toMatchObject({ count: round * count });

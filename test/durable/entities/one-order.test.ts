@@ -1,7 +1,7 @@
 /** Asks, sends, `retry` and `forget` share one queue, and a failure affects only one event. */
 import { afterEach, expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
-import { bug, deprecated, fail, list, Site } from './site.ts';
+import { bug, deprecated, EntityNodes, fail, list } from './entity-nodes.ts';
 
 const lists = () => [{ name: 'lists', machine: list }];
 
@@ -12,7 +12,7 @@ afterEach(() => {
 test.each([true, false])(
   'after an event, a `forget` and a second event, the entity contains only the second event (awake at first: %s)',
   async (isAwake) => {
-    const site = await Site.start(lists, 2);
+    const site = await EntityNodes.start(lists, 2);
     const ref = site.get('lists', 'a');
     if (isAwake) await site.outcome(ref.ask({ type: 'add', n: 0 }));
     ref.send({ type: 'add', n: 1 });
@@ -24,16 +24,16 @@ test.each([true, false])(
 );
 
 test.each([
-  ['a forget', (site: Site) => site.of('lists', 'n2').forget('a'), ['new']],
+  ['a forget', (site: EntityNodes) => site.of('lists', 'n2').forget('a'), ['new']],
   [
     'an ask before a forget',
-    (site: Site) => site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'late' }),
+    (site: EntityNodes) => site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'late' }),
     ['new'],
   ],
 ])(
   '%s whose reply is lost does not run again after the entity has been re-created',
   async (_, call, seen) => {
-    const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
+    const site = await EntityNodes.start(({ name }) => (name === 'n1' ? lists() : []), 2);
     await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
     site.sim.cut('n1', 'n2', { oneWay: true });
     const called = call(site);
@@ -51,7 +51,7 @@ test.each([
   ['look', { reason: 'forgotten', delivered: 'yes' }],
   ['unknown', { reason: 'no_transition', delivered: 'no' }],
 ])('the ask %s fails when its answer was lost, and a forget has erased it', async (type, error) => {
-  const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
+  const site = await EntityNodes.start(({ name }) => (name === 'n1' ? lists() : []), 2);
   await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
   site.sim.cut('n1', 'n2', { oneWay: true });
   const called = site.get('lists', 'a', 'n2').ask({ type });
@@ -65,13 +65,15 @@ test.each([
 
 test('a machine that finishes at its start gives each ask its output', async () => {
   const machine = createMachine({ initial: 'a', states: { a: { type: 'final' } }, output: 7 });
-  const site = await Site.start(deprecated(() => [{ name: 'brief', machine }]));
+  const site = await EntityNodes.start(deprecated(() => [{ name: 'brief', machine }]));
   const ask = () => site.outcome(site.get('brief', 'a').ask({ type: 'look' }));
   expect([await ask(), await ask()]).toEqual([7, 7]);
 });
 
 test('`forget` erases the stored `once` replies of an entity that `forgetAfterMs` has already deleted', async () => {
-  const site = await Site.start(() => [{ name: 'lists', machine: list, forgetAfterMs: 1_000 }]);
+  const site = await EntityNodes.start(() => [
+    { name: 'lists', machine: list, forgetAfterMs: 1_000 },
+  ]);
   const ref = site.get('lists', 'a');
   const look = () => site.outcome(ref.ask({ type: 'look' }, { once: 'look' }));
   await site.outcome(ref.ask({ type: 'add', n: 'secret' }));
@@ -98,7 +100,7 @@ test('after a crash, an event for a callback actor that has ended is not deliver
       closed: {},
     },
   });
-  const site = await Site.start(() => [{ name: 'lines', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'lines', machine }]);
   await site.outcome(site.get('lines', 'a').ask({ type: 'hi' }));
   await site.sim.advance(500);
   site.get('lines', 'a').send({ type: 'bye' });
@@ -108,7 +110,7 @@ test('after a crash, an event for a callback actor that has ended is not deliver
 });
 
 test('watchers are notified of a `forget`, even if the entity is re-created immediately', async () => {
-  const site = await Site.start(lists, 2);
+  const site = await EntityNodes.start(lists, 2);
   const ref = site.get('lists', 'a');
   const heard: unknown[] = [];
   await site.outcome(ref.ask({ type: 'add', n: 1 }));
@@ -125,7 +127,7 @@ test('watchers are notified of a `forget`, even if the entity is re-created imme
 
 test('events that throw neither restart nor starve a running promise', async () => {
   let starts = 0;
-  const site: Site = await Site.start(() => {
+  const site: EntityNodes = await EntityNodes.start(() => {
     const charge = fromPromise(() => {
       starts += 1;
       return new Promise((resolve) => site.sim.clock.setTimeout(() => resolve('paid'), 1_000));
@@ -156,7 +158,7 @@ test('an event that mutates the context before it throws leaves no trace', async
     context: () => ({ seen: [] as string[] }),
     on: { touch: {}, spoil: { actions: assign(spoil) } },
   });
-  const site = await Site.start(() => [{ name: 'lists', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'lists', machine }]);
   for (const type of ['touch', 'spoil', 'touch'])
     await site.outcome(site.get('lists', 'a').ask({ type }));
   expect(await site.context('lists', 'a')).toEqual({ seen: [] });
@@ -166,7 +168,7 @@ test.each(['ask', 'forget'])(
   'a delay fires on time after an outage in which a %s has failed',
   async (call) => {
     const rang: number[] = [];
-    const site: Site = await Site.start(() => {
+    const site: EntityNodes = await EntityNodes.start(() => {
       const machine = createMachine({
         on: { hold: {} },
         after: { 40000: { actions: () => rang.push(site.sim.clock.now()) } },
@@ -198,7 +200,7 @@ test('a timer can answer an ask that has timed out, and a repeat of its `once` k
       300000: { actions: sendTo(({ context }) => context.asker ?? '', { type: 'declined' }) },
     },
   });
-  const site = await Site.start(() => [{ name: 'approvals', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'approvals', machine }]);
   const request = () =>
     site.outcome(site.get('approvals', 'a').ask({ type: 'request' }, { once: 'r' }));
   await request();
@@ -217,7 +219,7 @@ test.each([
       initial: 'waiting',
       states: { waiting: { after: { odd: 'rang' } }, rang: {} },
     });
-    const site = await Site.start(() => [...lists(), { name: 'waits', machine }]);
+    const site = await EntityNodes.start(() => [...lists(), { name: 'waits', machine }]);
     const asks = [
       site.get('waits', 'w').ask({ type: 'go' }),
       site.get('lists', 'a').ask({ type: 'look' }),
@@ -235,7 +237,7 @@ test('a halt whose error has invalid characters is stored, is reported once acro
     throw new Error('no \0 \ud83e');
   });
   const machine = setup({ actors: { charge } }).createMachine({ invoke: { src: 'charge' } });
-  const site = await Site.start(() => [{ name: 'orders', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'orders', machine }]);
   site.begin('orders', 'o');
   await site.sim.advance(3_000);
   await site.crash();
@@ -253,7 +255,7 @@ test('an unreadable entity is marked and reported once, and resumes by itself wi
 }, async () => {
   let rang = 0;
   const machine = createMachine({ on: { hold: {} }, after: { 5000: { actions: () => rang++ } } });
-  const site = await Site.start(({ lives }) => {
+  const site = await EntityNodes.start(({ lives }) => {
     const migrate = lives > 3 ? { 1: (old: { value: unknown; context: unknown }) => old } : {};
     return [{ name: 'seats', machine, version: Math.min(lives, 2), migrate, idleMs: 100 }];
   });
@@ -284,7 +286,7 @@ test.each([
   ['no transition', { type: 'typo' }, 'no_transition', /typo/],
   ['a throw', { type: 'bad' }, 'threw', /a bad event/],
 ])('an ask with %s is refused, and creates no entity', async (_, event, reason, text) => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   expect(await site.outcome(site.get('lists', 'a').ask(event))).toMatchObject({
     reason,
     delivered: 'no',
@@ -298,7 +300,7 @@ test('an ask whose event is stored but never answered is not retryable, and its 
   const machine = createMachine({
     on: { submit: { actions: assign(({ event }) => ({ form: event })) } },
   });
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     deprecated(() => [{ name: 'forms', machine }]),
     2,
   );
@@ -315,7 +317,7 @@ test.each([false, true])(
   async (hasCode) => {
     const DAY = 86_400_000;
     const rang: number[] = [];
-    const site: Site = await Site.start(() => {
+    const site: EntityNodes = await EntityNodes.start(() => {
       const listen = fromPromise(() => new Promise(() => {}));
       const machine = setup({ actors: { listen } }).createMachine({
         invoke: hasCode ? [{ src: 'listen' }] : [],
@@ -357,7 +359,7 @@ test.each([
         entered: {},
       },
     });
-    const site = await Site.start(
+    const site = await EntityNodes.start(
       ({ name }) => (name === 'n1' ? [{ name: 'doors', machine: door, idleMs: 1 }] : []),
       2,
     );
@@ -377,7 +379,7 @@ test.each([
 );
 
 test('events that were sent just before the node stops are stored', async () => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   for (const n of [1, 2, 3]) site.get('lists', 'a').send({ type: 'add', n });
   site.sim.stop('n1');
   await site.sim.advance(1_000);
@@ -386,7 +388,7 @@ test('events that were sent just before the node stops are stored', async () => 
 });
 
 test('calls that are pending at the end of a stop fail, and sends are dead letters', async () => {
-  const site = await Site.start(({ name }) => (name === 'n2' ? lists() : []), 2);
+  const site = await EntityNodes.start(({ name }) => (name === 'n2' ? lists() : []), 2);
   const ref = site.get('lists', 'a');
   site.sim.store.cut();
   ref.send({ type: 'add', n: 1 });
@@ -397,7 +399,7 @@ test('calls that are pending at the end of a stop fail, and sends are dead lette
 });
 
 test('a send with once runs once, also after a crash, and a conflicting event is reported', async () => {
-  const site = await Site.start(() => [{ name: 'lists', machine: list }]);
+  const site = await EntityNodes.start(() => [{ name: 'lists', machine: list }]);
   const add = (n: number, once: string) =>
     site.get('lists', 'a').send({ type: 'add', n }, { once });
   add(1, 'p-1');

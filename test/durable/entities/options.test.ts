@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { assign, fromTransition, setup } from 'xstate';
 import { type EntityOptions, entities } from '../../../src/durable/index.ts';
+import { EntityNodes, list } from './entity-nodes.ts';
 import { Service } from './service.ts';
-import { list, Site } from './site.ts';
 
 test('`fromTransition` defines entities that get an input, sleep and migrate', async () => {
   const add = (state: object, { by }: { readonly type: 'add'; readonly by: number }) => ({
@@ -41,7 +41,7 @@ test('`fromTransition` defines entities that get an input, sleep and migrate', a
 });
 
 test('a kind is refused if its `keepAwake` keys would take all slots of `maxAwake`', async () => {
-  const { sim } = await Site.start(() => []);
+  const { sim } = await EntityNodes.start(() => []);
   const kind = { name: 'lists', machine: list, store: sim.store, keepAwake: ['a'], maxAwake: 1 };
   expect(() => entities(sim.node('n1').cluster, kind)).toThrow('maxAwake must be above');
 });

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
 import { askEntity } from '../../../src/machine.ts';
-import { bug, list, Site } from './site.ts';
+import { bug, EntityNodes, list } from './entity-nodes.ts';
 
 const asker = createMachine({
   context: { error: null as unknown },
@@ -20,8 +20,8 @@ const asker = createMachine({
 });
 
 /** The list `a` is halted, and this many posts wait for it. */
-async function haltedWith(posts: number): Promise<Site> {
-  const site = await Site.start(() => [
+async function haltedWith(posts: number): Promise<EntityNodes> {
+  const site = await EntityNodes.start(() => [
     { name: 'lists', machine: list },
     { name: 'askers', machine: asker },
   ]);
@@ -85,7 +85,7 @@ test('an entity whose request is purged gets an error', async () => {
 });
 
 test('an option that `send` or `forget` ignores is reported once', async () => {
-  const site = await Site.start(() => [{ name: 'lists', machine: list }]);
+  const site = await EntityNodes.start(() => [{ name: 'lists', machine: list }]);
   const warnings: string[] = [];
   site.sim.node('n1').cluster.events$.subscribe((event) => {
     if (event.type === 'warning') warnings.push(`${event.code}: ${event.message}`);

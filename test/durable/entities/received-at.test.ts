@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { assign } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { now, receivedAt } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const note = assign({
   ages: ({ context }) => [...context.ages, Math.round((now() - receivedAt()) / 60_000)],
@@ -25,7 +25,7 @@ const bids = defineKind({
 });
 
 async function started() {
-  const site = await KindSite.start([bids]);
+  const site = await KindNode.start([bids]);
   await site.create(bids, 'b');
   const post = () => site.sim.settle(site.of(bids).get('b').post({ type: 'bid' }));
   return { site, post, ages: async () => (await site.snapshot(bids, 'b')).context.ages };

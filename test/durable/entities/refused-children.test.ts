@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { assign, createMachine, sendParent, sendTo } from 'xstate';
 import { defineKind, memoryStore } from '../../../src/durable/index.ts';
 import { runEntity, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
-import { fail } from './site.ts';
+import { fail } from './entity-nodes.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const CANCEL = { type: 'cancel' };
 
@@ -32,7 +32,7 @@ async function shop({
     return defineKind({ name: 'orders', machine });
   };
   const orders = orderOf();
-  const site = await KindSite.start([orders, parcels], stores);
+  const site = await KindNode.start([orders, parcels], stores);
   return {
     site,
     orders,
@@ -160,7 +160,7 @@ test.each([
   '`sendParent` at %s of an entity fails, and suggests `sendTo(entity(kind, key), event)`',
   async (_, config) => {
     const kind = defineKind({ name: 'parcels', machine: createMachine(config), input: () => {} });
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     expect(await site.ask(kind, 'p', 'go')).toMatchObject({
       reason: 'threw',
       cause: { message: expect.stringContaining('use sendTo(entity(kind, key), event)') },

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type AnyStateMachine, assign, fromCallback, spawnChild } from 'xstate';
 import { defineKind, type ReopenPlan, type ReopenResult } from '../../../src/durable/index.ts';
 import { now, runEntity, sequence, startEntity, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const DAY = 86_400_000;
 const FINAL = { type: 'final' } as const;
@@ -11,7 +11,7 @@ const declined = () => Object.assign(new Error('declined'), { retryable: false }
 
 async function siteOf(machine: AnyStateMachine, more: object = {}, input: object = {}) {
   const kind = defineKind({ name: 'orders', machine, history: { keepMs: 365 * DAY }, ...more });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'o', input);
   const reopen = (options: unknown, key = 'o') =>
     site.run(site.of(kind).reopen(key, options)) as Promise<ReopenResult>;
@@ -275,7 +275,7 @@ test('reopening a child entity lists its parent as a risk, and the parent gets n
     name: 'wholes',
     machine: machineWith({ run: runEntity('parts', { cancel: null }) }, { invoke }),
   });
-  const site = await KindSite.start([child, parent]);
+  const site = await KindNode.start([child, parent]);
   await site.create(parent, 'p');
   const before = await site.snapshot(parent, 'p');
   const result = await site.run(

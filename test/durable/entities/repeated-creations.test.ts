@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
 import { sequence, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const LATER = { wait: false, ifExists: 'replaceFinished' };
 type Refund = (args: { input: { order: string } }) => Promise<string>;
@@ -17,7 +17,7 @@ async function halted(build: (refund: Refund) => AnyKind['machine'] = once, isLo
     return 'refunded';
   });
   const kind = defineKind({ name: 'refunds', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   const refunds = () => site.of(kind);
   const add = (order: string, length = 1) =>
     site.run(Promise.all(Array.from({ length }, () => refunds().create('r', { order }, LATER))));
@@ -122,7 +122,7 @@ test.for([
     const first = sequence().step('refund', refund, { retries: 4 });
     const machine = ending === 'done' ? first.done() : first.step('mail', async () => {}).done();
     const kind = defineKind({ name: 'refunds', machine });
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     await site.create(kind, 'r');
     await site.ask(kind, 'r', 'cancel');
     await site.sim.advance(60_000);

@@ -1,7 +1,7 @@
 /** Listing, resending and discarding dead letters from a program. */
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { Site, sender, upTo } from './site.ts';
+import { EntityNodes, sender, upTo } from './entity-nodes.ts';
 
 /** Accepts `add` only while it is open. */
 const gate = createMachine({
@@ -24,7 +24,7 @@ const gate = createMachine({
 
 /** n1 serves, and n2 only asks. */
 async function start() {
-  const site = await Site.start(
+  const site = await EntityNodes.start(
     (life) =>
       life.name === 'n1'
         ? [

@@ -5,7 +5,7 @@ import { type AnyActorLogic, fromPromise } from 'xstate';
 import { CONFIRMED } from '../../../src/durable/admin.ts';
 import { defineKind } from '../../../src/durable/index.ts';
 import { hasNoAttempt, type StepOptions, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 /** An order that has halted while it paid Ann and Bob. A thank-you note follows Ann's payment. */
 async function paying(
@@ -46,7 +46,7 @@ async function paying(
     },
   );
   const kind = defineKind({ name: 'orders', machine, history: { keepMs: 1e9 } });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'o');
   return {
     site,
@@ -139,7 +139,7 @@ test('resolve takes the stored id of a halted step that a deploy has renamed', a
     return defineKind({ name: 'orders', machine });
   };
   const [old, next] = [kindWith('seller'), kindWith('merchant')];
-  const site = await KindSite.start([old]);
+  const site = await KindNode.start([old]);
   await site.create(old, 'o');
   site.kinds = [next];
   await site.crash();

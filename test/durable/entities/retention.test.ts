@@ -11,7 +11,7 @@ import { check, defineKind, type EntityOptions, entities } from '../../../src/du
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { runEntity } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 import { ASKER, Service } from './service.ts';
 
 const MINUTE_MS = 60_000;
@@ -352,7 +352,7 @@ test('a child gives its parent the output before it expires', slow, async () => 
     },
   );
   const parents = defineKind({ name: 'parents', machine });
-  const site = await KindSite.start([parents, children]);
+  const site = await KindNode.start([parents, children]);
   await site.create(parents, 'p');
   expect(await site.snapshot(parents, 'p')).toMatchObject({ value: 'served' });
   expect(await site.snapshot(children, 'c')).toBeUndefined();

@@ -5,7 +5,7 @@ import { type AnyActorLogic, type createMachine, fromPromise, setup } from 'xsta
 import { invocationKey } from '../../../src/durable/index.ts';
 import { fieldsOf } from '../../../src/fields.ts';
 import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
-import { fail, keepError, keepOutput, Site, upTo } from './site.ts';
+import { EntityNodes, fail, keepError, keepOutput, upTo } from './entity-nodes.ts';
 
 /**
  * A machine that invokes `work` on the event `go`, and keeps its output or error in the context.
@@ -56,7 +56,10 @@ async function startJobs(
     options,
   );
   const machine = jobOf(work, handlesErrors);
-  const site: Site = await Site.start(() => [{ name: 'jobs', machine, maxAwake }], nodes);
+  const site: EntityNodes = await EntityNodes.start(
+    () => [{ name: 'jobs', machine, maxAwake }],
+    nodes,
+  );
   const tell = async (type: string, ...keys: readonly string[]) => {
     for (const key of keys) await site.sim.settle(site.get('jobs', key).ask({ type }));
     await site.sim.advance(100);
@@ -234,7 +237,7 @@ test('the step of a failed child releases its permit, and is not retried', async
     invoke: { src: 'work', input: ({ context }: { context: { key: unknown } }) => context.key },
     after: { 1000: { guard: ({ context }) => context.key !== 'c' && fail() } },
   });
-  const site = await Site.start(() => [{ name: 'jobs', machine: jobOf(child) }]);
+  const site = await EntityNodes.start(() => [{ name: 'jobs', machine: jobOf(child) }]);
   for (const key of ['a', 'b', 'c']) await site.outcome(site.get('jobs', key).ask({ type: 'go' }));
   await site.sim.advance(2_000);
   ends[0]?.();
@@ -317,7 +320,7 @@ test('a deploy may replace a running promise with a step, or a step in its backo
     },
     { minDelayMs: 60_000 },
   );
-  const site = await Site.start(({ lives }) => [
+  const site = await EntityNodes.start(({ lives }) => [
     { name: 'jobs', machine: jobOf(lives === 2 ? stepped : promise) },
   ]);
   await site.sim.settle(site.get('jobs', 'a').ask({ type: 'go' }));
@@ -342,7 +345,7 @@ test('a migration renames a step in its backoff and rewrites its input, but keep
   });
   const inputs = { labour: (old: string) => ({ job: old }) };
   const migrate = { 1: { states: { working: 'busy' }, actors: { work: 'labour' }, inputs } };
-  const site = await Site.start(({ lives }) => [
+  const site = await EntityNodes.start(({ lives }) => [
     lives === 1
       ? { name: 'jobs', machine: jobOf(work) }
       : { name: 'jobs', machine: next, version: 2, migrate },

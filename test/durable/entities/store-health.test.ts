@@ -5,7 +5,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
-import { list, Site } from './site.ts';
+import { EntityNodes, list } from './entity-nodes.ts';
 
 const lists = () => [{ name: 'lists', machine: list }];
 
@@ -14,7 +14,7 @@ afterEach(() => {
 });
 
 test('persistent write failures are reported, reach the ask, and make the node not ready', async () => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   const { cluster } = site.sim.node('n1');
   const full = new StoreError('memory', 'full', 'undone', { cause: new Error('No space left') });
   const write = vi.spyOn(MemorySession.prototype, 'write').mockRejectedValue(full);
@@ -34,7 +34,7 @@ test('persistent write failures are reported, reach the ask, and make the node n
 });
 
 test('a transient write failure is not reported', async () => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   vi.spyOn(MemorySession.prototype, 'write').mockRejectedValueOnce(
     new StoreError('memory', 'timeout', 'undone'),
   );
@@ -46,7 +46,7 @@ test('a transient write failure is not reported', async () => {
 test('an entity whose writes keep failing while others succeed is reported once', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   const { write } = MemorySession.prototype;
   const locked = vi.spyOn(MemorySession.prototype, 'write').mockImplementation(async function (
     this: MemorySession,
@@ -71,7 +71,7 @@ test('an entity whose writes keep failing while others succeed is reported once'
 });
 
 test('a long failure of all writes is not reported per entity', { tags: 'slow' }, async () => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   const timeout = new StoreError('memory', 'timeout', 'undone');
   vi.spyOn(MemorySession.prototype, 'write').mockRejectedValue(timeout);
   await site.outcome(site.get('lists', 'a').post({ type: 'add', n: 1 }));
@@ -80,7 +80,7 @@ test('a long failure of all writes is not reported per entity', { tags: 'slow' }
 });
 
 test('a store whose count of lease renewals goes backwards is reported once with `store.rewound`', async () => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   const { renew } = MemorySession.prototype;
   await site.sim.advance(10_000);
   vi.spyOn(MemorySession.prototype, 'renew').mockImplementation(async function (
@@ -96,7 +96,7 @@ test('a store whose count of lease renewals goes backwards is reported once with
 });
 
 test('a cleanup continues until a call leaves no rows behind', async () => {
-  const site = await Site.start(lists);
+  const site = await EntityNodes.start(lists);
   const clean = vi.spyOn(MemorySession.prototype, 'clean');
   for (const rows of [1_000, 2_000, 1_000, 999]) clean.mockResolvedValueOnce(rows);
   await site.sim.advance(65_000);

@@ -2,9 +2,9 @@
 import { describe, expect, test } from 'vitest';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
+import { adds, EntityNodes, list, sender } from './entity-nodes.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
-import { adds, list, Site, sender } from './site.ts';
 
 const KINDS = ['orders', 'bills'];
 const KEYS = Array.from({ length: 20 }, (_, index) => `k${index}`);
@@ -83,7 +83,7 @@ describe.each([
 
 test('connected nodes that serve one kind from different stores both report it', async () => {
   const kind = () => ({ name: 'lists', machine: list, store: memoryStore() });
-  const site = await Site.start(({ name }) => (name === 'n1' ? [kind()] : []), 2);
+  const site = await EntityNodes.start(({ name }) => (name === 'n1' ? [kind()] : []), 2);
   entities(site.sim.node('n2').cluster, kind());
   await site.sim.advance(1_000);
   const told = /^entity.troubled lists: StoresDifferError: "(n\d)@.* from another store/;
@@ -95,7 +95,7 @@ test('a node reports a peer that serves its kind from a copy of its store', asyn
     const store = memoryStore({ createTables: () => new MemoryTables('copied-id') });
     return { name: 'lists', machine: list, store };
   };
-  const site = await Site.start(({ name }) => (name === 'n1' ? [kind()] : []), 2);
+  const site = await EntityNodes.start(({ name }) => (name === 'n1' ? [kind()] : []), 2);
   entities(site.sim.node('n2').cluster, kind());
   await site.sim.advance(15_000);
   const told = /^entity.troubled lists: StoresDifferError: "(n\d)@.* from another store/;
@@ -105,7 +105,7 @@ test('a node reports a peer that serves its kind from a copy of its store', asyn
 test('a node that cannot reach the store is not mistaken for one with a copy', {
   tags: 'slow',
 }, async () => {
-  const site = await Site.start(() => [{ name: 'lists', machine: list }], 2);
+  const site = await EntityNodes.start(() => [{ name: 'lists', machine: list }], 2);
   site.sim.store.cut('n2');
   site.sim.cut(['n1'], ['n2']);
   await site.sim.advance(20_000);
@@ -116,7 +116,7 @@ test('a node that cannot reach the store is not mistaken for one with a copy', {
 });
 
 test('a new node does not mistake one that cannot reach the store for one with a copy', async () => {
-  const site = await Site.start(() => [{ name: 'lists', machine: list }], 2);
+  const site = await EntityNodes.start(() => [{ name: 'lists', machine: list }], 2);
   site.sim.store.cut('n2');
   await site.sim.advance(20_000);
   await site.crash('n1', 40_000);
@@ -130,7 +130,7 @@ test("messages on their way to another store are reported as waiting if their ki
   const far = memoryStore({
     fate: (statement) => (isRefusing && statement === 'unpack' ? { lost: 'refused' } : null),
   });
-  const site = await Site.start((life) => {
+  const site = await EntityNodes.start((life) => {
     if (life.name === 'n1') return [{ name: 'senders', machine: sender(life, 'lists') }];
     return [{ name: 'lists', machine: list, ...(life.lives !== 2 && { store: far }) }];
   }, 2);
@@ -156,7 +156,7 @@ test('a node with a copy of the store is reported once it reaches that copy agai
       createTables: () => new MemoryTables('copied-id'),
       fate: () => (isCut() ? { lost: 'refused' } : null),
     });
-  const site = await Site.start(({ name, lives }) => {
+  const site = await EntityNodes.start(({ name, lives }) => {
     if (name === 'n1' && lives === 1) return [];
     return [{ name: 'lists', machine: list, store: copy(() => isAway && name === 'n2') }];
   }, 2);
@@ -177,7 +177,7 @@ describe('a kind that has moved from the store of a posting node to another stor
    */
   async function moved() {
     const far = memoryStore();
-    const site = await Site.start((life) => {
+    const site = await EntityNodes.start((life) => {
       if (life.name === 'n1') return [{ name: 'senders', machine: sender(life, 'lists') }];
       if (life.name === 'n3') return [];
       return [{ name: 'lists', machine: list, ...(life.lives > 1 && { store: far }) }];

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { assign, createMachine, spawnChild } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { reply, runEntity } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const states = {
   open: { on: { win: 'won', cancel: 'lost' } },
@@ -39,7 +39,7 @@ test.for<[string, object, boolean]>([
   "deleting a child halts its parent only if the parent depends on the child's result (the child is %s)",
   async ([, config, halts]) => {
     const orders = ordersWith(config);
-    const site = await KindSite.start([orders, hooks]);
+    const site = await KindNode.start([orders, hooks]);
     await site.create(orders, 'o');
     await site.run(site.of(hooks).forget('a'));
     await site.crash();
@@ -59,7 +59,7 @@ async function finishing(src: string, initial: string, taken: readonly string[] 
     initial,
     states: { open: { on: { send: 'sent', 'xstate.done.actor.*': {} } }, sent },
   });
-  const site = await KindSite.start([orders, hooks, votes]);
+  const site = await KindNode.start([orders, hooks, votes]);
   for (const key of taken) await site.create(hooks, key);
   await site.create(orders, 'o');
   if (initial === 'open') await site.ask(orders, 'o', 'send');
@@ -112,7 +112,7 @@ test.for([
         { [name]: actors.hook },
       );
     const orders = named('hook');
-    const site = await KindSite.start([orders, hooks]);
+    const site = await KindNode.start([orders, hooks]);
     await site.create(orders, 'o');
     if (hasEnded) await site.ask(hooks, 'a', 'win');
     site.kinds = [named('webhook'), hooks];

@@ -11,7 +11,7 @@ import {
 } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { askEntity, runEntity, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from './kind-site.ts';
+import { KindNode, machineWith } from './kind-node.ts';
 
 const receipts = defineKind({
   name: 'receipts',
@@ -44,7 +44,7 @@ async function entered(last: object, initial = 'open') {
   const states = { open: { on: { close: 'last' } }, last, over: final, idle: {}, other };
   const machine = machineWith(actors, { context: {}, initial, states } as never);
   const orders = defineKind({ name: 'orders', machine });
-  const site = await KindSite.start([orders, receipts]);
+  const site = await KindNode.start([orders, receipts]);
   await site.create(orders, 'o');
   if (initial === 'open') await site.ask(orders, 'o', 'close');
   return { site, orders, children: await site.run(site.of(receipts).list()) };

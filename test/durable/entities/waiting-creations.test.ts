@@ -6,7 +6,7 @@ import { createMachine } from 'xstate';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
 import { sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { upTo } from './site.ts';
+import { upTo } from './entity-nodes.ts';
 
 /** The node n1 stores creations, and n2 serves the kind while it runs. */
 async function withWorker(machine: AnyKind['machine']) {

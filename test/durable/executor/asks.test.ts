@@ -14,8 +14,8 @@ import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { OnceConflictError } from '../../../src/errors/durable.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
-import { type About, entity, MemoryStore, openShop, SETTLED_MS } from './process.ts';
-import { count, tick, VirtualClock } from './world.ts';
+import { count, tick, VirtualClock } from './effect-recorder.ts';
+import { type About, entity, MemoryStore, openProcess, SETTLED_MS } from './process.ts';
 
 const counter = createMachine({
   context: (): MachineContext => ({ n: 0 }),
@@ -46,7 +46,7 @@ test('a reply is sent when its state is stored', async () => {
     new Promise<boolean>((resolve) => {
       stored = () => resolve(run());
     });
-  const { ask } = openShop(counter, new MemoryStore(), { write });
+  const { ask } = openProcess(counter, new MemoryStore(), { write });
   const answer = settled(ask({ type: 'ADD' }));
   await tick();
   expect(answer).toEqual([]);
@@ -61,7 +61,7 @@ async function answerDuringWrite(about: About) {
   const writes: (() => void)[] = [];
   const write = (run: () => boolean) =>
     new Promise<boolean>((resolve) => writes.push(() => resolve(run())));
-  const { ask } = openShop(patient, memory, { write });
+  const { ask } = openProcess(patient, memory, { write });
   const answer = settled(ask({ type: 'ASK' }, about));
   await tick();
   settled(ask({ type: 'ANSWER' }));
@@ -88,17 +88,17 @@ test('a reply to an event with `once` is stored if it is produced during a write
 
 test('a request runs once, however often and wherever it is retried', async () => {
   const memory = new MemoryStore();
-  const { ask } = openShop(counter, memory);
+  const { ask } = openProcess(counter, memory);
   const same = { id: 'same' };
   const answers = [ask({ type: 'ADD' }, same), ask({ type: 'ADD' }, same), ask({ type: 'ADD' })];
   expect(await Promise.all(answers)).toEqual([1, 1, 2]);
   expect(await ask({ type: 'ADD' }, same)).toBe(1);
-  expect(await openShop(counter, memory).ask({ type: 'ADD' }, same)).toBe(1);
+  expect(await openProcess(counter, memory).ask({ type: 'ADD' }, same)).toBe(1);
 });
 
 test('a repeated request gets no stored reply from a node that has lost the shard', async () => {
   const memory = new MemoryStore();
-  const { ask } = openShop(counter, memory);
+  const { ask } = openProcess(counter, memory);
   expect(await ask({ type: 'ADD' }, { id: 'same' })).toBe(1);
   memory.giveAway();
   await expect(ask({ type: 'ADD' }, { id: 'same' })).rejects.toThrow('moved');
@@ -112,7 +112,7 @@ test('a timed-out write cannot be stored after the caller has got `delivered: no
     late = run;
     throw new StoreError('memory', 'timeout', 'unknown');
   };
-  const { ask, clock } = openShop(counter, memory, { write });
+  const { ask, clock } = openProcess(counter, memory, { write });
   await tick();
   const answer = settled(ask({ type: 'ADD' }, { givenUpAt: clock.now() + 10 }));
   await clock.advance(100);
@@ -122,7 +122,7 @@ test('a timed-out write cannot be stored after the caller has got `delivered: no
 });
 
 test('an event without a reply resolves with undefined', async () => {
-  expect(await openShop(counter).ask({ type: 'SKIP' })).toBeUndefined();
+  expect(await openProcess(counter).ask({ type: 'SKIP' })).toBeUndefined();
 });
 
 test('an event without a transition fails, and may succeed later', async () => {
@@ -131,7 +131,7 @@ test('an event without a transition fails, and may succeed later', async () => {
     states: { shut: { on: { OPEN: 'open' } }, open: { on: { ENTER: {} } } },
   });
   const memory = new MemoryStore();
-  const { ask } = openShop(machine, memory);
+  const { ask } = openProcess(machine, memory);
   await tick();
   const enter = () => ask({ type: 'ENTER' }, { id: '=enter', hash: 'a' });
   await expect(enter()).rejects.toMatchObject({
@@ -147,7 +147,7 @@ test('an event resolves when its actions have run, without a further write', asy
   const memory = new MemoryStore();
   const seen: string[] = [];
   const machine = createMachine({ on: { GO: { actions: () => void seen.push('ran') } } });
-  const { ask } = openShop(machine, memory);
+  const { ask } = openProcess(machine, memory);
   await tick();
   memory.writes = 0;
   expect(await ask({ type: 'GO' })).toBeUndefined();
@@ -158,21 +158,21 @@ test('an action can answer an ask by calling `event.replyTo.send`', async () => 
   const machine = createMachine({
     on: { GO: { actions: ({ event }) => event.replyTo.send('by hand') } },
   });
-  expect(await openShop(machine).ask({ type: 'GO' })).toBe('by hand');
+  expect(await openProcess(machine).ask({ type: 'GO' })).toBe('by hand');
 });
 
 test('a request that the context holds is answered later, even by another process', async () => {
   const memory = new MemoryStore();
-  const first = openShop(patient, memory);
+  const first = openProcess(patient, memory);
   const answer = settled(first.ask({ type: 'ASK' }, { id: 'kept' }));
   await first.clock.advance(10);
   expect(answer).toEqual([]);
-  const second = openShop(patient, memory);
+  const second = openProcess(patient, memory);
   const again = settled(second.ask({ type: 'ASK' }, { id: 'kept' }));
   await second.ask({ type: 'ANSWER' });
   expect(again).toEqual([{ type: 'LATE' }]);
   // The context still holds a request that is already settled.
-  await openShop(patient, memory).ask({ type: 'ANSWER' });
+  await openProcess(patient, memory).ask({ type: 'ANSWER' });
 });
 
 test('an ask stays pending while its `replyTo` is in the input of an invoked promise', async () => {
@@ -184,11 +184,11 @@ test('an ask stays pending while its `replyTo` is in the input of an invoked pro
       busy: { invoke: { src: 'work', input: ({ event }) => event.replyTo } },
     },
   });
-  expect(await openShop(machine).ask({ type: 'GO' })).toBe('done');
+  expect(await openProcess(machine).ask({ type: 'GO' })).toBe('done');
 });
 
 test('a pending request fails at its timeout, and the entity may then sleep', async () => {
-  const shop = openShop(patient, new MemoryStore(), { sleeps: true });
+  const shop = openProcess(patient, new MemoryStore(), { sleeps: true });
   const answer = settled(shop.ask({ type: 'ASK' }, { givenUpAt: 11_000 }));
   await shop.clock.advance(9_000);
   shop.entity.sweep(shop.clock.now());
@@ -203,10 +203,10 @@ test('a pending request fails at its timeout, and the entity may then sleep', as
 
 test('a pending request also times out after a restart, even if the new process has nothing to write', async () => {
   const memory = new MemoryStore();
-  const first = openShop(patient, memory);
+  const first = openProcess(patient, memory);
   settled(first.ask({ type: 'ASK' }, { id: 'kept' }));
   await first.clock.advance(10);
-  const second = openShop(patient, memory);
+  const second = openProcess(patient, memory);
   const answer = settled(second.ask({ type: 'ASK' }, { id: 'kept', givenUpAt: 11_000 }));
   await second.clock.advance(9_000);
   second.entity.sweep(second.clock.now());
@@ -229,7 +229,7 @@ test('a reply that cannot be sent fails only its own request', async () => {
       SELF: { actions: ({ event, self }) => event.replyTo.send({ self }) },
     },
   });
-  const { ask } = openShop(machine);
+  const { ask } = openProcess(machine);
   const echo = (value: unknown) => ask(Object.assign({ type: 'ECHO' }, { value }));
   const [bad, good] = [echo(() => {}), echo('fine')];
   await expect(bad).rejects.toMatchObject({ reason: 'not_storable', delivered: 'yes' });
@@ -239,7 +239,7 @@ test('a reply that cannot be sent fails only its own request', async () => {
 });
 
 test('a different event with the same `once` id is refused', async () => {
-  const { ask } = openShop(counter);
+  const { ask } = openProcess(counter);
   const once = { id: '=payment', print: 'a' };
   const answers = [ask({ type: 'ADD' }, once), ask({ type: 'SKIP' }, { ...once, hash: 'b' })];
   await expect(answers[1]).rejects.toMatchObject({
@@ -251,7 +251,7 @@ test('a different event with the same `once` id is refused', async () => {
 
 test('replies to events with `once` move from the record to the store', async () => {
   const memory = new MemoryStore();
-  const { ask } = openShop(counter, memory);
+  const { ask } = openProcess(counter, memory);
   await ask({ type: 'ADD' }, { id: '=payment', hash: 'a' });
   expect(memory.answers).toEqual([{ id: '=payment', print: 'a', answer: { value: 1 } }]);
   await ask({ type: 'ADD' }, { id: 'next' });
@@ -261,7 +261,7 @@ test('replies to events with `once` move from the record to the store', async ()
 
 test('a record drops replies that are acknowledged, or too old to be retried', async () => {
   const memory = new MemoryStore();
-  const { ask, clock } = openShop(counter, memory);
+  const { ask, clock } = openProcess(counter, memory);
   const ids = () => memory.record?.asks.map(({ id }) => id);
   for (const id of ['a', 'b', 'c']) await ask({ type: 'ADD' }, { id });
   expect(ids()).toEqual(['a', 'b', 'c']);
@@ -274,9 +274,9 @@ test('a record drops replies that are acknowledged, or too old to be retried', a
 
 test('downtime does not count towards the expiry of a reply', async () => {
   const memory = new MemoryStore();
-  await openShop(counter, memory).ask({ type: 'ADD' }, { id: 'same' });
+  await openProcess(counter, memory).ask({ type: 'ADD' }, { id: 'same' });
   const clock = new VirtualClock(86_400_000);
-  const { ask } = openShop(counter, memory, { clock });
+  const { ask } = openProcess(counter, memory, { clock });
   await ask({ type: 'ADD' });
   expect(await ask({ type: 'ADD' }, { id: 'same' })).toBe(1);
 });
@@ -295,12 +295,12 @@ test('a finished entity replies with its output, also to pending requests', asyn
   });
   const memory = new MemoryStore();
   const deprecated = { form: 'deprecated' } as const;
-  const { ask } = openShop(machine, memory, deprecated);
+  const { ask } = openProcess(machine, memory, deprecated);
   const open = ask({ type: 'ASK' });
   expect(await ask({ type: 'END' })).toBeUndefined();
   expect(await open).toEqual({ total: 5 });
   expect(await ask({ type: 'ASK' })).toEqual({ total: 5 });
-  expect(await openShop(machine, memory, deprecated).ask({ type: 'ASK' })).toEqual({ total: 5 });
+  expect(await openProcess(machine, memory, deprecated).ask({ type: 'ASK' })).toEqual({ total: 5 });
 });
 
 test('an event that makes the machine throw fails alone, and changes nothing', async () => {
@@ -312,21 +312,21 @@ test('an event that makes the machine throw fails alone, and changes nothing', a
     },
   });
   const memory = new MemoryStore();
-  const first = openShop(machine, memory);
+  const first = openProcess(machine, memory);
   const all = ['ADD', 'BAD', 'ADD'].map((type) => first.ask({ type }));
   expect(await Promise.allSettled(all)).toMatchObject([
     { value: 1 },
     { reason: { reason: 'threw', delivered: 'no', cause: expect.any(TypeError) } },
     { value: 2 },
   ]);
-  expect(await openShop(machine, memory).ask({ type: 'ADD' })).toBe(3);
+  expect(await openProcess(machine, memory).ask({ type: 'ADD' })).toBe(3);
 });
 
 test('a machine whose first transition throws stores nothing', async () => {
   const machine = createMachine({ context: () => Object(null).a.b });
   const memory = new MemoryStore();
   await expect(
-    openShop(machine, memory, { sleeps: true }).ask({ type: 'GO' }),
+    openProcess(machine, memory, { sleeps: true }).ask({ type: 'GO' }),
   ).rejects.toMatchObject({
     reason: 'threw',
     delivered: 'no',
@@ -337,7 +337,7 @@ test('a machine whose first transition throws stores nothing', async () => {
 
 test('an event whose action throws is stored, and the caller gets `delivered: yes`', async () => {
   const machine = createMachine({ on: { GO: { actions: () => Object(null).a.b } } });
-  const { ask, halts } = openShop(machine);
+  const { ask, halts } = openProcess(machine);
   await expect(ask({ type: 'GO' })).rejects.toMatchObject({ reason: 'halted', delivered: 'yes' });
   expect(halts).toEqual([expect.any(TypeError)]);
 });
@@ -350,7 +350,7 @@ test('background work that leads to an unstorable state halts the entity as if i
       LATER: { actions: assign({ f: () => () => {} }) },
     },
   });
-  const { ask, clock, halts } = openShop(machine);
+  const { ask, clock, halts } = openProcess(machine);
   await ask({ type: 'GO' });
   await clock.advance(20);
   expect(halts).toMatchObject([{ path: 'context.f' }]);
@@ -367,7 +367,7 @@ test('an ask stays pending if a message to another entity contains its `replyTo`
       },
     },
   });
-  const { ask } = openShop(machine);
+  const { ask } = openProcess(machine);
   const answer = settled(ask({ type: 'GO' }));
   await tick();
   expect(answer).toEqual([]);
@@ -381,7 +381,7 @@ test('an ask stays pending if the context contains its `replyTo`, even after an 
       ANSWER: { actions: sendTo(({ context }) => context.asker, { type: 'LATE' }) },
     },
   });
-  const { ask, clock } = openShop(machine);
+  const { ask, clock } = openProcess(machine);
   const answer = settled(ask({ type: 'ASK' }));
   await clock.advance(10);
   expect(answer).toEqual([]);
@@ -408,7 +408,7 @@ test.each([
     },
     output: 'output',
   });
-  const { ask, clock } = openShop(machine);
+  const { ask, clock } = openProcess(machine);
   const answer = settled(ask({ type: 'ASK' }));
   await clock.advance(SETTLED_MS);
   expect(answer).toEqual([wanted]);

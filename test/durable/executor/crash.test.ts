@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { invocationKey } from '../../../src/durable/executor/logic/invoked-logic.ts';
 import { EntityError } from '../../../src/errors/durable.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
+import { EffectRecorder, type Entry, muteWarnings, tick } from './effect-recorder.ts';
 import { machines } from './machines/all.ts';
-import { MemoryStore, never, openShop, type Shop } from './process.ts';
+import { type EntityProcess, MemoryStore, never, openProcess } from './process.ts';
 import { dice, type Step, script } from './script.ts';
-import { type Entry, muteWarnings, tick, World } from './world.ts';
 
 /**
  * With `CHARTMESH_CRASHES=all`, the test runs more scripts, and crashes the process at every
@@ -36,11 +36,11 @@ const untimed = (line: string) => line.slice(0, line.lastIndexOf('@'));
 const numberOf = (key: string) => Number(key.split('#')[1]);
 
 class Life {
-  readonly world: World;
-  readonly shop: Shop;
+  readonly world: EffectRecorder;
+  readonly shop: EntityProcess;
 
   constructor(entry: Entry, run: Run, now: number) {
-    const world = new World(now);
+    const world = new EffectRecorder(now);
     this.world = world;
     world.keyOf = invocationKey;
     world.showsKeys = true;
@@ -65,7 +65,7 @@ class Life {
       });
     };
     const given = { clock, input: entry.input, logger: () => {}, write };
-    this.shop = openShop(entry.make(world), run.memory, given);
+    this.shop = openProcess(entry.make(world), run.memory, given);
   }
 }
 
@@ -89,7 +89,7 @@ class Run {
     return this.#crashes.some(([each, n]) => each === kind && n === at);
   }
 
-  async write(world: World, write: () => boolean): Promise<boolean> {
+  async write(world: EffectRecorder, write: () => boolean): Promise<boolean> {
     if (!world.isAlive) return never;
     this.writes += 1;
     const strikes = (kind: Kind) => this.#strikes(kind, this.writes);
@@ -104,7 +104,7 @@ class Run {
     return isStored;
   }
 
-  noticed(world: World, line: string, key: string | undefined): void {
+  noticed(world: EffectRecorder, line: string, key: string | undefined): void {
     const stored = this.memory.record?.counter ?? 0;
     if (key && numberOf(key) > stored) this.early.push(line);
     if (line.startsWith('-')) return;

@@ -13,8 +13,8 @@ import {
   sendTo,
   setup,
 } from 'xstate';
-import { openShop } from './process.ts';
-import { count, muteWarnings, tick, VirtualClock } from './world.ts';
+import { count, muteWarnings, tick, VirtualClock } from './effect-recorder.ts';
+import { openProcess } from './process.ts';
 
 muteWarnings();
 
@@ -32,7 +32,7 @@ async function both(make: (see: See) => AnyStateMachine, ...events: readonly str
   actor.start();
   for (const type of events) actor.send({ type });
   await clock.advance(50);
-  const shop = openShop(make((text) => seen.entity.push(text)));
+  const shop = openProcess(make((text) => seen.entity.push(text)));
   await tick();
   for (const type of events) shop.ask({ type }).catch(() => {});
   await shop.clock.advance(50);

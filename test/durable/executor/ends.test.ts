@@ -1,8 +1,8 @@
 /** How the machine of an entity ends, and what then stops. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
-import { MemoryStore, openShop } from './process.ts';
-import { tick, VirtualClock } from './world.ts';
+import { tick, VirtualClock } from './effect-recorder.ts';
+import { MemoryStore, openProcess } from './process.ts';
 
 /** A machine with code that runs forever, and logs when it starts and stops. */
 function running(seen: string[], began: (sendBack: (event: { type: string }) => void) => void) {
@@ -27,14 +27,14 @@ test('an entity that leaves its node records that its actions have run, and stop
   const seen: string[] = [];
   const memory = new MemoryStore();
   const machine = running(seen, () => {});
-  const first = openShop(machine, memory);
+  const first = openProcess(machine, memory);
   await tick();
   await first.ask({ type: 'NOTE' });
   const late = expect(first.ask({ type: 'NOTE' })).rejects.toThrow('moved');
   await first.entity.leave();
   await late;
   expect(seen).toEqual(['begins', 'noted', 'ends']);
-  const second = openShop(machine, memory);
+  const second = openProcess(machine, memory);
   await tick();
   await second.entity.leave();
   expect(seen).toEqual(['begins', 'noted', 'ends', 'begins', 'ends']);
@@ -52,7 +52,7 @@ test('an entity can leave its node although its invoked callback sends events co
   const memory = new MemoryStore();
   // The code sends an event during each write.
   const write = (run: () => boolean) => tick().then(tick).then(run);
-  const shop = openShop(machine, memory, { write });
+  const shop = openProcess(machine, memory, { write });
   await expect.poll(() => memory.writes).toBeGreaterThan(2);
   await shop.entity.leave();
   isOver = true;
@@ -81,7 +81,7 @@ test('an entity that is dropped during a write runs no effects, and stops its co
       off: { entry: () => void seen.push('off') },
     },
   });
-  const { entity, ask } = openShop(machine, new MemoryStore(), { write });
+  const { entity, ask } = openProcess(machine, new MemoryStore(), { write });
   await tick();
   stored();
   await tick();
@@ -97,7 +97,7 @@ test('an entity that is dropped during a write runs no effects, and stops its co
 
 test('an invoked callback is stopped when an action of its machine throws', async () => {
   const seen: string[] = [];
-  const { ask } = openShop(running(seen, () => {}));
+  const { ask } = openProcess(running(seen, () => {}));
   await tick();
   await expect(ask({ type: 'BAD' })).rejects.toMatchObject({ reason: 'halted' });
   expect(seen).toEqual(['begins', 'ends']);
@@ -126,7 +126,7 @@ test.each([
     if (isTakenOver) memory.giveAway();
     return isStored;
   };
-  const { ask } = openShop(machine, memory, { clock, write });
+  const { ask } = openProcess(machine, memory, { clock, write });
   await tick();
   await ask({ type: 'GO' });
   expect(seen).toEqual(['went']);
@@ -141,7 +141,7 @@ test('an event that throws fails as moved, not with `threw`, if another node has
   });
   const machine = createMachine({ on: { BAD: { actions: fail } } });
   const memory = new MemoryStore();
-  const { ask } = openShop(machine, memory);
+  const { ask } = openProcess(machine, memory);
   await tick();
   await expect(ask({ type: 'BAD' })).rejects.toMatchObject({ reason: 'threw' });
   memory.giveAway();
@@ -160,7 +160,7 @@ test('an error in a callback goes to the `onError` of its machine', async () => 
       deaf: {},
     },
   });
-  const { ask, snapshot } = openShop(machine);
+  const { ask, snapshot } = openProcess(machine);
   await tick();
   await ask({ type: 'SAY' });
   expect(await snapshot()).toMatchObject({ value: 'deaf' });

@@ -3,10 +3,10 @@
  */
 import { expect, test } from 'vitest';
 import { createActor } from 'xstate';
+import { EffectRecorder, type Entry, muteWarnings, tick } from './effect-recorder.ts';
 import { machines } from './machines/all.ts';
-import { MemoryStore, openShop } from './process.ts';
+import { MemoryStore, openProcess } from './process.ts';
 import { play, type Step, script } from './script.ts';
-import { type Entry, muteWarnings, tick, World } from './world.ts';
 
 /** `CHARTMESH_SCRIPTS=100` sets the number of scripts for each machine. */
 const SCRIPTS = Number(process.env.CHARTMESH_SCRIPTS ?? 4);
@@ -17,8 +17,8 @@ interface Player {
   state(): unknown;
 }
 
-async function run(entry: Entry, steps: readonly Step[], start: (world: World) => Player) {
-  const world = new World();
+async function run(entry: Entry, steps: readonly Step[], start: (world: EffectRecorder) => Player) {
+  const world = new EffectRecorder();
   const player = start(world);
   await tick();
   for (const step of steps) {
@@ -29,11 +29,11 @@ async function run(entry: Entry, steps: readonly Step[], start: (world: World) =
   return { lines: world.lines, state: player.state() };
 }
 
-function loggerOf(world: World) {
+function loggerOf(world: EffectRecorder) {
   return (...values: unknown[]) => world.log(`log ${values.join(' ')}`);
 }
 
-const plain = (entry: Entry) => (world: World) => {
+const plain = (entry: Entry) => (world: EffectRecorder) => {
   const { clock } = world;
   const logger = loggerOf(world);
   const actor = createActor(entry.make(world), { clock, logger, input: entry.input });
@@ -45,10 +45,10 @@ const plain = (entry: Entry) => (world: World) => {
   };
 };
 
-const durable = (entry: Entry) => (world: World) => {
+const durable = (entry: Entry) => (world: EffectRecorder) => {
   const { clock } = world;
   const logger = loggerOf(world);
-  const shop = openShop(entry.make(world), new MemoryStore(), {
+  const shop = openProcess(entry.make(world), new MemoryStore(), {
     clock,
     logger,
     input: entry.input,

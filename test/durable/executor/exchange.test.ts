@@ -1,9 +1,9 @@
 /** Two entities whose processes die at any time: each message arrives once, in order. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, type MachineContext, sendTo } from 'xstate';
-import { entity, MemoryStore, openShop, type Shop } from './process.ts';
+import { count, muteWarnings, tick } from './effect-recorder.ts';
+import { type EntityProcess, entity, MemoryStore, openProcess } from './process.ts';
 import { dice } from './script.ts';
-import { count, muteWarnings, tick } from './world.ts';
 
 muteWarnings();
 
@@ -32,7 +32,7 @@ const receiver = createMachine({
 class Asker {
   readonly open = new Set<string>();
 
-  ask(shop: Shop, ids: Iterable<string>): void {
+  ask(shop: EntityProcess, ids: Iterable<string>): void {
     for (const id of ids) {
       this.open.add(id);
       void shop.ask({ type: 'GO' }, { id }).then(() => this.open.delete(id));
@@ -47,10 +47,10 @@ test('messages between two entities arrive once and in order, whenever the sende
     const roll = dice(seed);
     const memory = new MemoryStore();
     const asker = new Asker();
-    const openReceiver = () => openShop(receiver, memory, { key: 'other' });
-    let [from, to] = [openShop(sender, memory), openReceiver()];
+    const openReceiver = () => openProcess(receiver, memory, { key: 'other' });
+    let [from, to] = [openProcess(sender, memory), openReceiver()];
     /** The process dies before its next write, or after it. */
-    const end = async (shop: Shop) => {
+    const end = async (shop: EntityProcess) => {
       if (roll(2) === 0) shop.dieAfterWrite();
       else shop.die();
       await tick();
@@ -60,7 +60,7 @@ test('messages between two entities arrive once and in order, whenever the sende
       if (roll(3) === 0) await tick();
       if (roll(4) === 0) {
         await end(from);
-        from = openShop(sender, memory);
+        from = openProcess(sender, memory);
         asker.ask(from, [...asker.open]);
       }
       if (roll(4) === 0) {

@@ -16,8 +16,8 @@ import {
   stopChild,
 } from 'xstate';
 import { invocationKey } from '../../../src/durable/executor/logic/invoked-logic.ts';
-import { MemoryStore, never, openShop, SETTLED_MS } from './process.ts';
-import { muteWarnings, tick, VirtualClock } from './world.ts';
+import { muteWarnings, tick, VirtualClock } from './effect-recorder.ts';
+import { MemoryStore, never, openProcess, SETTLED_MS } from './process.ts';
 
 muteWarnings();
 
@@ -39,12 +39,12 @@ test('keys of promises and actions stay the same when a crash repeats them', asy
     },
   });
   const memory = new MemoryStore();
-  openShop(machine, memory);
+  openProcess(machine, memory);
   await tick();
-  const second = openShop(machine, memory);
+  const second = openProcess(machine, memory);
   await tick();
   await second.ask({ type: 'GO' });
-  openShop(machine, memory);
+  openProcess(machine, memory);
   await tick();
   const [promise, action] = ['shop/1/AAAAAAAA#1', 'shop/1/AAAAAAAA#2'];
   const [nextPromise, nextAction] = ['shop/1/AAAAAAAA#3', 'shop/1/AAAAAAAA#4'];
@@ -66,15 +66,15 @@ test('a repeated action gets its original context, event and parameters', async 
     on: { PAY: { actions: [{ type: 'pay', params: { to: 'ann' } }, assign({ n: 2 })] } },
   });
   const memory = new MemoryStore();
-  const first = openShop(machine, memory);
+  const first = openProcess(machine, memory);
   await tick();
   memory.diesAfterWrite = true;
   void first.ask(Object.assign({ type: 'PAY' }, { by: 'bob' }));
   await tick();
   expect(seen).toEqual([]);
-  const second = openShop(machine, memory);
+  const second = openProcess(machine, memory);
   await second.clock.advance(SETTLED_MS);
-  openShop(machine, memory);
+  openProcess(machine, memory);
   await tick();
   expect(seen).toEqual([[1, 'bob', 'ann']]);
 });
@@ -101,12 +101,12 @@ test("after a crash, the exit action of an ended child runs with that child's co
     },
   });
   const memory = new MemoryStore();
-  const first = openShop(machine, memory);
+  const first = openProcess(machine, memory);
   await tick();
   memory.diesAfterWrite = true;
   void first.ask({ type: 'END' });
   await tick();
-  openShop(machine, memory);
+  openProcess(machine, memory);
   await tick();
   expect(seen).toEqual(['kid 1']);
 });
@@ -126,11 +126,11 @@ test('after downtime, overdue events fire at once and in order, the others when 
     states: { x: part(100), y: part(50), z: part(700), q: part(80) },
   });
   const memory = new MemoryStore();
-  openShop(machine, memory, { clock });
+  openProcess(machine, memory, { clock });
   await tick();
   expect(memory.last?.due).toBe(50);
   clock = new VirtualClock(500);
-  openShop(machine, memory, { clock });
+  openProcess(machine, memory, { clock });
   await tick();
   await clock.advance(1_000);
   expect(seen).toEqual(['50 at 500', '80 at 500', '100 at 500', '700 at 700']);
@@ -142,9 +142,9 @@ test('an overdue event that another one cancels does not fire', async () => {
     states: { a: { after: { 10: 'b', 20: 'c' } }, b: {}, c: {} },
   });
   const memory = new MemoryStore();
-  openShop(machine, memory, { clock: new VirtualClock(0) });
+  openProcess(machine, memory, { clock: new VirtualClock(0) });
   await tick();
-  const { snapshot, clock } = openShop(machine, memory, { clock: new VirtualClock(100) });
+  const { snapshot, clock } = openProcess(machine, memory, { clock: new VirtualClock(100) });
   await clock.advance(100);
   expect(await snapshot()).toMatchObject({ value: 'b' });
 });
@@ -152,7 +152,7 @@ test('an overdue event that another one cancels does not fire', async () => {
 test('a wall-clock correction moves no delay of a running entity', async () => {
   const machine = createMachine({ initial: 'a', states: { a: { after: { 100: 'b' } }, b: {} } });
   const clock = new VirtualClock();
-  const { snapshot } = openShop(machine, new MemoryStore(), {
+  const { snapshot } = openProcess(machine, new MemoryStore(), {
     clock: Object.assign(clock, {
       wallNow: () => clock.time - (clock.time > 1_050 ? 3_600_000 : 0),
     }),
@@ -193,10 +193,10 @@ test('actor references in a context survive a restart, and sending to one that h
     },
   });
   const memory = new MemoryStore();
-  await openShop(machine, memory).ask({ type: 'END' });
-  await openShop(machine, memory).ask({ type: 'ASK' });
+  await openProcess(machine, memory).ask({ type: 'END' });
+  await openProcess(machine, memory).ask({ type: 'ASK' });
   expect(seen).toEqual(['hello', 'asked']);
-  await openShop(machine, memory).ask({ type: 'ASK' });
+  await openProcess(machine, memory).ask({ type: 'ASK' });
   expect(seen.slice(-2)).toEqual(['hello', 'asked']);
 });
 
@@ -225,9 +225,9 @@ test('finished children stay finished, and system.get finds the others', async (
     },
   });
   const memory = new MemoryStore();
-  const first = openShop(machine, memory);
+  const first = openProcess(machine, memory);
   await first.clock.advance(SETTLED_MS);
-  const { ask, snapshot } = openShop(machine, memory);
+  const { ask, snapshot } = openProcess(machine, memory);
   await ask({ type: 'HEY' });
   expect(seen).toEqual(['good', 'bad', 'heard']);
   expect(await snapshot()).toMatchObject({ status: 'active' });
@@ -245,8 +245,8 @@ test('children without explicit ids keep their ids, and new ones get different i
     },
   });
   const memory = new MemoryStore();
-  for (const type of ['SPAWN', 'ASSIGN', 'SPAWN']) await openShop(machine, memory).ask({ type });
-  const { children } = Object(await openShop(machine, memory).snapshot());
+  for (const type of ['SPAWN', 'ASSIGN', 'SPAWN']) await openProcess(machine, memory).ask({ type });
+  const { children } = Object(await openProcess(machine, memory).snapshot());
   expect(Object.keys(children)).toEqual(['actor-1', 'actor-2', 'actor-3', 'actor-4', 'actor-5']);
 });
 
@@ -259,8 +259,8 @@ test('dates, sets, maps, bigints and undefined in a context survive a restart', 
   };
   const machine = createMachine({ context: values });
   const memory = new MemoryStore();
-  await openShop(machine, memory).snapshot();
-  expect(await openShop(machine, memory).snapshot()).toMatchObject({ context: values });
+  await openProcess(machine, memory).snapshot();
+  expect(await openProcess(machine, memory).snapshot()).toMatchObject({ context: values });
 });
 
 test('guards of `always` are evaluated at the next event, not at a restart', async () => {
@@ -270,9 +270,9 @@ test('guards of `always` are evaluated at the next event, not at a restart', asy
     states: { a: { always: { guard: () => isOpen, target: 'b' } }, b: {} },
   });
   const memory = new MemoryStore();
-  await openShop(machine, memory).snapshot();
+  await openProcess(machine, memory).snapshot();
   isOpen = true;
-  const { snapshot, ask } = openShop(machine, memory);
+  const { snapshot, ask } = openProcess(machine, memory);
   await tick();
   expect(await snapshot()).toMatchObject({ value: 'a' });
   await ask({ type: 'X' });
@@ -283,12 +283,12 @@ test('what a new version adds to the current state takes effect when it is next 
   const on = { AGAIN: { target: 'a', reenter: true } };
   const memory = new MemoryStore();
   const first = createMachine({ initial: 'a', states: { a: { on }, b: {} } });
-  await openShop(first, memory).snapshot();
+  await openProcess(first, memory).snapshot();
   const next = createMachine({
     initial: 'a',
     states: { a: { on, after: { 10: 'b' } }, b: {} },
   });
-  const { snapshot, ask, clock } = openShop(next, memory);
+  const { snapshot, ask, clock } = openProcess(next, memory);
   await clock.advance(50);
   expect(await snapshot()).toMatchObject({ value: 'a' });
   await ask({ type: 'AGAIN' });
@@ -304,7 +304,7 @@ test('in the state that observers read from a stored record, each actor referenc
     states: { on: { on: { ASK: { actions: assign({ asker: ({ event }) => event.replyTo }) } } } },
   });
   const memory = new MemoryStore();
-  void openShop(machine, memory).ask({ type: 'ASK' }, { id: 'asked' });
+  void openProcess(machine, memory).ask({ type: 'ASK' }, { id: 'asked' });
   await tick();
   expect(memory.state).toEqual({
     ...{ status: 'active', value: 'on' },

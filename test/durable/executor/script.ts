@@ -1,5 +1,5 @@
 /** Random scripts for the machines of the tests. */
-import { type Entry, tick, type World } from './world.ts';
+import { type EffectRecorder, type Entry, tick } from './effect-recorder.ts';
 
 export type Step =
   | { readonly type: 'send'; readonly event: string }
@@ -32,7 +32,7 @@ export function script(entry: Entry, seed: number, length: number): readonly Ste
 }
 
 /** Performs a step of a script, unless it is a `send`, which the caller performs. */
-export async function play(step: Step, entry: Entry, world: World): Promise<void> {
+export async function play(step: Step, entry: Entry, world: EffectRecorder): Promise<void> {
   if (step.type === 'wait') await world.clock.advance(step.ms);
   if (step.type === 'job') world.settleJob(step.isGood);
   if (step.type === 'speak') world.speak(entry.sources === 'values' ? undefined : entry.sources);

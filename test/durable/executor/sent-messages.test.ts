@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { createMachine, fromTransition, type MachineContext, sendTo, setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
-import { entity, MemoryStore, openShop, outside } from './process.ts';
-import { tick } from './world.ts';
+import { tick } from './effect-recorder.ts';
+import { entity, MemoryStore, openProcess, outside } from './process.ts';
 
 const other = entity('other');
 
@@ -21,7 +21,7 @@ const receiver = createMachine({
 
 test('a message is stored with the state, and the next process does not repeat it', async () => {
   const memory = new MemoryStore();
-  const first = openShop(sender, memory);
+  const first = openProcess(sender, memory);
   await tick();
   first.dieAfterWrite();
   void first.ask({ type: 'TELL' }, { id: 'told' });
@@ -29,24 +29,24 @@ test('a message is stored with the state, and the next process does not repeat i
   const hello = { type: 'HELLO', from: entity('1') };
   expect(memory.inbox('other')).toEqual([hello]);
   expect(memory.last?.due).toBeNull();
-  await openShop(sender, memory).ask({ type: 'TELL' }, { id: 'told' });
+  await openProcess(sender, memory).ask({ type: 'TELL' }, { id: 'told' });
   expect(memory.inbox('other')).toEqual([hello]);
 });
 
 test('a message waits in the inbox until its receiver has run it', async () => {
   const memory = new MemoryStore();
-  await openShop(sender, memory).ask({ type: 'TELL' });
+  await openProcess(sender, memory).ask({ type: 'TELL' });
   expect(memory.inbox('other')).toHaveLength(1);
-  const { letters } = openShop(receiver, memory, { key: 'other' });
+  const { letters } = openProcess(receiver, memory, { key: 'other' });
   await tick();
   expect([memory.inbox('other'), letters]).toEqual([[], []]);
 });
 
 test('a message that is refused leaves the inbox as a dead letter', async () => {
   const memory = new MemoryStore();
-  const { letters } = openShop(createMachine({}), memory, { key: 'other' });
+  const { letters } = openProcess(createMachine({}), memory, { key: 'other' });
   await tick();
-  await openShop(sender, memory).ask({ type: 'TELL' });
+  await openProcess(sender, memory).ask({ type: 'TELL' });
   await tick();
   expect(memory.inbox('other')).toEqual([]);
   expect(letters).toMatchObject([{ event: { type: 'HELLO' }, error: { reason: 'no_transition' } }]);
@@ -57,8 +57,8 @@ test('a message that is refused leaves the inbox as a dead letter', async () => 
 
 test('a delayed message survives its process', async () => {
   const memory = new MemoryStore();
-  await openShop(sender, memory).ask({ type: 'LATER' });
-  const { clock } = openShop(sender, memory);
+  await openProcess(sender, memory).ask({ type: 'LATER' });
+  const { clock } = openProcess(sender, memory);
   await clock.advance(49);
   expect(memory.inbox('other')).toEqual([]);
   await clock.advance(1);
@@ -67,19 +67,19 @@ test('a delayed message survives its process', async () => {
 
 test('another entity answers a forwarded request, also after a restart', async () => {
   const memory = new MemoryStore();
-  void openShop(sender, memory).ask({ type: 'PASS' }, { id: 'passed' });
+  void openProcess(sender, memory).ask({ type: 'PASS' }, { id: 'passed' });
   await tick();
-  const answer = openShop(sender, memory).ask({ type: 'PASS' }, { id: 'passed' });
+  const answer = openProcess(sender, memory).ask({ type: 'PASS' }, { id: 'passed' });
   await tick();
   expect(memory.inbox('other')).toMatchObject([{ type: 'PASS' }]);
-  openShop(receiver, memory, { key: 'other' });
+  openProcess(receiver, memory, { key: 'other' });
   expect(await answer).toBe('from the other');
 });
 
 test('a request fails when the entity that should answer refuses it', async () => {
   const memory = new MemoryStore();
-  openShop(createMachine({}), memory, { key: 'other' });
-  await expect(openShop(sender, memory).ask({ type: 'PASS' })).rejects.toMatchObject({
+  openProcess(createMachine({}), memory, { key: 'other' });
+  await expect(openProcess(sender, memory).ask({ type: 'PASS' })).rejects.toMatchObject({
     reason: 'no_transition',
     delivered: 'yes',
   });
@@ -89,13 +89,13 @@ test('an external actor gets its message when the state is stored, also after a 
   const machine = createMachine({ on: { TELL: { actions: sendTo(outside, { type: 'HELLO' }) } } });
   outside.got.length = 0;
   const memory = new MemoryStore();
-  const first = openShop(machine, memory);
+  const first = openProcess(machine, memory);
   await tick();
   memory.diesAfterWrite = true;
   void first.ask({ type: 'TELL' });
   await tick();
   expect(outside.got).toEqual([]);
-  await openShop(machine, memory).clock.advance(10);
+  await openProcess(machine, memory).clock.advance(10);
   expect(outside.got).toEqual([{ type: 'HELLO' }]);
 });
 
@@ -109,7 +109,7 @@ test('an external actor may answer a forwarded request', async () => {
     isClosed = true;
   };
   outside.write = (event) => Object(event).replyTo.lend(closed);
-  const shop = openShop(machine, new MemoryStore(), { sleeps: true });
+  const shop = openProcess(machine, new MemoryStore(), { sleeps: true });
   const answer = shop.ask({ type: 'PASS' });
   await shop.clock.advance(5_000);
   const { replyTo } = Object(outside.got[0]);
@@ -127,7 +127,7 @@ test('a message to another entity is refused if it contains a reference to a chi
       TELL: { actions: sendTo(other, ({ context }) => ({ type: 'HELLO', kid: context.kid })) },
     },
   });
-  await expect(openShop(machine).ask({ type: 'TELL' })).rejects.toMatchObject({
+  await expect(openProcess(machine).ask({ type: 'TELL' })).rejects.toMatchObject({
     cause: { path: 'kid', reason: expect.stringContaining('no address outside') },
   });
 });
@@ -142,7 +142,7 @@ test('the error for a child in a message names its path', async () => {
       },
     },
   });
-  await expect(openShop(machine).ask({ type: 'TELL' })).rejects.toMatchObject({
+  await expect(openProcess(machine).ask({ type: 'TELL' })).rejects.toMatchObject({
     cause: { path: 'list[1].kid' },
   });
 });

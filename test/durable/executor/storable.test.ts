@@ -1,8 +1,8 @@
 /** Values that no record can hold: refused in a context, and left out of the event of an action. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, type MachineContext, setup } from 'xstate';
-import { MemoryStore, openShop } from './process.ts';
-import { tick } from './world.ts';
+import { tick } from './effect-recorder.ts';
+import { MemoryStore, openProcess } from './process.ts';
 
 class Money {
   readonly amount = 5;
@@ -28,13 +28,13 @@ test.each(STRANGE)('%s is refused in a context, with its path', async (_, value)
     on: { SET: { actions: assign({ at: ({ event }) => ({ list: [event.value] }) }) } },
   });
   const memory = new MemoryStore();
-  await openShop(machine, memory).ask({ type: 'SET' });
-  const set = openShop(machine, memory).ask(Object.assign({ type: 'SET' }, { value }));
+  await openProcess(machine, memory).ask({ type: 'SET' });
+  const set = openProcess(machine, memory).ask(Object.assign({ type: 'SET' }, { value }));
   await expect(set).rejects.toMatchObject({
     reason: 'not_storable',
     cause: { path: expect.stringMatching(/^context\.at\.list\[0\]/) },
   });
-  const { snapshot } = openShop(machine, memory);
+  const { snapshot } = openProcess(machine, memory);
   expect(await snapshot()).toMatchObject({ context: { at: { list: [undefined] } } });
 });
 
@@ -50,12 +50,12 @@ test.each(STRANGE)(
       },
     });
     const memory = new MemoryStore();
-    const first = openShop(machine, memory);
+    const first = openProcess(machine, memory);
     await tick();
     memory.diesAfterWrite = true;
     void first.ask(Object.assign({ type: 'GO' }, { value }));
     await tick();
-    const { clock, warnings } = openShop(machine, memory);
+    const { clock, warnings } = openProcess(machine, memory);
     await clock.advance(20);
     expect(warnings).toMatchObject([{ code: 'NOT_DURABLE' }]);
     expect(seen).toEqual([stored]);
@@ -77,11 +77,11 @@ test('a whole snapshot in an event does not keep an entity from being stored', a
     },
   });
   const memory = new MemoryStore();
-  const first = openShop(machine, memory);
+  const first = openProcess(machine, memory);
   await first.clock.advance(5);
   memory.diesAfterWrite = true;
   await first.clock.advance(5);
-  openShop(machine, memory);
+  openProcess(machine, memory);
   await tick();
   expect(seen).toEqual(['heads', 'tails']);
 });

@@ -6,8 +6,8 @@ import type { Migrations } from '../../../src/durable/executor/migration/migrati
 import { migratedState, stagesOf } from '../../../src/durable/executor/migration/migrations.ts';
 import type { StoredActor } from '../../../src/durable/record/entity-record.ts';
 import { DEFAULT_FORM } from '../../support/entity-form.ts';
-import { MemoryStore, openShop } from './process.ts';
-import { tick, VirtualClock } from './world.ts';
+import { tick, VirtualClock } from './effect-recorder.ts';
+import { MemoryStore, openProcess } from './process.ts';
 
 const job = fromPromise(() => new Promise(() => {}));
 
@@ -47,9 +47,9 @@ test.each([
   async (_, machine, message) => {
     const memory = new MemoryStore();
     memory.diesAfterWrite = true;
-    openShop(old, memory);
+    openProcess(old, memory);
     await tick();
-    await expect(openShop(machine, memory).ask({ type: 'GO' })).rejects.toMatchObject({
+    await expect(openProcess(machine, memory).ask({ type: 'GO' })).rejects.toMatchObject({
       reason: 'unreadable',
       cause: { message: expect.stringContaining(message) },
     });
@@ -92,9 +92,9 @@ test.each([
     initial: 'old',
     states: { old: { after: { patience: 'late' } }, late: {} },
   });
-  await openShop(before, memory).clock.advance(40);
+  await openProcess(before, memory).clock.advance(40);
   const migrations = into('new');
-  const { clock, snapshot } = openShop(machine, memory, {
+  const { clock, snapshot } = openProcess(machine, memory, {
     form,
     migrations,
     clock: new VirtualClock(1_040),
@@ -115,11 +115,11 @@ test('parallel states with new names keep their own delays', async () => {
     return patient.createMachine({ type: 'parallel', states: { money: late, parcel: region } });
   };
   const memory = new MemoryStore();
-  const before = openShop(machineWith('open'), memory);
+  const before = openProcess(machineWith('open'), memory);
   await before.ask({ type: 'OPEN' });
   await before.clock.advance(40);
   await before.ask({ type: 'OPEN_LATER' });
-  const { clock, snapshot } = openShop(machineWith('waiting'), memory, {
+  const { clock, snapshot } = openProcess(machineWith('waiting'), memory, {
     migrations: into({ money: 'waiting', parcel: 'waiting' }),
     clock: new VirtualClock(1_050),
   });
@@ -150,8 +150,8 @@ test('nested states keep their own delays when the machine gets another id', asy
       },
     });
   const memory = new MemoryStore();
-  await openShop(machineWith('old'), memory).ask({ type: 'DEEPER' });
-  const { clock, snapshot } = openShop(machineWith('new'), memory);
+  await openProcess(machineWith('old'), memory).ask({ type: 'DEEPER' });
+  const { clock, snapshot } = openProcess(machineWith('new'), memory);
   await clock.advance(51);
   expect(await snapshot()).toMatchObject({ value: { open: 'deeper' } });
   await clock.advance(50);
@@ -172,10 +172,10 @@ test('an invocation with an `id` also resumes in a renamed state', async () => {
       states: { [state]: { invoke: { src: 'work', id: 'work', onDone: 'over' } }, over: {} },
     }).provide({ actors: { work } });
   const memory = new MemoryStore();
-  openShop(machineWith('old'), memory);
+  openProcess(machineWith('old'), memory);
   await tick();
   const migrations = into('new');
-  const { snapshot } = openShop(machineWith('new'), memory, { migrations });
+  const { snapshot } = openProcess(machineWith('new'), memory, { migrations });
   await tick();
   finish('done');
   await tick();
@@ -186,7 +186,7 @@ test('inline logic passed to `spawn` is refused when it starts', async () => {
   const machine = createMachine({
     on: { GO: { actions: assign({ ref: ({ spawn }) => spawn(job, { id: 'kid' }) }) } },
   });
-  await expect(openShop(machine).ask({ type: 'GO' })).rejects.toMatchObject({
+  await expect(openProcess(machine).ask({ type: 'GO' })).rejects.toMatchObject({
     cause: { reason: expect.stringContaining("machine 'shop' spawns logic that is not in setup") },
   });
 });

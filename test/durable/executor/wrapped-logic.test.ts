@@ -25,7 +25,7 @@ import { NodePermits } from '../../../src/durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 import { policiesOf } from '../../support/entity-form.ts';
-import { VirtualClock } from './world.ts';
+import { VirtualClock } from './effect-recorder.ts';
 
 const GO = { type: 'go' };
 

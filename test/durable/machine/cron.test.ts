@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createActor, createMachine, SimulatedClock, setup } from 'xstate';
 import { cron } from '../../../src/machine.ts';
-import { Site } from '../entities/site.ts';
+import { EntityNodes } from '../entities/entity-nodes.ts';
 
 const DAY_MS = 86_400_000;
 const PRAGUE = 'Europe/Prague';
@@ -96,7 +96,7 @@ const report = setup({ delays: { night: cron('0 3 * * *', PRAGUE) } }).createMac
  * awake.
  */
 async function startReport() {
-  const site = await Site.start(() => [{ name: 'reports', machine: report }]);
+  const site = await EntityNodes.start(() => [{ name: 'reports', machine: report }]);
   const skipTo = (date: string) => site.sim.skip(Date.parse(date) - site.sim.clock.wallNow());
   await skipTo('2026-01-01T01:59:57Z');
   site.begin('reports', 'r');
@@ -119,8 +119,8 @@ test('a `cron` delay follows the simulated date, and fires only once for the tim
   expect(await nights()).toBe(3);
 });
 
-const jump = (site: Site) => site.sim.jumpWall('n1', -5_000);
-const restart = (site: Site) => {
+const jump = (site: EntityNodes) => site.sim.jumpWall('n1', -5_000);
+const restart = (site: EntityNodes) => {
   site.sim.kill('n1', { power: false });
   site.sim.start('n1', { wallOffsetMs: -5_000 });
 };
@@ -147,7 +147,7 @@ test('a `cron` time does not fire twice if its state is re-entered after a resta
     initial: 'waiting',
     states: { waiting: { after: { night: 'sent' } }, sent: { on: { again: 'waiting' } } },
   });
-  const site = await Site.start(() => [{ name: 'reports', machine }]);
+  const site = await EntityNodes.start(() => [{ name: 'reports', machine }]);
   site.begin('reports', 'r');
   await site.sim.skip(Date.parse('2026-01-01T02:00:01Z') - site.sim.clock.wallNow());
   restart(site);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
 import { TicketQueue } from '../../../src/durable/machine/ticket-queue.ts';
 import { type LimitOptions, limit, type StepOptions, step } from '../../../src/machine.ts';
-import { tick } from '../executor/world.ts';
+import { tick } from '../executor/effect-recorder.ts';
 
 test.each<[string, unknown, string]>([
   ['', { concurrency: 1 }, 'the name of a limit must consist of 1 to 100'],

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type AnyActorLogic, and, createActor, fromPromise, not, spawnChild } from 'xstate';
 import { check, defineKind, memoryStore } from '../../../src/durable/index.ts';
 import { hasNoAttempt, limit, step, withDeferred } from '../../../src/machine.ts';
-import { KindSite, machineWith } from '../entities/kind-site.ts';
+import { KindNode, machineWith } from '../entities/kind-node.ts';
 
 const forever = () => new Promise<never>(() => {});
 
@@ -29,7 +29,7 @@ function mailWith(send: AnyActorLogic, guard: unknown = hasNoAttempt('send')) {
 const kindWith = (send: AnyActorLogic) => defineKind({ name: 'mails', machine: mailWith(send) });
 
 describe('`hasNoAttempt` in an entity', { tags: 'slow' }, () => {
-  async function cancelled(site: KindSite, kind: ReturnType<typeof kindWith>, key: string) {
+  async function cancelled(site: KindNode, kind: ReturnType<typeof kindWith>, key: string) {
     await site.run(site.of(kind).get(key).post({ type: 'cancel' }));
     await site.sim.advance(2_000);
     return (await site.snapshot(kind, key)).value;
@@ -38,7 +38,7 @@ describe('`hasNoAttempt` in an entity', { tags: 'slow' }, () => {
 
   test('is true for a queued step, also after a crash, and false for a step that has started', async () => {
     const kind = kindWith(step(forever, hourly()));
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     for (const key of ['run', 'queued', 'restored']) await site.create(kind, key);
     expect(await cancelled(site, kind, 'queued')).toBe('cancelled');
     await site.crash();
@@ -48,14 +48,14 @@ describe('`hasNoAttempt` in an entity', { tags: 'slow' }, () => {
 
   test("is false during a step's backoff", async () => {
     const kind = kindWith(step(() => Promise.reject(new Error('504')), { minDelayMs: 60_000 }));
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     await site.create(kind, 'a');
     expect(await cancelled(site, kind, 'a')).toBe('sending');
   });
 
   test('is false for a promise, and for a queued step that was a running promise before a deploy', async () => {
     const [old, next] = [kindWith(fromPromise(forever)), kindWith(step(forever, hourly()))];
-    const site = await KindSite.start([old]);
+    const site = await KindNode.start([old]);
     for (const key of ['a', 'b', 'c']) await site.create(old, key);
     expect(await cancelled(site, old, 'a')).toBe('sending');
     site.kinds = [next];

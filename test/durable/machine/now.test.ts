@@ -3,7 +3,7 @@ import { assign, createActor, createMachine } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { now, scheduledAt } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const machine = createMachine({ context: ({ self }) => ({ begun: now(self) }) });
 
@@ -31,7 +31,7 @@ test('`now()` without `self` returns the simulated time in a guard of an entity'
     name: 'sales',
     machine: createMachine({ on: { return: { guard } } }),
   });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'a');
   expect(await site.ask(kind, 'a', 'return')).toMatchObject({ reason: 'no_transition' });
   await site.sim.skip(Date.parse('2100-01-02') - site.sim.clock.wallNow());
@@ -48,7 +48,7 @@ test('`scheduledAt()` returns the time at which a timer was due, even if it fire
       after: { 10000: { actions: assign(() => ({ due: scheduledAt(), ran: now() })) } },
     }),
   });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'a');
   await site.crash(60_000);
   const { begun, due, ran } = (await site.snapshot(kind, 'a')).context;

@@ -3,7 +3,7 @@ import { createActor, createMachine, setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { sequence, startEntity, step } from '../../../src/machine.ts';
 import { explore } from '../../../src/testing/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const mails = defineKind({
   name: 'mails',
@@ -17,7 +17,7 @@ const machine = setup({ types: { events: {} as { type: 'start'; starts: object }
 const orders = defineKind({ name: 'orders', machine, requireNames: true, input: () => undefined });
 
 async function started() {
-  const site = await KindSite.start([orders, mails]);
+  const site = await KindNode.start([orders, mails]);
   const keys = async () =>
     (await site.sim.settle<{ key: string }[]>(site.of(mails).list())).map(({ key }) => key).sort();
   return { site, keys, start: (starts: unknown) => site.ask(orders, 'o', 'start', { starts }) };
@@ -61,7 +61,7 @@ test('a sequence starts entities with `start`, and finishes without waiting for 
     to.map((key) => ({ key, input: key })),
   );
   const jobs = defineKind({ name: 'jobs', machine: parts.done() });
-  const site = await KindSite.start([jobs, mails]);
+  const site = await KindNode.start([jobs, mails]);
   await site.create(jobs, 'j', { to: ['ada'] });
   expect([
     (await site.snapshot(jobs, 'j')).value,
@@ -84,7 +84,7 @@ test.for([
   async ([ifExists, phase, n]) => {
     const machine = sequence<{ n: number }>().sleep('rest', 60_000).done();
     const jobs = defineKind({ name: 'mails', machine });
-    const site = await KindSite.start([orders, jobs]);
+    const site = await KindNode.start([orders, jobs]);
     await site.create(jobs, 'm', { n: 1 });
     if (phase === 'finished') await site.sim.advance(61_000);
     await site.ask(orders, 'o', 'start', { starts: { key: 'm', input: { n: 2 }, ifExists } });

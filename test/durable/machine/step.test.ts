@@ -10,7 +10,7 @@ import {
 } from 'xstate';
 import { getShortestPaths } from 'xstate/graph';
 import { askEntity, cron, entity, type StepArgs, step } from '../../../src/machine.ts';
-import { tick } from '../executor/world.ts';
+import { tick } from '../executor/effect-recorder.ts';
 
 const ask = askEntity as (kind: unknown, type: unknown) => AnyActorLogic;
 const at = entity as (kind: unknown, key: unknown) => AnyActorRef;

@@ -1,7 +1,7 @@
 import type { StatementFate } from '../../../src/durable/store/memory/memory-session.ts';
 import type { SeededRandom } from '../../../src/testing/clock/random.ts';
 import type { Added } from './key-server.ts';
-import { World, type WorldOptions } from './world.ts';
+import { type HolderOptions, LeaseHolders } from './lease-holders.ts';
 
 const KEYS = 6;
 const NODES = ['a', 'b', 'c', 'd'];
@@ -43,7 +43,7 @@ export class Ledger {
  * Simulates one caller, which adds numbers to a key's list or reads it, one request at a time,
  * through a random node.
  */
-export async function call(world: World, ledger: Ledger, caller: number, untilMs: number) {
+export async function call(world: LeaseHolders, ledger: Ledger, caller: number, untilMs: number) {
   const random = world.random.fork(`caller ${caller}`);
   const pause = (ms: number) => new Promise<void>((resolve) => world.clock.setTimeout(resolve, ms));
   const key = `k${caller % KEYS}`;
@@ -69,7 +69,7 @@ export async function call(world: World, ledger: Ledger, caller: number, untilMs
   }
 }
 
-type Fault = (world: World, random: SeededRandom) => Promise<void> | void;
+type Fault = (world: LeaseHolders, random: SeededRandom) => Promise<void> | void;
 
 const FAULTS: Record<string, Fault> = {
   async kill(world, random) {
@@ -151,8 +151,8 @@ export interface Outcome {
  * Runs a cluster under random faults for `forMs`. After the faults have ended, the cluster must
  * converge.
  */
-export async function campaign(options: WorldOptions, forMs = 30_000): Promise<Outcome> {
-  const world = new World({ messageLoss: 0.02, ...options });
+export async function campaign(options: HolderOptions, forMs = 30_000): Promise<Outcome> {
+  const world = new LeaseHolders({ messageLoss: 0.02, ...options });
   const random = world.random.fork('faults');
   for (const name of NODES) await world.add(name, { wallOffsetMs: random.float() * 100_000 });
   await world.run(2_000);

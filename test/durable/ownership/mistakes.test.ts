@@ -6,6 +6,7 @@ import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { inGate } from '../../support/gate.ts';
 import { campaign } from './campaign.ts';
+import type { HolderOptions } from './lease-holders.ts';
 import {
   alone,
   aloneAfterLateReply,
@@ -18,7 +19,6 @@ import {
   paused,
   takenOver,
 } from './scenarios.ts';
-import type { WorldOptions } from './world.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -69,7 +69,7 @@ describe('the lease of a live node is not ended, and a planted bug that would en
 const SEEDS = 100;
 
 describe('the random fault campaign', () => {
-  const mistakes: readonly [string, string, () => WorldOptions][] = [
+  const mistakes: readonly [string, string, () => HolderOptions][] = [
     ['writes that are stored whatever the tag', 'lacks', ignoreTags],
     ['a store that does not look at the owner', 'in turn', ignoreOwners],
     ['lives that are ended whatever their counter', 'ended', ignoreCounters],
@@ -93,7 +93,7 @@ describe('the random fault campaign', () => {
   );
 });
 
-function ignoreTags(): WorldOptions {
+function ignoreTags(): HolderOptions {
   const { write } = MemoryTables.prototype;
   vi.spyOn(MemoryTables.prototype, 'write').mockImplementation(function (
     this: MemoryTables,
@@ -105,7 +105,7 @@ function ignoreTags(): WorldOptions {
   return {};
 }
 
-function ignoreOwners(): WorldOptions {
+function ignoreOwners(): HolderOptions {
   const { read, write } = MemoryTables.prototype;
   const asOwner = <T extends EntityName>(tables: MemoryTables, request: T): T => {
     const isSame = (row: { kind: string; shard: number }) =>
@@ -121,7 +121,7 @@ function ignoreOwners(): WorldOptions {
   return {};
 }
 
-function ignoreCounters(): WorldOptions {
+function ignoreCounters(): HolderOptions {
   const { end } = MemoryTables.prototype;
   vi.spyOn(MemoryTables.prototype, 'end').mockImplementation(function (this: MemoryTables, life) {
     return end.call(this, life, null);

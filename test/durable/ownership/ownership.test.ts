@@ -1,25 +1,25 @@
 import { describe, expect, it } from 'vitest';
 import { inGate } from '../../support/gate.ts';
 import { call, campaign, Ledger } from './campaign.ts';
-import { KIND, World, type WorldNode, type WorldOptions } from './world.ts';
+import { type HolderOptions, KIND, type LeaseHolder, LeaseHolders } from './lease-holders.ts';
 
 /** Starts one node for each letter of `names`, and waits until the cluster is in a steady state. */
-async function started(names: string, options: WorldOptions = {}): Promise<World> {
-  const world = new World(options);
+async function started(names: string, options: HolderOptions = {}): Promise<LeaseHolders> {
+  const world = new LeaseHolders(options);
   for (const name of names) await world.add(name);
   expect(await world.run(5_000, () => world.isEven())).toBe(true);
   await world.run(2_000 + 1_000 * world.random.float());
   return world;
 }
 
-function nodeOf(world: World, name: string): WorldNode {
+function nodeOf(world: LeaseHolders, name: string): LeaseHolder {
   const node = world.nodes.get(name);
   if (!node) throw new Error(`no node ${name}`);
   return node;
 }
 
 /** How many shards some node serves at this moment. */
-function servedIn({ shards, nodes }: World): number {
+function servedIn({ shards, nodes }: LeaseHolders): number {
   const isServed = (shard: number) =>
     [...nodes.values()].some(({ ownership }) => ownership.isMine(KIND, shard));
   return Array.from({ length: shards }, (_, shard) => shard).filter(isServed).length;
@@ -92,7 +92,7 @@ describe('when nodes join and leave', () => {
   it.each([3, 12, 25])(
     'the shards end up evenly spread, even if the nodes finish their hand-overs at different times (seed %i)',
     async (seed) => {
-      const world = new World({ seed, shards: 32 });
+      const world = new LeaseHolders({ seed, shards: 32 });
       const add = async (name: string) => {
         const fate = () => ({ delayMs: 100 * world.random.float() ** 5, replyMs: 1 });
         const { keys } = await world.add(name, { fate });
@@ -284,7 +284,7 @@ describe('when the store is unavailable', () => {
   });
 
   it('a starting node gets its lease and shards once the store is available', async () => {
-    const world = new World();
+    const world = new LeaseHolders();
     const node = await world.add('a', { fate: () => ({ lost: 'refused' }) });
     await world.run(5_000);
     expect(node.ownership.leaseId).toBeNull();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { inGate } from '../../support/gate.ts';
-import { World } from './world.ts';
+import { LeaseHolders } from './lease-holders.ts';
 
 const NAMES = 'abcde';
 const SHARDS = 256;
@@ -12,7 +12,7 @@ const MOVES_FOR_A_RESTART = 104;
  * and processes stall as if they waited for a core.
  */
 function busyWorld(seed: number) {
-  const world = new World({ seed, shards: SHARDS });
+  const world = new LeaseHolders({ seed, shards: SHARDS });
   const { clock, random } = world;
   const fate = (statement: string) => ({
     delayMs: 60 * random.float() ** 3,
@@ -32,7 +32,7 @@ function busyWorld(seed: number) {
   return { world, add };
 }
 
-async function movesIn(world: World): Promise<number> {
+async function movesIn(world: LeaseHolders): Promise<number> {
   const session = await world.store.open('test', world.clock.node(0, 'observer'));
   const rows = session.shards();
   await world.run(200);

@@ -1,14 +1,14 @@
 /** Scenarios for one injected bug each. They return the violated invariant, or null. */
 import type { StatementFate } from '../../../src/durable/store/memory/memory-session.ts';
-import { KIND, World, type WorldNode, type WorldOptions } from './world.ts';
+import { type HolderOptions, KIND, type LeaseHolder, LeaseHolders } from './lease-holders.ts';
 
 const AWAY: StatementFate = { lost: 'request' };
 const KEY = 'k';
 /** Less than the timeout of a statement. */
 export const LATE_WRITE_MS = 900;
 
-async function threeNodes(options: WorldOptions): Promise<World> {
-  const world = new World(options);
+async function threeNodes(options: HolderOptions): Promise<LeaseHolders> {
+  const world = new LeaseHolders(options);
   for (const name of 'abc') await world.add(name);
   if (!(await world.run(10_000, () => world.isEven())))
     throw new Error('the cluster did not start');
@@ -17,7 +17,7 @@ async function threeNodes(options: WorldOptions): Promise<World> {
 }
 
 /** A way of separating the old owner from the rest of the cluster. */
-export type Parting = (world: World, owner: WorldNode) => Promise<void>;
+export type Parting = (world: LeaseHolders, owner: LeaseHolder) => Promise<void>;
 
 /** The owner reaches neither nodes nor store, and still gets requests. */
 export const alone: Parting = async (world, owner) => {
@@ -47,12 +47,12 @@ export const paused: Parting = async (world, owner) => {
 /**
  * Another node takes a shard and stores a write. The old owner must not answer from older state.
  */
-export async function takenOver(part: Parting, options: WorldOptions): Promise<string | null> {
+export async function takenOver(part: Parting, options: HolderOptions): Promise<string | null> {
   const world = await threeNodes(options);
   const [owner, other] = world.running;
   const shard = owner?.mine()[0];
   if (!owner || !other || shard === undefined) throw new Error('no owner');
-  const add = async (from: WorldNode, number: number) => {
+  const add = async (from: LeaseHolder, number: number) => {
     let isDone = false;
     const ask = async () => {
       const answer = await world.ask(from, { key: KEY, shard, add: number });
@@ -81,12 +81,12 @@ export async function takenOver(part: Parting, options: WorldOptions): Promise<s
  * The last write of the old owner begins before another node takes the shard, and is stored after
  * that node has read the record. The new owner must not answer from what it has read.
  */
-export async function overtaken(options: WorldOptions): Promise<string | null> {
+export async function overtaken(options: HolderOptions): Promise<string | null> {
   const world = await threeNodes(options);
   const [owner, other] = world.running;
   const shard = owner?.mine()[0];
   if (!owner || !other || shard === undefined) throw new Error('no owner');
-  const answerTo = async (from: WorldNode, add: number | null) => {
+  const answerTo = async (from: LeaseHolder, add: number | null) => {
     const answer = await world.ask(from, { key: KEY, shard, add });
     return answer?.type === 'done' ? answer.list.map(([number]) => number) : null;
   };
@@ -119,8 +119,8 @@ export async function overtaken(options: WorldOptions): Promise<string | null> {
 
 /** A disturbance of the store must not end a live lease. */
 export async function disturbed(
-  disturb: (world: World) => Promise<void>,
-  options: WorldOptions,
+  disturb: (world: LeaseHolders) => Promise<void>,
+  options: HolderOptions,
 ): Promise<string | null> {
   const world = await threeNodes(options);
   const lives = () => world.running.map(({ ownership }) => ownership.leaseId).join();
@@ -131,7 +131,7 @@ export async function disturbed(
 }
 
 /** All nodes lose the store, and come back one after the other. */
-export async function outage(world: World): Promise<void> {
+export async function outage(world: LeaseHolders): Promise<void> {
   for (const node of world.running) node.fate = () => AWAY;
   await world.run(7_000);
   for (const node of world.running) {
@@ -140,6 +140,6 @@ export async function outage(world: World): Promise<void> {
   }
 }
 
-export async function jumpingDate(world: World): Promise<void> {
+export async function jumpingDate(world: LeaseHolders): Promise<void> {
   world.clock.jumpWall(3_600_000);
 }

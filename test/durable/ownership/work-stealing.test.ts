@@ -9,7 +9,7 @@ import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import type { EntityOptions } from '../../../src/durable/index.ts';
 import { WorkStealing } from '../../../src/durable/ownership/work-stealing.ts';
 import { limit, type StepOptions, step } from '../../../src/machine.ts';
-import { Site, upTo } from '../entities/site.ts';
+import { EntityNodes, upTo } from '../entities/entity-nodes.ts';
 import { keysOf, startProvider } from '../permits/provider.ts';
 
 const cpu = limit('cpu', { perNode: 1 });
@@ -21,7 +21,7 @@ async function busyCluster(
   kind: Partial<EntityOptions> = {},
 ) {
   const starts: string[] = [];
-  const site: Site = await Site.start(({ name }) => {
+  const site: EntityNodes = await EntityNodes.start(({ name }) => {
     const run = ({ input }: { input: string }) => {
       starts.push(`${input}@${name}`);
       return new Promise<void>((done) => site.sim.clock.setTimeout(done, CALL_MS));

@@ -3,7 +3,7 @@ import { setup } from 'xstate';
 import { ActorsOwner } from '../../../src/actors/actor-owners.ts';
 import type { EntityOptions } from '../../../src/durable/index.ts';
 import { type StepOptions, step } from '../../../src/machine.ts';
-import { Site, upTo } from '../entities/site.ts';
+import { EntityNodes, upTo } from '../entities/entity-nodes.ts';
 
 interface Call {
   readonly key: string;
@@ -31,7 +31,7 @@ interface Setting {
   readonly errorOf?: (call: Call) => object | undefined;
 }
 
-export function insideOf({ sim }: Site, node = 'n1') {
+export function insideOf({ sim }: EntityNodes, node = 'n1') {
   const inside = ActorsOwner.internals(sim.node(node).cluster.actors);
   if (inside === undefined) throw new Error(`${node} has no actors`);
   return inside;
@@ -79,7 +79,7 @@ export async function startProvider(
       },
     });
   };
-  const site: Site = await Site.start(({ name }) => {
+  const site: EntityNodes = await EntityNodes.start(({ name }) => {
     const jobs = { name: 'jobs', machine: machineOn(name), idleMs: 50, ...kind };
     const isWorker = workers?.includes(name) ?? true;
     return [...(isWorker ? [jobs] : []), ...(others?.(name) ?? [])];

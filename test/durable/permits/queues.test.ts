@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import { setup } from 'xstate';
 import { limit, type StepOptions, step } from '../../../src/machine.ts';
-import { Site } from '../entities/site.ts';
+import { EntityNodes } from '../entities/entity-nodes.ts';
 import { insideOf, keysOf, startProvider, tenantOf } from './provider.ts';
 
-async function stuckIn(site: Site): Promise<unknown> {
+async function stuckIn(site: EntityNodes): Promise<unknown> {
   const stored = insideOf(site).actors.inventory?.stored.get('entity:jobs');
   return (await site.sim.settle(stored?.totals()))?.states['job.calling']?.stuck;
 }
@@ -132,7 +132,7 @@ test('a step is not stuck while it reports progress', async () => {
     initial: 'idle',
     states: { idle: { on: { go: 'calling' } }, calling },
   });
-  const site: Site = await Site.start(() => [{ name: 'jobs', machine }]);
+  const site: EntityNodes = await EntityNodes.start(() => [{ name: 'jobs', machine }]);
   await site.sim.settle(site.get('jobs', 'a').ask({ type: 'go' }));
   await site.sim.advance(40_000);
   expect(await stuckIn(site)).toBe(0);

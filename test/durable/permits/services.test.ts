@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { limit, sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { upTo } from '../entities/site.ts';
+import { upTo } from '../entities/entity-nodes.ts';
 
 interface Service {
   /** The numbers of the nodes that serve the kind, from 1. */

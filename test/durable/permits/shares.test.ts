@@ -15,7 +15,7 @@ import { turnOf } from '../../../src/durable/permits/turns.ts';
 import type { LimitSwap } from '../../../src/durable/store/limit-session.ts';
 import { type LimitOptions, limit } from '../../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../../src/testing/index.ts';
-import { upTo } from '../entities/site.ts';
+import { upTo } from '../entities/entity-nodes.ts';
 import { keysOf, startProvider } from './provider.ts';
 
 /**

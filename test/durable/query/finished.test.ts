@@ -3,14 +3,14 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { check, migrateAll } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { kindWith, type OrderKind, orderWith, Shop } from './shop.ts';
+import { IndexedOrders, kindWith, type OrderKind, orderWith } from './indexed-orders.ts';
 
 const OUTDATED = { reason: 'outdated' };
 const byFunction = kindWith(['customer'], { version: 2, migrate: { 1: (old) => old } });
 
 /** One order finishes under version 1, without the index. Then `next` is deployed. */
-async function aged(next: OrderKind, ...open: readonly string[]): Promise<Shop> {
-  const shop = await Shop.start(kindWith([]));
+async function aged(next: OrderKind, ...open: readonly string[]): Promise<IndexedOrders> {
+  const shop = await IndexedOrders.start(kindWith([]));
   await shop.add('closed', { customer: 'ann' }, 'pay', 'close');
   for (const key of open) await shop.add(key, { customer: 'ann' });
   await shop.deploy(next);
@@ -73,7 +73,7 @@ test('with skipFinished, migrateAll makes the lists of open orders work', async 
 });
 
 test('check says when it has skipped all entities, and still notices a wrong cluster', async () => {
-  const shop = await Shop.start(byFunction);
+  const shop = await IndexedOrders.start(byFunction);
   await shop.add('closed', {}, 'pay', 'close');
   const checked = (more: object) =>
     shop.outcome(check(byFunction, { store: shop.sim.store, skipFinished: true, ...more }));
@@ -98,7 +98,7 @@ test.each([
         initial: 'open',
         states: { open: { on: { pay: 'paid' } }, packing: {}, paid },
       });
-    const shop = await Shop.start(kindWith([], { machine: machineWith({}) }));
+    const shop = await IndexedOrders.start(kindWith([], { machine: machineWith({}) }));
     await shop.add('old', {}, 'pay');
     const machine = machineWith({ type: 'final' });
     await shop.deploy(kindWith([], { machine, version: 2, migrate: Object({ 1: migration }) }));
@@ -110,7 +110,7 @@ test.each([
 test('an entity stays active in a state that became final without a new version', async () => {
   const machineWith = (paid: { type?: 'final' }) =>
     createMachine({ initial: 'open', states: { open: { on: { pay: 'paid' } }, paid } });
-  const shop = await Shop.start(kindWith([], { machine: machineWith({}) }));
+  const shop = await IndexedOrders.start(kindWith([], { machine: machineWith({}) }));
   await shop.add('old', {}, 'pay');
   await shop.deploy(kindWith([], { machine: machineWith({ type: 'final' }) }));
   await shop.add('new', {}, 'pay');
@@ -126,7 +126,7 @@ test('a list by a new index is outdated for entities that finished in a state th
       initial: 'open',
       states: { open: { on: { pay: 'paid' } }, paid },
     });
-  const shop = await Shop.start(kindWith([], { machine: machineWith({ type: 'final' }) }));
+  const shop = await IndexedOrders.start(kindWith([], { machine: machineWith({ type: 'final' }) }));
   await shop.add('old', {}, 'pay');
   const next = kindWith(['customer'], { machine: machineWith({}) });
   await shop.deploy(next);
@@ -146,7 +146,7 @@ test('a list of active entities includes one from an intermediate version in whi
       states: { open: { on: { pay: 'paid' } }, packing: {}, paid },
     });
   const machine = machineWith({ type: 'final' });
-  const shop = await Shop.start(kindWith([], { machine }));
+  const shop = await IndexedOrders.start(kindWith([], { machine }));
   await shop.add('first', {}, 'pay');
   await shop.deploy(kindWith([], { machine: machineWith({}), version: 2, migrate: { 1: {} } }));
   await shop.add('second', {}, 'pay');
@@ -166,7 +166,7 @@ test('a list by a region of a parallel machine is outdated only if an unindexed 
     type: 'parallel',
     states: { left: region, right: region },
   });
-  const shop = await Shop.start(kindWith([], { machine }));
+  const shop = await IndexedOrders.start(kindWith([], { machine }));
   await shop.add('old', {}, 'end');
   await shop.deploy(kindWith(['customer'], { machine }));
   await shop.add('new', {});
@@ -178,7 +178,7 @@ test('a list by a region of a parallel machine is outdated only if an unindexed 
 
 test('an entity in a state named "forgotten" is not mistaken for a deleted one', async () => {
   const machine = createMachine({ initial: 'forgotten', states: { forgotten: {} } });
-  const shop = await Shop.start(kindWith([], { machine }));
+  const shop = await IndexedOrders.start(kindWith([], { machine }));
   for (const key of ['gone', 'kept']) await shop.add(key, {});
   await shop.sim.settle(shop.orders().forget('gone'));
   expect([await shop.keys({ status: 'active' }), await shop.keys({})]).toEqual(['kept', 'kept']);
@@ -187,7 +187,7 @@ test('an entity in a state named "forgotten" is not mistaken for a deleted one',
 test('a list notices a running node that lacks the index, even if all earlier records of that node were finished', {
   tags: 'slow',
 }, async () => {
-  const shop = await Shop.start(kindWith(['customer']), kindWith([]));
+  const shop = await IndexedOrders.start(kindWith(['customer']), kindWith([]));
   const filter = { status: 'active', where: { customer: 'ann' } } as const;
   for (const key of 'abcdef') await shop.add(key, { customer: 'ann' }, 'pay', 'close');
   expect(await shop.keys(filter)).toBe('');

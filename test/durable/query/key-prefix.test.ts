@@ -20,7 +20,7 @@ import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile, ownerOf } from '../../support/sqlite.ts';
 import { fill } from '../store/narrow-searches.ts';
-import { kindWith, Shop } from './shop.ts';
+import { IndexedOrders, kindWith } from './indexed-orders.ts';
 
 /** In the order of their UTF-8 bytes. English puts `A-2` and `a_1` between `a-1` and `a-3`. */
 const KEYS = ['A-2', 'a', 'a%', 'a-', 'a-1', 'a-10', 'a-3', 'a.', 'a_1', 'b'];
@@ -79,7 +79,7 @@ test('a prefix selects the keys that begin with it', { tags: 'slow' }, () =>
 );
 
 test.each([[17], [null], ['a\0'], ['\ud83d']])('the prefix %j is refused', async (keyPrefix) => {
-  const shop = await Shop.start(kindWith([]));
+  const shop = await IndexedOrders.start(kindWith([]));
   expect(await shop.outcome(shop.orders().count({ keyPrefix } as object))).toMatchObject({
     name: 'InvalidEntityOptionError',
     message: expect.stringContaining('keyPrefix'),

@@ -2,12 +2,12 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine, fromTransition } from 'xstate';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
-import { kindWith, Shop } from './shop.ts';
+import { IndexedOrders, kindWith } from './indexed-orders.ts';
 
 const kind = kindWith(['customer', 'seats']);
 
-async function filled(): Promise<Shop> {
-  const shop = await Shop.start(kind, null);
+async function filled(): Promise<IndexedOrders> {
+  const shop = await IndexedOrders.start(kind, null);
   await shop.add('a', { customer: 'ann', seats: 1 });
   await shop.add('b', { customer: 'bob', seats: 2 }, 'remind');
   await shop.add('c', { customer: 'ann', seats: 2 }, 'pay');
@@ -69,7 +69,7 @@ test("a list item has the entity's state, key and revision, and the error if it 
 });
 
 test('`olderThanMs` measures the time in the current state, not the time since the last write', async () => {
-  const shop = await Shop.start(kind);
+  const shop = await IndexedOrders.start(kind);
   await shop.add('a', {});
   await shop.add('b', {});
   await shop.sim.advance(60_000);
@@ -83,7 +83,7 @@ test('`olderThanMs` measures the time in the current state, not the time since t
 test('a list right after an answer has the new state and the new values', {
   tags: 'slow',
 }, async () => {
-  const shop = await Shop.start(kind, kind, null);
+  const shop = await IndexedOrders.start(kind, kind, null);
   for (const key of 'abcdef') {
     await shop.add(key, { customer: 'ann' });
     expect(await shop.keys({ in: 'open', where: { customer: 'ann' } }, 'n3')).toBe(key);
@@ -94,7 +94,7 @@ test('a list right after an answer has the new state and the new values', {
 });
 
 test('a list wakes no entity', async () => {
-  const shop = await Shop.start(kind);
+  const shop = await IndexedOrders.start(kind);
   await shop.add('a', { customer: 'ann' });
   await shop.sim.advance(5_000);
   const writes = spyOnWrites();
@@ -120,7 +120,7 @@ test('a forgotten entity is removed, with its index values', async () => {
 });
 
 test('a write contains only the index values that have changed, and none for a kind without an index', async () => {
-  const shop = await Shop.start(kind);
+  const shop = await IndexedOrders.start(kind);
   await shop.add('a', { customer: 'ann', seats: 1 });
   const writes = spyOnWrites();
   await shop.ask('a', { type: 'remind' });
@@ -144,7 +144,7 @@ test('an index function that fails is reported once, and only its value is missi
   };
   const index = { mail: ({ context }: { context: object }) => mail(Reflect.get(context, 'mail')) };
   const failing = kindWith([], { index: { ...index, all: () => true } });
-  const shop = await Shop.start(failing);
+  const shop = await IndexedOrders.start(failing);
   const mails = ['throw', 'async', undefined, Number.NaN, 'é'.repeat(257), 'é'.repeat(256)];
   await shop.sim.settle(
     Promise.all(mails.map((each, at) => shop.orders().create(`${at}`, { mail: each }))),
@@ -174,7 +174,7 @@ test('an index function that fails is reported once, and only its value is missi
 
 describe('the pages of a list', () => {
   test('follow each other by key, and have 100 items by default', { tags: 'slow' }, async () => {
-    const shop = await Shop.start(kind);
+    const shop = await IndexedOrders.start(kind);
     const keys = Array.from({ length: 130 }, (_, at) => `${1_000 + at}`);
     await shop.sim.settle(Promise.all(keys.map((key) => shop.orders().create(key, {}))));
     const first = await shop.sim.settle(shop.orders().list());
@@ -183,14 +183,14 @@ describe('the pages of a list', () => {
   });
 
   test('are complete when they need several messages', { tags: 'slow' }, async () => {
-    const shop = await Shop.start(kind, null);
+    const shop = await IndexedOrders.start(kind, null);
     for (const key of 'abcdefg') await shop.add(key, { text: 'x'.repeat(200_000) });
     const page = await shop.sim.settle(shop.orders('n2').list({ limit: 6 }));
     expect(page.map(({ key }) => key).join('')).toBe('abcdef');
   });
 
   test('are complete when a migration makes small records large', { tags: 'slow' }, async () => {
-    const shop = await Shop.start(kind, null);
+    const shop = await IndexedOrders.start(kind, null);
     for (const key of 'abcde') await shop.add(key, {});
     const context = () => ({ text: 'x'.repeat(300_000) });
     await shop.deploy(kindWith([], { version: 2, migrate: { 1: { context } } }));
@@ -200,7 +200,7 @@ describe('the pages of a list', () => {
   test('fail with the key of an entity that is too large for any message', {
     tags: 'slow',
   }, async () => {
-    const shop = await Shop.start(kind, null);
+    const shop = await IndexedOrders.start(kind, null);
     for (const key of 'abc') await shop.add(key, { one: 'x'.repeat(600_000) });
     await shop.ask('b', { type: 'set', values: { two: 'y'.repeat(600_000) } });
     expect(await shop.outcome(shop.orders('n2').list())).toMatchObject({
@@ -211,7 +211,7 @@ describe('the pages of a list', () => {
   });
 
   test('omit entities that have changed since the search, and are refilled', async () => {
-    const shop = await Shop.start(kind);
+    const shop = await IndexedOrders.start(kind);
     for (const key of 'abc') await shop.add(key, {});
     await shop.ask('a', { type: 'pay' });
     const keys = ['a', 'b'].map((key) => ({ key, bytes: 1 }));
@@ -233,7 +233,7 @@ test('a list by state works even if the state value is too long for its column',
   });
   const regions = Array.from({ length: 200 }, (_, at) => [`region${at}`, region(at)]);
   const machine = createMachine({ type: 'parallel', states: Object.fromEntries(regions) });
-  const shop = await Shop.start(kindWith([], { machine }));
+  const shop = await IndexedOrders.start(kindWith([], { machine }));
   await shop.add('a', {});
   await shop.add('b', {}, 'on199');
   expect(await shop.keys({ in: 'region199.on' })).toBe('b');
@@ -243,7 +243,7 @@ test('a list by state works even if the state value is too long for its column',
 test('logic without states can have an index of its whole value, but cannot be filtered with `in`', async () => {
   const machine = fromTransition((n: number) => n + 1, 0);
   const index = { n: ({ context }: { context: unknown }) => context };
-  const shop = await Shop.start(kindWith([], { machine, index }));
+  const shop = await IndexedOrders.start(kindWith([], { machine, index }));
   await shop.add('a', {}, 'add');
   await shop.add('b', {}, 'add', 'add');
   expect(await shop.keys({ where: { n: 2 }, status: 'active' })).toBe('b');
@@ -253,7 +253,7 @@ test('logic without states can have an index of its whole value, but cannot be f
 });
 
 test('a bad query is refused at once, with the reason', async () => {
-  const shop = await Shop.start(kind, null);
+  const shop = await IndexedOrders.start(kind, null);
   const cases: readonly (readonly [unknown, string])[] = [
     [{ in: 'opem' }, 'unknown state "opem"; did you mean "open"?'],
     [{ in: ['open', 'reminded'] }, 'unknown state "reminded"'],

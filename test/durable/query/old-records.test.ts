@@ -4,21 +4,21 @@ import { createMachine } from 'xstate';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { kindWith, type OrderKind, orderWith, Shop } from './shop.ts';
+import { IndexedOrders, kindWith, type OrderKind, orderWith } from './indexed-orders.ts';
 
 const plain = kindWith([]);
 const indexed = kindWith(['customer']);
 const OF_ANN = { where: { customer: 'ann' } };
 
-async function filled(...kinds: readonly OrderKind[]): Promise<Shop> {
-  const shop = await Shop.start(...kinds);
+async function filled(...kinds: readonly OrderKind[]): Promise<IndexedOrders> {
+  const shop = await IndexedOrders.start(...kinds);
   await shop.add('a', { customer: 'ann' });
   await shop.add('b', { customer: 'bob' }, 'remind');
   await shop.add('c', { customer: 'ann' }, 'pay', 'close');
   return shop;
 }
 
-async function expectOutdated(shop: Shop, filter: object, why: string): Promise<void> {
+async function expectOutdated(shop: IndexedOrders, filter: object, why: string): Promise<void> {
   for (const call of ['list', 'count'] as const) {
     expect(await shop.outcome(shop.orders()[call](filter))).toMatchObject({
       reason: 'outdated',
@@ -38,7 +38,11 @@ function countScans(): () => number {
 }
 
 /** Changes a row as a writer would that does not flag the change. */
-async function rewrite(shop: Shop, key: string, change: (old: WriteRequest) => WriteRequest) {
+async function rewrite(
+  shop: IndexedOrders,
+  key: string,
+  change: (old: WriteRequest) => WriteRequest,
+) {
   const { sim } = shop;
   const session = await sim.store.open('default', sim.clock);
   const shard = shardOf(key);
@@ -96,7 +100,7 @@ test('records are scanned once to check an index, and not again after a restart'
 test('a list by index fails as outdated whenever a running node that lacks the index has written again', {
   tags: 'slow',
 }, async () => {
-  const shop = await Shop.start(indexed, plain);
+  const shop = await IndexedOrders.start(indexed, plain);
   const keys = [...'abcdefghij'];
   expect(await shop.keys(OF_ANN)).toBe('');
   for (const key of keys) await shop.add(key, { customer: 'ann' });
@@ -129,7 +133,7 @@ test('`in` follows the states of migrations, and items are migrated', async () =
 
 test("`in` resolves a state name by each record's version, even if a migration swaps two names", async () => {
   const flat = (initial: string) => createMachine({ initial, states: { x: {}, y: {} } });
-  const shop = await Shop.start(kindWith([], { machine: flat('x') }));
+  const shop = await IndexedOrders.start(kindWith([], { machine: flat('x') }));
   await shop.add('old', {});
   const migrate = { 1: { states: { x: 'y', y: 'x' } } };
   await shop.deploy(kindWith([], { machine: flat('x'), version: 2, migrate }));
@@ -139,7 +143,7 @@ test("`in` resolves a state name by each record's version, even if a migration s
 
 test('an entity whose state has gained child states is listed in the initial one', async () => {
   const machine = createMachine({ initial: 'open', states: { open: {} } });
-  const shop = await Shop.start(kindWith([], { machine }));
+  const shop = await IndexedOrders.start(kindWith([], { machine }));
   await shop.add('a', {});
   await shop.deploy(plain);
   expect(await shop.keys({ in: 'open.fresh' })).toBe('a');

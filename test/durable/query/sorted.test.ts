@@ -4,13 +4,13 @@ import { createMachine } from 'xstate';
 import { sortable } from '../../../src/durable/entity/kind/sorted-fields.ts';
 import { defineKind, type EntitiesOf } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { kindWith, Shop } from './shop.ts';
+import { IndexedOrders, kindWith } from './indexed-orders.ts';
 
 const by = ({ context }: { context: Record<string, unknown> }) => context.total;
 const sorted = kindWith(['customer'], { sort: { total: { by }, own: { by, within: 'customer' } } });
 
-async function filled(kind = sorted): Promise<Shop> {
-  const shop = await Shop.start(kind, null);
+async function filled(kind = sorted): Promise<IndexedOrders> {
+  const shop = await IndexedOrders.start(kind, null);
   await shop.add('a', { customer: 1, total: 10 });
   await shop.add('b', { customer: 12, total: 9 }, 'pay');
   await shop.add('c', { customer: 1, total: -2.5 }, 'pay');
@@ -19,11 +19,12 @@ async function filled(kind = sorted): Promise<Shop> {
   return shop;
 }
 
-const page = (shop: Shop, query: object) =>
+const page = (shop: IndexedOrders, query: object) =>
   shop.sim.settle(shop.orders('n2').list({ sort: 'total', ...query }));
-const keys = async (shop: Shop, query: object = {}) =>
+const keys = async (shop: IndexedOrders, query: object = {}) =>
   (await page(shop, query)).map(({ key }) => key).join(' ');
-const set = (shop: Shop, key: string, values: object) => shop.ask(key, { type: 'set', values });
+const set = (shop: IndexedOrders, key: string, values: object) =>
+  shop.ask(key, { type: 'set', values });
 
 test('the stored strings of sort values sort in the same order as their numbers', () => {
   const numbers = [-Infinity, -1e300, -10, -9, -5e-324, 0, 5e-324, 0.5, 9, 10, 2 ** 53, Infinity];

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
 import { step } from '../../../src/machine.ts';
-import { Site } from '../entities/site.ts';
+import { EntityNodes } from '../entities/entity-nodes.ts';
 
 test('a retry is on time after a crash, while another step waits for a permit', async () => {
   const attempts: number[] = [];
@@ -20,7 +20,7 @@ test('a retry is on time after a crash, while another step waits for a permit', 
       calling: { invoke: [{ src: 'slow' }, { src: 'flaky' }] },
     },
   });
-  const site = await Site.start(() => [{ name: 'jobs', machine, idleMs: 50 }]);
+  const site = await EntityNodes.start(() => [{ name: 'jobs', machine, idleMs: 50 }]);
   const { sim } = site;
   // The second blocker is older than the job, so it gets the permit if the first one does not.
   for (const key of ['first', 'second']) {

@@ -3,7 +3,7 @@
  * warn about it.
  */
 import { expect, test } from 'vitest';
-import { DAY_MS, HOUR_MS, MINUTE_MS, Site } from './site.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, RetentionNodes } from './retention-nodes.ts';
 
 const slow = { tags: 'slow' };
 const FOREVER = { history: { keepMs: Infinity } };
@@ -14,8 +14,8 @@ const days = (count: number) => ({
 });
 
 /** A site with the finished order `old` and the active order `open`, both a month old. */
-async function monthOld(retention: object = FOREVER): Promise<Site> {
-  const site = new Site();
+async function monthOld(retention: object = FOREVER): Promise<RetentionNodes> {
+  const site = new RetentionNodes();
   await site.deploy(retention);
   await site.send('close', 'old');
   await site.send('touch', 'open');
@@ -90,7 +90,7 @@ test(
   'the first retention of a kind without data applies immediately, without a warning',
   slow,
   async () => {
-    const site = new Site();
+    const site = new RetentionNodes();
     await site.deploy(TYPO);
     await site.send('close', 'a');
     await site.sim.advance(1_000);
@@ -99,10 +99,10 @@ test(
 );
 
 test.each([
-  ['a rollback', (site: Site) => site.deploy(FOREVER)],
-  ['a rollback to a build without a history', (site: Site) => site.deploy({})],
-  ['a rollback to an older release', (site: Site) => site.serveByOlder(FOREVER)],
-  ['an older release with the same values', (site: Site) => site.serveByOlder(days(90))],
+  ['a rollback', (site: RetentionNodes) => site.deploy(FOREVER)],
+  ['a rollback to a build without a history', (site: RetentionNodes) => site.deploy({})],
+  ['a rollback to an older release', (site: RetentionNodes) => site.serveByOlder(FOREVER)],
+  ['an older release with the same values', (site: RetentionNodes) => site.serveByOlder(days(90))],
 ])(
   'after %s, deploying the same short retention again starts a new grace period of a day',
   slow,
@@ -227,7 +227,7 @@ test(
 );
 
 test('deletions are logged as counts, at most every ten minutes', slow, async () => {
-  const site = new Site();
+  const site = new RetentionNodes();
   const lines = () =>
     site.log.flatMap(({ event, text }) => (event.type === 'data.expired' ? text : []));
   await site.deploy({ forgetAfterMs: 1_000, history: { keepMs: 30_000 } });

@@ -4,7 +4,14 @@
  */
 import { expect, test } from 'vitest';
 import { inGate } from '../../support/gate.ts';
-import { DAY_MS, type Datum, HOUR_MS, MINUTE_MS, type Retention, Site } from './site.ts';
+import {
+  DAY_MS,
+  type Datum,
+  HOUR_MS,
+  MINUTE_MS,
+  type Retention,
+  RetentionNodes,
+} from './retention-nodes.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const VALUES = [90, 90, 20_000, 10 * MINUTE_MS, 5 * HOUR_MS, 3 * DAY_MS, Infinity, Infinity];
@@ -31,7 +38,7 @@ function protectorOf({ data, at, deletedAt }: Datum, runs: readonly Run[]): Run 
 }
 
 async function play(seed: number) {
-  const site = new Site(seed);
+  const site = new RetentionNodes(seed);
   const { sim } = site;
   const runs: Run[] = [];
   let state = seed * 2_654_435_761;

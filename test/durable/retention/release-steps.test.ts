@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { check, defineKind, entities, migrateAll } from '../../../src/durable/index.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { DAY_MS, MINUTE_MS } from './site.ts';
+import { DAY_MS, MINUTE_MS } from './retention-nodes.ts';
 
 const machine = createMachine({ initial: 'paid', states: { paid: { type: 'final' } } });
 const release = (forgetAfterMs?: number) =>

@@ -4,7 +4,7 @@ import { unservedIn } from '../../../src/durable/admin/unserved.ts';
 import { check, defineKind, entities } from '../../../src/durable/index.ts';
 import { cron, sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -35,7 +35,7 @@ function reports() {
 async function hourly(more = {}) {
   const { runs, kindOf } = reports();
   const kind = kindOf('0 * * * *', more);
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.sim.advance(5_000);
   const runsIn = async (hours: number) => {
     await site.sim.skip(hours * HOUR_MS);
@@ -122,7 +122,7 @@ test('a changed schedule applies from its deploy, and a removed one causes no wa
   expect(await unservedOf(site)).toEqual([]);
 });
 
-async function unservedOf({ sim }: KindSite) {
+async function unservedOf({ sim }: KindNode) {
   const session = await sim.settle(sim.store.open('default', sim.node('n1').clock));
   return sim.settle(unservedIn(session, (name) => name === 'reports'));
 }
@@ -133,7 +133,7 @@ test("an application's own kind named `reports.schedule` blocks a schedule for `
     machine: createMachine({}),
     keepAwake: ['main'],
   });
-  const site = await KindSite.start([own]);
+  const site = await KindNode.start([own]);
   await site.sim.advance(3_000);
   expect(() => entities(site.sim.node('n1').cluster, reports().kindOf('0 * * * *'))).toThrow(
     'rename one',

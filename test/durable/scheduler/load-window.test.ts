@@ -3,7 +3,7 @@ import { assign, createMachine, fromPromise } from 'xstate';
 import { defineKind, type EntityStore, entities } from '../../../src/durable/index.ts';
 import { LoadWindow } from '../../../src/durable/scheduler/load-window.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 /**
  * A `LoadWindow` limits how many due entities load at the same time. `round` fills it, lets all
@@ -101,7 +101,7 @@ test.for([
       machine: createMachine({ on: { add: {} } }),
       input: () => undefined,
     });
-    const site = await KindSite.start([...plans, carts]);
+    const site = await KindNode.start([...plans, carts]);
     const keys = Array.from({ length: 100 }, (_, n) => `${n}`);
     await site.sim.settle(
       Promise.all(plans.flatMap((kind) => keys.map((key) => site.of(kind).create(key)))),
@@ -130,7 +130,7 @@ test('entities whose reads keep failing do not block the load window', {
 }, async () => {
   const pinged: string[] = [];
   const jobs = jobKind(pinged);
-  const site = await KindSite.start([]);
+  const site = await KindNode.start([]);
   const open: EntityStore['open'] = async (cluster, clock) => {
     const session = await site.sim.store.open(cluster, clock);
     const read = session.read.bind(session);
@@ -155,7 +155,7 @@ test('entities in crash-loop isolation do not block the load window', {
 }, async () => {
   const pinged: string[] = [];
   const jobs = jobKind(pinged);
-  const site = await KindSite.start([jobs]);
+  const site = await KindNode.start([jobs]);
   const { sim } = site;
   const job = (key: string) => site.of(jobs).get(key);
   await sim.settle(

@@ -8,7 +8,7 @@ import { createSimulation, type Scenario, testEntities } from '../../../src/test
 import { expose } from '../../../src/web/expose.ts';
 import type { Schemas } from '../../../src/web/rules.ts';
 import { outcomeOn } from '../../testing/explore/engines.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const ABORT = { type: 'cancel', abort: true } as const;
 const REFUSED = Object.assign(new Error('429'), { delivered: 'no', retryable: true });
@@ -27,7 +27,7 @@ function uploads(options: StepOptions = {}) {
 
 async function started(options?: StepOptions) {
   const { calls, kind } = uploads(options);
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'u');
   return {
     site,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { type StepArgs, sequence } from '../../../src/machine.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 /** Runs two jobs whose step fails this often, and returns the codes and texts of the warnings. */
 async function warningsOf(failures: number, options = {}, stallsAt = 0) {
@@ -15,7 +15,7 @@ async function warningsOf(failures: number, options = {}, stallsAt = 0) {
     .done();
   // The node unloads the jobs during each backoff.
   const kind = defineKind({ name: 'jobs', machine, idleMs: 100 });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   const warnings: string[] = [];
   site.sim.node('n1').cluster.events$.subscribe((event) => {
     if (event.type === 'entity.troubled') warnings.push(`${event.code} ${event.error}`);

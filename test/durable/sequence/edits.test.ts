@@ -7,7 +7,7 @@ import { type StepArgs, sequence } from '../../../src/machine.ts';
 import { handleOf } from '../../../src/operations/handles.ts';
 import { createSimulation, seededRandom } from '../../../src/testing/index.ts';
 import { inGate } from '../../support/gate.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 type Part = { name: string; type: string; ifPassed?: string };
 type Data = Record<string, unknown>;
@@ -15,7 +15,7 @@ const FOREVER = { retries: Number.POSITIVE_INFINITY, minDelayMs: 5_000, maxDelay
 const steps = (names: string): Part[] => [...names].map((name) => ({ name, type: 'step' }));
 
 /** Each entity has the name of a part as its key. While `isDown`, it waits in that part. */
-class World {
+class PartRecorder {
   isDown = true;
   readonly effects: string[] = [];
   /** The calls that lacked the result of an earlier part. */
@@ -54,9 +54,9 @@ class World {
 }
 
 async function deploy(before: readonly Part[], after: readonly Part[], migration?: object) {
-  const world = new World();
+  const world = new PartRecorder();
   const [old, next] = [world.kindOf(before), world.kindOf(after, migration)];
-  const site = await KindSite.start([old]);
+  const site = await KindNode.start([old]);
   const keys = before.map(({ name }) => name);
   await site.run(Promise.all(keys.map((at) => site.of(old).create(at, { at }))));
   const { findings } = await site.sim.settle(check(next, { store: site.sim.store }));
@@ -133,9 +133,9 @@ test('a job that waits in a removed `each` becomes unreadable, instead of passin
 });
 
 test('`check` rejects a migration that would start a step in a job that has received `cancel`', async () => {
-  const world = new World();
+  const world = new PartRecorder();
   const old = world.kindOf(steps('bc'));
-  const site = await KindSite.start([old]);
+  const site = await KindNode.start([old]);
   await site.create(old, 'b', { at: 'b' });
   await site.ask(old, 'b', 'cancel');
   const next = world.kindOf(steps('c'), { ...REMOVE, start: { actors: ['c'] } });
@@ -179,7 +179,7 @@ test.each(Array.from({ length: inGate(150, 15) }, (_, at) => at + 1))(
 );
 
 test('two versions run side by side in a rolling deploy, and each entity finishes', async () => {
-  const world = new World();
+  const world = new PartRecorder();
   let kind = world.kindOf(steps('ab'));
   const sim = createSimulation({
     nodes: ['n1', 'n2', 'n3']

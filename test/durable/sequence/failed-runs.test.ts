@@ -8,7 +8,7 @@ import { createMachine } from 'xstate';
 import { type AnyKind, defineKind, entities, migrateAll } from '../../../src/durable/index.ts';
 import { runEntity, sequence, step } from '../../../src/machine.ts';
 import { createSimulation, explore } from '../../../src/testing/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const ALWAYS = { mayFail: 'always', retries: 0 } as const;
 const kindOf = (machine: AnyKind['machine'], more: object = {}): AnyKind =>
@@ -35,7 +35,7 @@ class Printer {
 }
 
 async function ran(kind: AnyKind, ...others: AnyKind[]) {
-  const site = await KindSite.start([kind, ...others]);
+  const site = await KindNode.start([kind, ...others]);
   await site.create(kind, 'j');
   const state = () => site.snapshot(kind, 'j');
   const retry = (more = {}) => site.run(site.of(kind).retry('j', { failed: true, ...more }));

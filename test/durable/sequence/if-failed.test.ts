@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
 import { ifFailed, sequence } from '../../../src/machine.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 type Data = Record<string, unknown>;
 type Starts = (data: Data, failure: Data) => { input: Data };
@@ -42,12 +42,12 @@ class Exports {
   }
 
   async start(kind: AnyKind) {
-    const site = await KindSite.start([kind, this.noticeKind]);
+    const site = await KindNode.start([kind, this.noticeKind]);
     await site.create(kind, 'e1', { user: 'ada' });
     return site;
   }
 
-  deploy(site: KindSite, kind: AnyKind) {
+  deploy(site: KindNode, kind: AnyKind) {
     site.kinds = [kind, this.noticeKind];
     return site.crash();
   }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
 import { limit, sequence, step } from '../../../src/machine.ts';
 import { explore } from '../../../src/testing/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const ALWAYS = { mayFail: 'always', retries: 1, maxDelayMs: 1_000, timeoutMs: 2_000 } as const;
 const corrupt = () => Promise.reject(new Error('bad header'));
@@ -14,7 +14,7 @@ const jobOf = (run: () => unknown, options: object = {}) =>
 
 async function ran(machine: AnyKind['machine']) {
   const kind = defineKind({ name: 'jobs', machine, feeds: ['ends'], forgetAfterMs: 120_000 });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   const { lastErrors } = site;
   await site.create(kind, 'j');
   await site.sim.advance(10_000);

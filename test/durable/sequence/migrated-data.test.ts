@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { type AnyKind, check, defineKind, migrateAll } from '../../../src/durable/index.ts';
 import { type StepArgs, sequence, step } from '../../../src/machine.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 type Refund = { amount: number; lines: { price: number; isSent?: true }[]; memo?: string };
 type Context = { input: Refund; each: { items: number[] } };
@@ -36,7 +36,7 @@ async function deployWithAllNotes(
     version: migrations.length + 1,
     migrate: Object.fromEntries(migrations.map((each, at) => [at + 1, each])),
   });
-  const site = await KindSite.start([old]);
+  const site = await KindNode.start([old]);
   await site.create(old, 'r', structuredClone({ amount: 7, lines }));
   const options = { store: site.sim.store };
   const { ok, warnings, notes = [] } = await site.sim.settle(check(next, options));

@@ -4,7 +4,7 @@ import { assign } from 'xstate';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
 import { sequence, step } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
-import { KindSite, machineWith } from '../entities/kind-site.ts';
+import { KindNode, machineWith } from '../entities/kind-node.ts';
 
 class Row {
   constructor(fields: object) {
@@ -25,7 +25,7 @@ const saving = (result: unknown) => sequence().step('save', () => result);
 
 async function ran(machine: AnyKind['machine']) {
   const kind = defineKind({ name: 'jobs', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   for (const key of ['a', 'b']) await site.create(kind, key);
   const warnings = site.troubles.filter((text) => text.includes('The result of'));
   return { ...(await site.snapshot(kind, 'a')), warnings };

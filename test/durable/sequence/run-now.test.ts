@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import { type AnyKind, defineKind, limits } from '../../../src/durable/index.ts';
 import { limit, type StepArgs, sequence, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from '../entities/kind-site.ts';
+import { KindNode, machineWith } from '../entities/kind-node.ts';
 
 const HOUR = 3_600_000;
 const HOURLY = { minDelayMs: HOUR, maxDelayMs: HOUR };
 
 async function started(machine: AnyKind['machine']) {
   const kind = defineKind({ name: 'jobs', machine, history: { keepMs: 1_000 * HOUR } });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'j');
   const now = (more = {}) => site.run(site.of(kind).retry('j', { now: true, ...more }));
   return { site, kind, now, state: () => site.snapshot(kind, 'j') };

@@ -3,7 +3,7 @@ import { createActor, createMachine, fromPromise, toPromise, waitFor } from 'xst
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
 import { limit, runEntity, type StepArgs, sequence, step } from '../../../src/machine.ts';
 import { explore, testEntities } from '../../../src/testing/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const nothing = () => {};
 const refuse = () => Promise.reject(Object.assign(new Error('declined'), { retryable: false }));
@@ -13,7 +13,7 @@ const LATER = { minDelayMs: 10_000, maxDelayMs: 10_000 };
 
 async function created(machine: AnyKind['machine'], input?: object, ...others: AnyKind[]) {
   const kind = defineKind({ name: 'jobs', machine, requireNames: true });
-  const site = await KindSite.start([kind, ...others]);
+  const site = await KindNode.start([kind, ...others]);
   const creation = await site.create(kind, 'j', input);
   const cancel = (key = 'j') => site.ask(kind, key, 'cancel');
   return {
@@ -163,7 +163,7 @@ describe('a failure in a sequence', () => {
 test('a `repair` that would halt again on an `atMostOnce` step is rejected, and is not stored', async () => {
   const machine = sequence<{ n: number }>().step('pay', refuse, { atMostOnce: true }).done();
   const kind = defineKind({ name: 'jobs', machine, history: { keepMs: 86_400_000 } });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'j', { n: 1 });
   const repair = site.of(kind).repair('j', { input: { n: 2 } });
   await expect(site.sim.settle(repair)).rejects.toThrow('the repair is not stored');

@@ -12,7 +12,7 @@ import { isSecretName } from '../../../src/inventory/redaction.ts';
 import { type StepArgs, sequence } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { explore } from '../../../src/testing/index.ts';
-import { KindSite } from '../entities/kind-site.ts';
+import { KindNode } from '../entities/kind-node.ts';
 
 const QUICK = { minDelayMs: 10, maxDelayMs: 10 };
 const HOURLY = { minDelayMs: 3_600_000, maxDelayMs: 3_600_000 };
@@ -20,7 +20,7 @@ const DATE = 1_800_000_000_000;
 
 async function started(machine: AnyKind['machine'], input: object = {}) {
   const kind = defineKind({ name: 'jobs', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'j', input);
   const trace = async () => {
     const reader = new InventoryReader(site.sim.node('n1').cluster);

@@ -2,14 +2,14 @@ import { defer, firstValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { sequence, step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from '../entities/kind-site.ts';
+import { KindNode, machineWith } from '../entities/kind-node.ts';
 
 test('a step result with the name of an input field is reported once, and takes precedence over that field', async () => {
   const machine = sequence()
     .step('user', () => 'Ada')
     .done(({ user }) => user);
   const kind = defineKind({ name: 'jobs', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   await site.create(kind, 'a', { userId: 7 });
   expect(site.troubles).toEqual([]);
   for (const key of ['b', 'c']) await site.create(kind, key, { user: 7 });
@@ -24,7 +24,7 @@ test('a `start` part that creates over 10,000 entities causes a warning', {
     .start('all', 'mails', ({ length }) => Array.from({ length }, () => ({ input: {} })))
     .done();
   const kind = defineKind({ name: 'newsletters', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   const warnings = () => site.troubles.filter((text) => text.includes('batch'));
   await site.create(kind, 'a', { length: 10_000 });
   expect(warnings()).toEqual([]);
@@ -59,7 +59,7 @@ test.for(Object.entries(MACHINES))(
     const request$ = defer(async () => ++requests);
     const cold = defineKind({ name: 'cold', machine: machineOf(() => request$) });
     const fixed = defineKind({ name: 'fixed', machine: machineOf(() => firstValueFrom(request$)) });
-    const site = await KindSite.start([cold, fixed]);
+    const site = await KindNode.start([cold, fixed]);
     await site.create(fixed, 'a');
     expect([requests, site.troubles]).toEqual([1, []]);
     for (const key of ['a', 'b']) await site.create(cold, key);

@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { check, defineKind, entities, migrateAll } from '../../../src/durable/index.ts';
-import { Site } from '../entities/site.ts';
+import { EntityNodes } from '../entities/entity-nodes.ts';
 
 const machine = createMachine({});
 
 test.each(Object.entries({ check, migrateAll }))(
   '%s under a wrong cluster name fails, and names the clusters that have the kind',
   async (_, scan) => {
-    const { sim } = await Site.start(() => []);
+    const { sim } = await EntityNodes.start(() => []);
     const { store } = sim;
     const orders = defineKind({ name: 'orders', machine });
     await sim.settle(entities(sim.node('n1').cluster, orders).create('o-1'));

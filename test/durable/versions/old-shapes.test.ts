@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { check, defineKind } from '../../../src/durable/index.ts';
 import { step } from '../../../src/machine.ts';
-import { KindSite, machineWith } from '../entities/kind-site.ts';
+import { KindNode, machineWith } from '../entities/kind-node.ts';
 
 type Old = { parts: string[] };
 const publish = step(() => new Promise(() => {}));
@@ -24,7 +24,7 @@ async function warningsOf(input: unknown, migration: unknown, event?: object) {
     },
   } as never);
   const old = defineKind({ name: 'posts', machine });
-  const site = await KindSite.start([old]);
+  const site = await KindNode.start([old]);
   await site.create(old, 'p');
   if (event) await site.run(site.of(old).get('p').post(event));
   const next = defineKind({

@@ -11,7 +11,7 @@ type Data = Input & Record<string, unknown>;
 const RETRIES = { retries: Number.POSITIVE_INFINITY, minDelayMs: 2_000, maxDelayMs: 2_000 };
 
 /** Records the successful calls of each job. The new code records its calls in capital letters. */
-class Shop {
+class CallRecorder {
   readonly calls = new Map<string, string[]>();
   /** The idempotency keys with which each job has called the step in which it waits. */
   readonly keys = new Map<string, Set<string>>();
@@ -61,7 +61,7 @@ interface Edit {
  * Replaces two workers one at a time, rolls them back in the same way, and deploys again. Returns
  * the distinct histories of each group of jobs.
  */
-async function deployAndRollBack(shop: Shop, edit: Edit) {
+async function deployAndRollBack(shop: CallRecorder, edit: Edit) {
   const { before = shop.kind(['pay', 'audit', 'ship']), after, back = before, waitsIn } = edit;
   const { sim, of, start, stop, add } = await startFleet();
   const { name } = after[0];
@@ -137,7 +137,7 @@ const IN_LOST_PART = [
 ];
 const MIGRATIONS = blockOf('docs/reference/steps.md', 'renameAudit');
 
-async function renaming(shop: Shop): Promise<Edit> {
+async function renaming(shop: CallRecorder): Promise<Edit> {
   const { renameAudit } = await load({ 'rename.ts': MIGRATIONS });
   const steps = ['PAY', ['log', shop.run('AUDIT')], 'SHIP'] as const;
   return {
@@ -146,7 +146,7 @@ async function renaming(shop: Shop): Promise<Edit> {
   };
 }
 
-const ROWS: Record<string, [(shop: Shop) => Edit | Promise<Edit>, object]> = {
+const ROWS: Record<string, [(shop: CallRecorder) => Edit | Promise<Edit>, object]> = {
   "Change a step's code": [
     (shop) => ({ after: [shop.kind(['pay', 'audit', 'SHIP'])], waitsIn: ['ship'] }),
     {
@@ -241,13 +241,13 @@ test('each row of the table of edits has a scenario', () => {
 test.for(Object.entries(ROWS))(
   'the edit "%s" does what its row says in a deploy and a rollback',
   async ([, [editOf, expected]]) => {
-    const shop = new Shop();
+    const shop = new CallRecorder();
     expect(await deployAndRollBack(shop, await editOf(shop))).toEqual(expected);
   },
 );
 
 test('after a step was renamed, a rollback with the reverse migration finishes all jobs', async () => {
-  const shop = new Shop();
+  const shop = new CallRecorder();
   const names = replaced(MIGRATIONS, /audit: 'log'/g, "log: 'audit'");
   const { renameAudit } = await load({
     'back.ts': replaced(names, "'audit' ? 'log'", "'log' ? 'audit'"),
@@ -261,7 +261,7 @@ test('after a step was renamed, a rollback with the reverse migration finishes a
 });
 
 test('without a higher `minorVersion`, old nodes finish new jobs without an appended part', async () => {
-  const shop = new Shop();
+  const shop = new CallRecorder();
   const after = [shop.kind(['pay', 'audit', 'ship', 'MAIL'])] as const;
   const { addedInDeploy } = await deployAndRollBack(shop, { after, waitsIn: [] });
   expect(addedInDeploy).toBe('pay audit ship | pay audit ship MAIL');

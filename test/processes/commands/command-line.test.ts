@@ -14,18 +14,18 @@ import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { ChildNode } from '../../support/child-node.ts';
 import { freePort } from '../../support/free-port.ts';
 import { Program } from '../../support/program.ts';
-import { Shop } from './shop.ts';
+import { ShopProcesses } from './shop-processes.ts';
 
 const path = (name: string) => fileURLToPath(new URL(`../../../${name}`, import.meta.url));
 const PROGRAM = path('dist/cli/main.js');
 const clusterSecret = 'a secret of more than sixteen bytes';
 
 describe('the command line, with a cluster of three processes:', () => {
-  let shop: Shop;
+  let shop: ShopProcesses;
   const env = () => shop.env;
 
   beforeAll(async () => {
-    shop = await Shop.start();
+    shop = await ShopProcesses.start();
   });
   afterAll(() => shop.stop());
 

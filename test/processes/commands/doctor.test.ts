@@ -16,7 +16,7 @@ import { ChildNode } from '../../support/child-node.ts';
 import { freePort } from '../../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { Program } from '../../support/program.ts';
-import { Shop } from './shop.ts';
+import { ShopProcesses } from './shop-processes.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const clusterSecret = 'a secret of more than sixteen bytes';
@@ -204,7 +204,7 @@ describePostgres('with three processes that store their entities in PostgreSQL',
   test('`doctor` reports a store problem for each node while the server is down, but not before or after', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
-    const shop = await Shop.start(server.options);
+    const shop = await ShopProcesses.start(server.options);
     onTestFinished(() => shop.stop());
     const examine = () => callProgram(['doctor', '--json'], shop.env);
     const nodes = shop.ids.toSorted();

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { Shop } from './shop.ts';
+import { ShopProcesses } from './shop-processes.ts';
 
 const DAY_MS = 86_400_000;
 const ENTITIES = 100_000;
@@ -62,7 +62,7 @@ describePostgres('with 100,000 entities in PostgreSQL', () => {
   test('`ls` reads each entity about once, a filtered list reads little more than its matches, and `show` reads fewer than ten rows', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
-    const shop = await Shop.start(server.options);
+    const shop = await ShopProcesses.start(server.options);
     onTestFinished(() => shop.stop());
     const client = new pg.Client(server.options);
     await client.connect();

@@ -8,7 +8,7 @@ import {
   postgresStore,
   sqliteStore,
 } from '../../../src/durable/index.ts';
-import { fail } from '../../durable/entities/site.ts';
+import { fail } from '../../durable/entities/entity-nodes.ts';
 import { usePostgres } from '../../durable/store/postgres/lab.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';

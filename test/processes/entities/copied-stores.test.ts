@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { entities, memoryStore, postgresStore, sqliteStore } from '../../../src/durable/index.ts';
 import type { EntityStore } from '../../../src/durable/store/entity-store.ts';
 import { systemClock } from '../../../src/system/clock.ts';
-import { list } from '../../durable/entities/site.ts';
+import { list } from '../../durable/entities/entity-nodes.ts';
 import { usePostgres } from '../../durable/store/postgres/lab.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres } from '../../support/postgres-server.ts';

@@ -1,7 +1,7 @@
 /** Jobs in real processes whose workers and database are killed. Needs a build. */
 import { expect, onTestFinished, test } from 'vitest';
+import { MixedCluster } from '../../compatibility/mixed-cluster.ts';
 import { paymentsProgram } from '../../compatibility/payments.ts';
-import { Site } from '../../compatibility/site.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 
 const ROUNDS = ['worker', 'database', 'worker', 'database'];
@@ -13,7 +13,7 @@ describePostgres('on PostgreSQL', () => {
   }, async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
-    const site = new Site(() => server.options);
+    const site = new MixedCluster(() => server.options);
     const idsIn = (step: string) =>
       site.effects().flatMap(({ what }) => (what.endsWith(` ${step}`) ? what.split(' ', 1) : []));
     const keysOf = async (status: string) => {

@@ -5,7 +5,7 @@ import { type AnyEventObject, assign, type MachineContext, type ProvidedActor } 
 import { defineKind } from '../../../src/durable/index.ts';
 import { type StepArgs, type StepOptions, sequence, step } from '../../../src/machine.ts';
 import { explore, type Scenario, testEntities } from '../../../src/testing/index.ts';
-import { machineWith } from '../../durable/entities/kind-site.ts';
+import { machineWith } from '../../durable/entities/kind-node.ts';
 import { outcomeOn } from './engines.ts';
 
 type Input = { items: number[] };

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { type AnyStateMachine, and, createMachine, enqueueActions, not, raise } from 'xstate';
 import { defineKind } from '../../../../src/durable/index.ts';
-import { KindSite } from '../../entities/kind-site.ts';
+import { KindNode } from '../../entities/kind-node.ts';
 
 /** Sends `go` to two orders, whose machine has this transition for it. */
 async function run(go: object, implementations: object = {}) {
@@ -11,7 +11,7 @@ async function run(go: object, implementations: object = {}) {
     { delays: { window: 900_000 }, ...implementations },
   );
   const kind = defineKind({ name: 'orders', machine });
-  const site = await KindSite.start([kind]);
+  const site = await KindNode.start([kind]);
   for (const key of ['a', 'b']) {
     await site.create(kind, key);
     await site.ask(kind, key, 'go');

@@ -13,7 +13,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import { count, type Entry, say } from '../world.ts';
+import { count, type Entry, say } from '../effect-recorder.ts';
 import { grandchild } from './grandchild.ts';
 
 export const actors: Readonly<Record<string, Entry>> = {

@@ -13,9 +13,9 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import { count, type Entry, say, type World } from '../world.ts';
+import { count, type EffectRecorder, type Entry, say } from '../effect-recorder.ts';
 
-const job = (w: World, label: string) =>
+const job = (w: EffectRecorder, label: string) =>
   fromPromise(({ signal, self }) => w.job(label, signal, self));
 
 export const code: Readonly<Record<string, Entry>> = {
@@ -248,5 +248,5 @@ export const code: Readonly<Record<string, Entry>> = {
 
 interface Running {
   readonly signal: AbortSignal;
-  readonly self: Parameters<World['job']>[2];
+  readonly self: Parameters<EffectRecorder['job']>[2];
 }

@@ -1,5 +1,5 @@
 import { assign, createMachine, fromPromise, sendParent, sendTo, setup } from 'xstate';
-import { count, type Entry, say } from '../world.ts';
+import { count, type Entry, say } from '../effect-recorder.ts';
 
 /** A promise three levels deep. */
 export const grandchild: Entry = {

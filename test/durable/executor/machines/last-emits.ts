@@ -1,8 +1,8 @@
 /** Actors that emit something in their last transition. */
 import { type AnyActorRef, createMachine, emit, forwardTo, fromCallback, setup } from 'xstate';
-import type { Entry, World } from '../world.ts';
+import type { EffectRecorder, Entry } from '../effect-recorder.ts';
 
-const hear = (w: World, actor: AnyActorRef | undefined) =>
+const hear = (w: EffectRecorder, actor: AnyActorRef | undefined) =>
   void actor?.on('*', ({ type }) => w.log(`-${type}`));
 
 export const lastEmits: Entry = {

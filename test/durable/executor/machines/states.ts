@@ -1,6 +1,6 @@
 /** Machines without other actors. */
 import { assign, createMachine, raise, stateIn } from 'xstate';
-import { count, type Entry, say } from '../world.ts';
+import { count, type Entry, say } from '../effect-recorder.ts';
 
 export const states: Readonly<Record<string, Entry>> = {
   'guards and actions': {

@@ -1,6 +1,6 @@
 /** Machines with delays, and with actions of XState itself. */
 import { cancel, createMachine, emit, enqueueActions, log, raise, setup } from 'xstate';
-import { count, type Entry, say } from '../world.ts';
+import { count, type Entry, say } from '../effect-recorder.ts';
 
 export const times: Readonly<Record<string, Entry>> = {
   after: {

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { defineKind } from '../../../../src/durable/index.ts';
 import { sequence } from '../../../../src/machine.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
-import { KindSite } from '../../entities/kind-site.ts';
+import { KindNode } from '../../entities/kind-node.ts';
 import { usePostgres } from './lab.ts';
 
 describePostgres('the result of a database client', () => {
@@ -30,7 +30,7 @@ describePostgres('the result of a database client', () => {
       .step('forgotten', (): unknown => query)
       .done();
     const kind = defineKind({ name: 'jobs', machine });
-    const site = await KindSite.start([kind]);
+    const site = await KindNode.start([kind]);
     await site.create(kind, 'j');
     const { context, halted } = await site.snapshot(kind, 'j');
     expect(context.results.save).toMatchObject([

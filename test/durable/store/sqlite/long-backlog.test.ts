@@ -3,7 +3,7 @@ import { sqliteStore } from '../../../../src/durable/index.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { DUE } from '../../../../src/durable/store/sqlite/sql.ts';
 import { describeSqlite, LIFE, newFile, sessionOf } from '../../../support/sqlite.ts';
-import { upTo } from '../../entities/site.ts';
+import { upTo } from '../../entities/entity-nodes.ts';
 import { newRecord } from '../contract.ts';
 
 describeSqlite('a page of due entities on SQLite', () => {

@@ -12,13 +12,13 @@ import { Agreement } from './agreement.ts';
 import { Audit } from './audit.ts';
 import { Calls } from './calls.ts';
 import { Climate } from './climate.ts';
-import { Deeds } from './deeds.ts';
 import { Dials } from './dials.ts';
 import { Entities } from './entities/entities.ts';
-import { Graves } from './graves.ts';
+import { ForgettingCheck } from './forgetting-check.ts';
 import { Member } from './member.ts';
 import { ANY_NODE, MUTE_NAMES } from './name-server.ts';
 import type { Plan } from './plan.ts';
+import { PlanExecutor } from './plan-executor.ts';
 import type { Breach, Scene } from './scene.ts';
 import { Shards } from './shards.ts';
 import { Traffic } from './traffic.ts';
@@ -32,21 +32,21 @@ const STRANGER = 'stranger';
 /** Links younger than that may belong to a handshake. */
 const HANDSHAKE_MS = 5_000;
 
-export class World implements Scene {
+export class CheckedCluster implements Scene {
   readonly plan: Plan;
   readonly sim: Simulation;
   readonly troubles = new Troubles();
   readonly breaches: Breach[] = [];
   readonly members: readonly Member[];
   readonly dials: Dials;
-  readonly graves: Graves;
+  readonly forgetting: ForgettingCheck;
   readonly calls: Calls;
   readonly traffic: Traffic;
   readonly shards: Shards;
   readonly entities: Entities;
   readonly climate: Climate;
   readonly witness: Witness;
-  readonly deeds: Deeds;
+  readonly executor: PlanExecutor;
   readonly users: Users;
   secrets: readonly string[];
   events = 0;
@@ -59,7 +59,7 @@ export class World implements Scene {
     this.plan = plan;
     this.secrets = plan.secret === null ? [] : [plan.secret];
     this.dials = new Dials(this);
-    this.graves = new Graves(this);
+    this.forgetting = new ForgettingCheck(this);
     this.calls = new Calls(this);
     this.traffic = new Traffic(this);
     this.shards = new Shards(this, () => this.sim.clock.settle());
@@ -70,7 +70,7 @@ export class World implements Scene {
     this.sim = this.#simulation();
     this.entities = new Entities(this, this.sim);
     this.climate = new Climate(this.sim);
-    this.deeds = new Deeds(this);
+    this.executor = new PlanExecutor(this);
     this.users = new Users(this);
     for (const member of this.members) {
       member.node = this.sim.node(member.name);
@@ -130,7 +130,7 @@ export class World implements Scene {
       this.traffic.asks.look();
       this.shards.look();
       this.entities.asks.look();
-      this.graves.look();
+      this.forgetting.look();
       if (this.plan.isDecoded) this.#agreement.look();
       if (this.breaches.length > 0) return;
     }
@@ -141,7 +141,7 @@ export class World implements Scene {
     const watch = this.#watches.get(member.index);
     if (!watch) return;
     this.#watches.delete(member.index);
-    this.graves.died(member.node.id);
+    this.forgetting.died(member.node.id);
     this.#byClock.delete(watch.clock);
   }
 
@@ -250,7 +250,7 @@ export class World implements Scene {
       network: { latencyMs: plan.latencyMs },
       ports: (made, defaults) => {
         const member = this.#memberOf(made);
-        return member?.ports(defaults, this.deeds.listenerFor(member), this.traffic) ?? {};
+        return member?.ports(defaults, this.executor.listenerFor(member), this.traffic) ?? {};
       },
       onLife: (made) => this.#born(made),
       maxTraceLines: 20_000,

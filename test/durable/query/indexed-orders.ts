@@ -63,7 +63,7 @@ export function kindWith(fields: readonly string[], changes: Changes = {}): Orde
   return Reflect.apply(defineKind, null, [options]);
 }
 
-export class Shop {
+export class IndexedOrders {
   readonly sim: Simulation;
   /** The cluster's events about entities, each as `type entity: message`. */
   readonly told: string[] = [];
@@ -85,8 +85,8 @@ export class Shop {
     });
   }
 
-  static async start(...kinds: readonly (OrderKind | null)[]): Promise<Shop> {
-    const shop = new Shop(kinds.length);
+  static async start(...kinds: readonly (OrderKind | null)[]): Promise<IndexedOrders> {
+    const shop = new IndexedOrders(kinds.length);
     onTestFinished(() => shop.sim.dispose());
     for (const [at, kind] of kinds.entries()) if (kind) shop.#kinds.set(`n${at + 1}`, kind);
     shop.sim.start();

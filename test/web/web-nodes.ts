@@ -67,7 +67,7 @@ interface Process {
   readonly life: AbortController;
 }
 
-export class Shop {
+export class WebNodes {
   readonly sim: Simulation;
   /** What `onError` got. */
   readonly errors: { readonly id: string; readonly error: unknown }[] = [];
@@ -91,7 +91,7 @@ export class Shop {
 
   /** Opens a shop in which Ann owns the order `o-1`, with a total of 0 cents. */
   static async open({ nodes = 1, seed = 1, ...options }: Options & Record<string, unknown> = {}) {
-    const shop = new Shop(Number(nodes), Number(seed), options);
+    const shop = new WebNodes(Number(nodes), Number(seed), options);
     onTestFinished(async () => {
       for (const { api } of shop.#processes.values()) api.close();
       await shop.sim.dispose();
@@ -144,7 +144,7 @@ export class Shop {
     return this.settle(this.api(node)(requestOf('watch', { entities: wanted }, headers)));
   }
 
-  async watch(...given: Parameters<Shop['stream']>): Promise<Frame[]> {
+  async watch(...given: Parameters<WebNodes['stream']>): Promise<Frame[]> {
     const frames = framesOf(await this.stream(...given));
     await this.sim.advance(500);
     return frames;

@@ -27,7 +27,7 @@ const ALL: readonly KindName[] = ['tellers', 'ledgers', 'orders'];
 
 const SHARDS = 256;
 
-type SiteTests = (openSite: () => Promise<Site>) => void;
+type ClusterTests = (openCluster: () => Promise<MixedCluster>) => void;
 
 interface AppOptions<TInput> {
   /** The second argument of the program. */
@@ -38,12 +38,12 @@ interface AppOptions<TInput> {
 }
 
 /** The same tests for PostgreSQL and for SQLite. */
-export function describeStores(tests: SiteTests): void {
-  describePostgresSites(tests);
-  describeSqlite('in SQLite', () => tests(async () => sqliteSite()));
+export function describeStores(tests: ClusterTests): void {
+  describePostgresClusters(tests);
+  describeSqlite('in SQLite', () => tests(async () => sqliteCluster()));
 }
 
-export function describePostgresSites(tests: SiteTests): void {
+export function describePostgresClusters(tests: ClusterTests): void {
   describePostgres('in PostgreSQL', () => {
     let server: PostgresServer;
     let databases = 0;
@@ -55,14 +55,14 @@ export function describePostgresSites(tests: SiteTests): void {
       databases += 1;
       const database = `site_${databases}`;
       await queryPostgres(server.options, `create database ${database}`);
-      return new Site(() => ({ ...server.options, database }));
+      return new MixedCluster(() => ({ ...server.options, database }));
     });
   });
 }
 
-export const sqliteSite = () => new Site((folder) => join(folder, 'entities.db'));
+export const sqliteCluster = () => new MixedCluster((folder) => join(folder, 'entities.db'));
 
-export class Site {
+export class MixedCluster {
   readonly #place: Place;
   readonly #members: StartedMember[] = [];
   readonly #guests: Member[] = [];

@@ -66,7 +66,7 @@ class WatchedTables extends MemoryTables {
   }
 }
 
-export class Site {
+export class RetentionNodes {
   readonly tables = new WatchedTables();
   readonly log: { readonly event: ClusterEvent; readonly text: string }[] = [];
   readonly running = new Map<string, Retention>();
@@ -89,14 +89,14 @@ export class Site {
     this.store = memoryStore({ clock: this.sim.clock, createTables: () => this.tables });
   }
 
-  readonly #served = new WeakMap<object, ReturnType<Site['serve']>>();
+  readonly #served = new WeakMap<object, ReturnType<RetentionNodes['serve']>>();
 
   serve(node: string) {
     const kind = kindWith(this.running.get(node) ?? {});
     return entities(this.sim.node(node).cluster, kind, { store: this.store });
   }
 
-  orders(node = [...this.running.keys()][0] ?? 'n1'): ReturnType<Site['serve']> {
+  orders(node = [...this.running.keys()][0] ?? 'n1'): ReturnType<RetentionNodes['serve']> {
     const { cluster } = this.sim.node(node);
     const served = this.#served.get(cluster) ?? this.serve(node);
     this.#served.set(cluster, served);

@@ -7,7 +7,7 @@ import { Program } from '../../support/program.ts';
 const NODE = fileURLToPath(new URL('shop-node.mjs', import.meta.url));
 const CHARTMESH_SECRET = 'a secret of more than sixteen bytes';
 
-export class Shop {
+export class ShopProcesses {
   readonly ports: number[] = [];
   readonly ids: string[] = [];
   readonly #nodes: Program[] = [];
@@ -16,8 +16,8 @@ export class Shop {
    * `postgres` is the server that stores the orders. Without it, the node `web` keeps them in
    * memory.
    */
-  static async start(postgres?: pg.ClientConfig): Promise<Shop> {
-    const shop = new Shop();
+  static async start(postgres?: pg.ClientConfig): Promise<ShopProcesses> {
+    const shop = new ShopProcesses();
     const store = postgres ? { SHOP_POSTGRES: JSON.stringify(postgres) } : {};
     const env = { ...process.env, CHARTMESH_SECRET, ...store };
     for (const name of ['web', 'stock', 'jobs']) {

@@ -17,7 +17,7 @@ const SLACK_MS = 10_000;
  */
 const HEARSAYS = 2;
 
-export class Graves {
+export class ForgettingCheck {
   readonly #scene: Scene;
   /** By id: when the last run of the node ended. */
   readonly #diedAtMs = new Map<string, number>();

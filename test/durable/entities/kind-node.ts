@@ -19,7 +19,7 @@ import {
 import { type AnyKind, type EntityStore, entities } from '../../../src/durable/index.ts';
 import { createSimulation, type Simulation } from '../../../src/testing/index.ts';
 
-export class KindSite {
+export class KindNode {
   readonly sim: Simulation;
   /** The kinds that the node serves after its next start. */
   kinds: readonly AnyKind[];
@@ -51,8 +51,8 @@ export class KindSite {
   static async start(
     kinds: readonly AnyKind[],
     stores: Record<string, EntityStore> = {},
-  ): Promise<KindSite> {
-    const site = new KindSite(kinds, stores);
+  ): Promise<KindNode> {
+    const site = new KindNode(kinds, stores);
     onTestFinished(() => site.sim.dispose());
     site.sim.start();
     await site.sim.waitForConvergence();

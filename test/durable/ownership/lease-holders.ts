@@ -14,7 +14,7 @@ import { type KeyAnswer, type KeyMistake, type KeyRequest, KeyServer } from './k
 export const KIND = 'orders';
 const CLUSTER = 'test';
 
-export interface WorldOptions {
+export interface HolderOptions {
   readonly clock?: TestClock;
   readonly seed?: number;
   readonly shards?: number;
@@ -33,7 +33,7 @@ interface NodeOptions {
 }
 
 /** One process: its clock, its ownership, and what serves the keys. */
-export class WorldNode {
+export class LeaseHolder {
   readonly name: string;
   readonly clock: NodeClock;
   readonly ownership: Ownership;
@@ -49,7 +49,7 @@ export class WorldNode {
   disturbedAtMs = Number.NEGATIVE_INFINITY;
   frozenAtMs = 0;
 
-  constructor(world: World, name: string, session: StoreSession, options: NodeOptions) {
+  constructor(world: LeaseHolders, name: string, session: StoreSession, options: NodeOptions) {
     this.name = name;
     this.fate = options.fate ?? null;
     this.clock = world.clock.node(options.wallOffsetMs ?? 0, name);
@@ -83,8 +83,8 @@ export class WorldNode {
 }
 
 /** Some nodes on one memory store and one virtual clock. */
-export class World {
-  readonly options: WorldOptions;
+export class LeaseHolders {
+  readonly options: HolderOptions;
   readonly clock: TestClock;
   readonly random: SeededRandom;
   readonly shards: number;
@@ -96,11 +96,11 @@ export class World {
    */
   readonly wrongs: string[] = [];
   readonly store;
-  readonly nodes = new Map<string, WorldNode>();
+  readonly nodes = new Map<string, LeaseHolder>();
   readonly #sessions = new Set<string>();
-  #caller: WorldNode | null = null;
+  #caller: LeaseHolder | null = null;
 
-  constructor(options: WorldOptions = {}) {
+  constructor(options: HolderOptions = {}) {
     this.options = options;
     this.clock = options.clock ?? new TestClock();
     this.random = seededRandom(options.seed ?? 1);
@@ -113,17 +113,17 @@ export class World {
     this.store = memoryStore({ fate, clock: this.clock });
   }
 
-  get running(): readonly WorldNode[] {
+  get running(): readonly LeaseHolder[] {
     return [...this.nodes.values()].filter(({ isRunning }) => isRunning);
   }
 
   /** Starts a process, unless one of that name still runs. */
-  async add(name: string, options: NodeOptions = {}): Promise<WorldNode> {
+  async add(name: string, options: NodeOptions = {}): Promise<LeaseHolder> {
     const known = this.nodes.get(name);
     if (known?.hasLeft) this.kill(known);
     if (known && !known.clock.stopped) return known;
     const session = await this.store.open(CLUSTER, this.clock.node(0, name));
-    const node = new WorldNode(this, name, session, options);
+    const node = new LeaseHolder(this, name, session, options);
     this.nodes.set(name, node);
     void node.ownership.start();
     this.clock.setTimeout(() => this.connect(), 5);
@@ -131,7 +131,7 @@ export class World {
   }
 
   /** SIGKILL: the kernel closes its connections at once. */
-  kill(node: WorldNode): void {
+  kill(node: LeaseHolder): void {
     // The next process of this name has sessions of its own.
     if (node.clock.stopped) return;
     node.clock.stop();
@@ -139,7 +139,7 @@ export class World {
   }
 
   /** Pauses the node's host. The other nodes drop their sessions with it after 3 s. */
-  freeze(node: WorldNode): void {
+  freeze(node: LeaseHolder): void {
     if (node.clock.frozen) return;
     node.clock.freeze();
     node.frozenAtMs = this.clock.now();
@@ -148,7 +148,7 @@ export class World {
     }, 3_000);
   }
 
-  thaw(node: WorldNode): void {
+  thaw(node: LeaseHolder): void {
     if (!node.clock.frozen) return;
     node.disturbedAtMs = this.clock.now();
     node.keys.pausedMs += this.clock.now() - node.frozenAtMs;
@@ -156,17 +156,17 @@ export class World {
     this.clock.setTimeout(() => this.connect(), 50);
   }
 
-  cut(node: WorldNode): void {
+  cut(node: LeaseHolder): void {
     node.isCut = true;
     for (const other of this.nodes.values()) this.part(node, other, 1);
   }
 
-  heal(node: WorldNode): void {
+  heal(node: LeaseHolder): void {
     node.isCut = false;
     this.connect();
   }
 
-  async leave(node: WorldNode, limitMs = 5_000): Promise<void> {
+  async leave(node: LeaseHolder, limitMs = 5_000): Promise<void> {
     await node.ownership.leave(limitMs);
     node.hasLeft = true;
     // While it leaves, the node still answers "moved".
@@ -185,7 +185,7 @@ export class World {
     }
   }
 
-  part(a: WorldNode, b: WorldNode, delayMs: number): void {
+  part(a: LeaseHolder, b: LeaseHolder, delayMs: number): void {
     if (!this.#sessions.delete(idOf(a, b))) return;
     a.clock.deliver(() => a.ownership.peerGone(b.name), delayMs);
     b.clock.deliver(() => b.ownership.peerGone(a.name), delayMs);
@@ -195,13 +195,13 @@ export class World {
    * Ends the session between two nodes so that only `noticing` is informed, and makes the address
    * of `other` refuse connections.
    */
-  partUnnoticed(noticing: WorldNode, other: WorldNode): void {
+  partUnnoticed(noticing: LeaseHolder, other: LeaseHolder): void {
     this.#sessions.delete(idOf(noticing, other));
     other.isCut = true;
     noticing.ownership.peerGone(other.name);
   }
 
-  say(from: WorldNode, message: unknown, to: string | null): void {
+  say(from: LeaseHolder, message: unknown, to: string | null): void {
     for (const node of this.nodes.values()) {
       if (node === from || (to !== null && node.name !== to)) continue;
       if (!this.#sessions.has(idOf(from, node))) continue;
@@ -213,14 +213,14 @@ export class World {
     }
   }
 
-  probe(from: WorldNode, name: string): Promise<boolean> {
+  probe(from: LeaseHolder, name: string): Promise<boolean> {
     const node = this.nodes.get(name);
     const isRefused = !node || node.clock.stopped || node.hasLeft || node.isCut || from.isCut;
     return new Promise((resolve) => from.clock.setTimeout(() => resolve(!isRefused), 1));
   }
 
   /** Sends a request from a node to the known owner. Null without an answer. */
-  async ask(from: WorldNode, request: KeyRequest): Promise<KeyAnswer | null> {
+  async ask(from: LeaseHolder, request: KeyRequest): Promise<KeyAnswer | null> {
     const { node: name, epoch } = from.ownership.ownerOf(KIND, request.shard);
     const node = name === null ? undefined : this.nodes.get(name);
     if (!node || (node !== from && !this.#sessions.has(idOf(from, node)))) return null;
@@ -239,7 +239,7 @@ export class World {
   }
 
   /** Watches and disturbs the statements of one node. */
-  tap(node: WorldNode, session: StoreSession): StoreSession {
+  tap(node: LeaseHolder, session: StoreSession): StoreSession {
     const call = async <T>(name: StatementName, run: () => Promise<T>): Promise<T> => {
       if (node.clock.stopped) return new Promise(() => {});
       this.statements.push({ atMs: this.clock.now(), node: node.name, name });
@@ -369,11 +369,11 @@ export class World {
   }
 }
 
-function idOf(a: WorldNode, b: WorldNode): string {
+function idOf(a: LeaseHolder, b: LeaseHolder): string {
   return a.name < b.name ? `${a.name} ${b.name}` : `${b.name} ${a.name}`;
 }
 
-function canMeet(a: WorldNode, b: WorldNode): boolean {
+function canMeet(a: LeaseHolder, b: LeaseHolder): boolean {
   return a.isRunning && b.isRunning && !a.isCut && !b.isCut;
 }
 

@@ -17,7 +17,7 @@ interface Wait {
   readonly replyTo: ReplyTo | null;
 }
 
-export class Desk implements Clerk {
+export class MessageReceiver implements Clerk {
   readonly #watch: Watch;
   readonly #actors: WatchedActors;
   readonly #traffic: Traffic;

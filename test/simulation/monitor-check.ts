@@ -11,7 +11,7 @@ import type { Target } from './mail.ts';
 import type { Scene } from './scene.ts';
 import type { Watch } from './watch.ts';
 
-interface Vigil {
+interface TrackedMonitor {
   readonly number: number;
   readonly watch: Watch;
   readonly life: Life;
@@ -24,9 +24,9 @@ interface Vigil {
   state: 'open' | 'told' | 'ended';
 }
 
-export class Vigils {
+export class MonitorCheck {
   readonly #scene: Scene;
-  readonly #open = new Set<Vigil>();
+  readonly #open = new Set<TrackedMonitor>();
   #count = 0;
   #told = 0;
 
@@ -44,15 +44,15 @@ export class Vigils {
     const line = life.lines.get(target.nodeId);
     const wasApart = line === undefined || line.uid !== target.uid || line.isClosed;
     this.#count += 1;
-    const vigil: Vigil = {
+    const tracked: TrackedMonitor = {
       ...{ number: this.#count, watch, life, target, wasApart, state: 'open' },
     };
     try {
-      const monitor = watch.cluster.actors.monitor(ref, (down) => this.#hears(vigil, down));
-      this.#open.add(vigil);
-      return () => this.#end(vigil, monitor);
+      const monitor = watch.cluster.actors.monitor(ref, (down) => this.#hears(tracked, down));
+      this.#open.add(tracked);
+      return () => this.#end(tracked, monitor);
     } catch (error) {
-      if (!ClusterError.is(error)) this.#note(vigil, `cannot be made: ${String(error)}`);
+      if (!ClusterError.is(error)) this.#note(tracked, `cannot be made: ${String(error)}`);
       return null;
     }
   }
@@ -60,21 +60,21 @@ export class Vigils {
   /** Monitors of dead actors that have not fired; the notification may be in transit. */
   unheard(): ReadonlyMap<string, string> {
     const gone = this.#present().filter(({ target }) => !this.#isRunning(target));
-    return new Map(gone.map((vigil) => [`monitor ${vigil.number}`, described(vigil)]));
+    return new Map(gone.map((tracked) => [`monitor ${tracked.number}`, described(tracked)]));
   }
 
   /** After all nodes have stopped: describes a monitor that has not fired, if there is one. */
   untold(): string | undefined {
-    const [vigil] = this.#present();
-    return vigil && described(vigil);
+    const [tracked] = this.#present();
+    return tracked && described(tracked);
   }
 
-  #hears(vigil: Vigil, { reason, ref }: Down): void {
-    const { target, life, wasApart, state } = vigil;
-    const wrong = (what: string) => this.#note(vigil, `tells ${reason}, ${what}`);
+  #hears(tracked: TrackedMonitor, { reason, ref }: Down): void {
+    const { target, life, wasApart, state } = tracked;
+    const wrong = (what: string) => this.#note(tracked, `tells ${reason}, ${what}`);
     if (state !== 'open') return wrong(`when it was ${state} already`);
-    vigil.state = 'told';
-    this.#open.delete(vigil);
+    tracked.state = 'told';
+    this.#open.delete(tracked);
     this.#told += 1;
     if (ref.uid !== target.uid || ref.number !== target.number) wrong(`but of ${ref.id}`);
     const isApart = wasApart || life.isOver || life.lostUids.has(target.uid);
@@ -83,17 +83,17 @@ export class Vigils {
     } else if (!isApart) wrong('though its node was not lost');
   }
 
-  #end(vigil: Vigil, monitor: Monitor): void {
+  #end(tracked: TrackedMonitor, monitor: Monitor): void {
     monitor.stop();
-    if (vigil.state === 'open') vigil.state = 'ended';
-    this.#open.delete(vigil);
+    if (tracked.state === 'open') tracked.state = 'ended';
+    this.#open.delete(tracked);
   }
 
   /** The open monitors of processes that still exist. */
-  #present(): readonly Vigil[] {
-    for (const vigil of this.#open) {
-      const { watch } = vigil;
-      if (this.#scene.watchOf(watch.member.index) !== watch) this.#open.delete(vigil);
+  #present(): readonly TrackedMonitor[] {
+    for (const tracked of this.#open) {
+      const { watch } = tracked;
+      if (this.#scene.watchOf(watch.member.index) !== watch) this.#open.delete(tracked);
     }
     return [...this.#open];
   }
@@ -102,11 +102,11 @@ export class Vigils {
     return this.#scene.members[index]?.hosts(uid, number) === true;
   }
 
-  #note(vigil: Vigil, what: string): void {
-    this.#scene.note(vigil.watch.member, 'N2', `${described(vigil)}: ${what}`);
+  #note(tracked: TrackedMonitor, what: string): void {
+    this.#scene.note(tracked.watch.member, 'N2', `${described(tracked)}: ${what}`);
   }
 }
 
-function described({ target: { role, nodeId, number, uid }, life }: Vigil): string {
+function described({ target: { role, nodeId, number, uid }, life }: TrackedMonitor): string {
   return `the monitor of ${life.id} of ${role} ${nodeId}#${number} (${uid})`;
 }

@@ -30,7 +30,7 @@ type Kinds = (life: Life) => readonly (EntityOptions & { readonly form?: EntityF
 
 const keyAsInput = (key: string) => ({ key });
 
-export class Site {
+export class EntityNodes {
   readonly sim: Simulation;
   /** The reported dead letters, each as `target type reason`. */
   readonly letters: string[] = [];
@@ -66,8 +66,8 @@ export class Site {
     });
   }
 
-  static async start(kinds: Kinds, nodes = 1): Promise<Site> {
-    const site = new Site(nodes, kinds);
+  static async start(kinds: Kinds, nodes = 1): Promise<EntityNodes> {
+    const site = new EntityNodes(nodes, kinds);
     onTestFinished(() => site.sim.dispose());
     site.sim.start();
     await site.sim.waitForConvergence();

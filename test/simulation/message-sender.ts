@@ -7,10 +7,10 @@ import type { ClusterEvent } from '../../src/inspect/events.ts';
 import type { NodeId } from '../../src/membership/node-id.ts';
 import type { Timer } from '../../src/ports.ts';
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
-import { Desk } from './desk.ts';
 import { between, chance, pick, whole } from './draw.ts';
 import type { Life, WatchedActors } from './life.ts';
 import type { Letter, Target } from './mail.ts';
+import { MessageReceiver } from './message-receiver.ts';
 import { NAMES } from './names.ts';
 import { letterOf, type Note, ROLES, registerRoles } from './roles.ts';
 import { areTroubled, type Scene } from './scene.ts';
@@ -42,12 +42,12 @@ interface Known {
   readonly target: Target;
 }
 
-export class Speaker {
+export class MessageSender {
   readonly #watch: Watch;
   readonly #actors: WatchedActors;
   readonly #scene: Scene;
   readonly #traffic: Traffic;
-  readonly #desk: Desk;
+  readonly #receiver: MessageReceiver;
   readonly #random: SeededRandom;
   /** The random stream for rare actions. */
   readonly #rare: SeededRandom;
@@ -66,8 +66,8 @@ export class Speaker {
     this.#rare = watch.member.node.random.fork('rare traffic');
     this.#turns = watch.member.node.random.fork('turns');
     this.#gapMs = scene.plan.traffic?.gapMs ?? 0;
-    this.#desk = new Desk(watch, actors, traffic, (ref) => this.#given(ref));
-    registerRoles(actors.behaviors, this.#desk);
+    this.#receiver = new MessageReceiver(watch, actors, traffic, (ref) => this.#given(ref));
+    registerRoles(actors.behaviors, this.#receiver);
     watch.cluster.onStatusChange((status) => {
       if (status === 'running') this.#plan();
       else this.#hush();
@@ -77,13 +77,13 @@ export class Speaker {
 
   /** This node considers the run of that peer ended. */
   lost(life: Life, { nodeId }: Association): void {
-    const forgotten = this.#desk.forgottenBy(nodeId);
+    const forgotten = this.#receiver.forgottenBy(nodeId);
     if (forgotten > 0) this.#note(life, `${forgotten} work for ${nodeId}, which is gone`);
   }
 
   /** The node has ended its actors. */
   stopped(life: Life): void {
-    const forgotten = this.#desk.stopped();
+    const forgotten = this.#receiver.stopped();
     if (forgotten > 0) this.#note(life, `${forgotten} askers are gone, and nobody was told`);
   }
 
@@ -264,7 +264,7 @@ export class Speaker {
 
   #monitor(life: Life, { ref, target }: Known): void {
     if (this.#watch.status !== 'running') return;
-    const end = this.#traffic.vigils.begin(this.#watch, life, ref, target);
+    const end = this.#traffic.monitors.begin(this.#watch, life, ref, target);
     if (end && chance(this.#rare, 0.1)) this.#later(between(this.#rare, 0, 60_000), end);
   }
 

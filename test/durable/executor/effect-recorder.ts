@@ -88,7 +88,7 @@ interface Observer {
   next?(value: unknown): void;
 }
 
-export class World {
+export class EffectRecorder {
   readonly clock: VirtualClock;
   readonly lines: string[] = [];
   /** Promises that the script settles. */
@@ -159,13 +159,13 @@ export class World {
 }
 
 export interface Entry {
-  readonly make: (world: World) => AnyStateMachine;
+  readonly make: (world: EffectRecorder) => AnyStateMachine;
   readonly events: readonly string[];
   readonly input?: unknown;
-  /** The machine invokes promises that are made by `World.job`. */
+  /** The machine invokes promises that are made by `EffectRecorder.job`. */
   readonly hasJobs?: boolean;
   /**
-   * The machine subscribes to `World.source`, which emits plain values (`'values'`) or events of
+   * The machine subscribes to `EffectRecorder.source`, which emits plain values (`'values'`) or events of
    * this type.
    */
   readonly sources?: 'values' | string;
@@ -176,7 +176,7 @@ export interface Entry {
 type Args = ActionArgs<MachineContext, EventObject, EventObject> & { readonly key?: string };
 
 /** An action that logs when it runs, and with what. */
-export function say(world: World, label: string) {
+export function say(world: EffectRecorder, label: string) {
   return (args: Args): void => {
     const { context, event, key } = args;
     world.log(`${label} on ${event.type} with ${JSON.stringify(plain(context))}`, key);

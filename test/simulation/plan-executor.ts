@@ -2,18 +2,19 @@
  * Executes the steps of the plan. Each injected fault is recorded, so that the checks can accept
  * the failures that it explains.
  */
+
+import type { CheckedCluster } from './checked-cluster.ts';
 import type { Member } from './member.ts';
 import type { Action, Direction } from './step.ts';
 import { node, pair, STORE, wayToStore } from './troubles.ts';
 import type { TapListener } from './wiretap.ts';
-import type { World } from './world.ts';
 
 type Of<T extends Action['type']> = Extract<Action, { readonly type: T }>;
 
-export class Deeds {
-  readonly #world: World;
+export class PlanExecutor {
+  readonly #world: CheckedCluster;
   readonly #clogs = new Map<string, Direction>();
-  constructor(world: World) {
+  constructor(world: CheckedCluster) {
     this.#world = world;
   }
 
@@ -98,7 +99,7 @@ export class Deeds {
       },
       tombstone: (entry) => {
         const watch = this.#world.watchOf(member.index);
-        if (watch) this.#world.graves.told(watch, entry);
+        if (watch) this.#world.forgetting.told(watch, entry);
       },
       relapsed: ({ remote }) => {
         const what = `answers ${remote.host} over a link that another has replaced`;

@@ -1,15 +1,16 @@
 export type Release =
-  | '1a1867f'
-  | '66eb89d5'
-  | '1e0283a1'
-  | '121bcbef'
-  | 'e7da767b'
-  | 'fb84526c'
-  | 'e189fb79'
-  | '7119e738'
-  | '3e7ea980'
-  | 'a24a56e3';
+  | '0.1.0-a'
+  | '0.1.0-b'
+  | '0.1.0-c'
+  | '0.2.0'
+  | '0.3.0'
+  | '0.4.0'
+  | '0.5.0'
+  | '0.6.0'
+  | '0.7.0'
+  | '1.0.0';
 
+export declare const COMMITS: Readonly<Record<Release, string>>;
 export declare const RELEASES: readonly Release[];
 export declare function releaseFolder(release: Release, checkout?: string): string;
 export declare function releaseProblem(release: Release, checkout?: string): string | null;

@@ -13,17 +13,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const COMMITS = {
-  '1a1867f': '1a1867fbefab16968fc83556b7be455532da5233',
-  '66eb89d5': '66eb89d54559c0ec3fb51d5948af2b529a3370bf',
-  '1e0283a1': '1e0283a1f7cba02cf80686c3cc0bf3acc64eb460',
-  '121bcbef': '121bcbefb535580d472dbec372ddbeb464a5d23e',
-  e7da767b: 'e7da767b6d60bf653ee74882d2fe2dfc3c28c80a',
-  fb84526c: 'fb84526cc6c642ee6aeaab2ebe2833158b1716a6',
-  e189fb79: 'e189fb7967c39f8d7212924f98e668a6bb3cab32',
-  '7119e738': '7119e73815c3b1360c00432a25dfa7a3a089c5ab',
-  '3e7ea980': '3e7ea980fa4305dc2885352037129113cafd921c',
-  a24a56e3: 'a24a56e36f6dd63dcb6732b8221621c08a3015df',
+/** The commit of each release. The first three share the version 0.1.0, so they get a suffix. */
+export const COMMITS = {
+  '0.1.0-a': '1a1867fbefab16968fc83556b7be455532da5233',
+  '0.1.0-b': '66eb89d54559c0ec3fb51d5948af2b529a3370bf',
+  '0.1.0-c': '1e0283a1f7cba02cf80686c3cc0bf3acc64eb460',
+  '0.2.0': '121bcbefb535580d472dbec372ddbeb464a5d23e',
+  '0.3.0': 'e7da767b6d60bf653ee74882d2fe2dfc3c28c80a',
+  '0.4.0': 'fb84526cc6c642ee6aeaab2ebe2833158b1716a6',
+  '0.5.0': 'e189fb7967c39f8d7212924f98e668a6bb3cab32',
+  '0.6.0': '7119e73815c3b1360c00432a25dfa7a3a089c5ab',
+  '0.7.0': '3e7ea980fa4305dc2885352037129113cafd921c',
+  '1.0.0': 'a24a56e36f6dd63dcb6732b8221621c08a3015df',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [
@@ -52,7 +53,7 @@ export function releaseProblem(release, checkout = ROOT) {
     git(checkout, 'cat-file', '-e', `${COMMITS[release]}^{commit}`);
     return null;
   } catch {
-    return `the git history has no commit ${release}: a shallow clone, or no clone`;
+    return `the git history lacks release ${release}: a shallow clone, or no clone`;
   }
 }
 
@@ -68,7 +69,7 @@ export function buildRelease(release) {
   const fresh = `${folder}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
   try {
-    const hasPrograms = RELEASES.indexOf(release) >= RELEASES.indexOf('121bcbef');
+    const hasPrograms = RELEASES.indexOf(release) >= RELEASES.indexOf('0.2.0');
     const built = git(ROOT, 'ls-tree', '--name-only', COMMITS[release], ...BUILT_PARTS);
     const parts = [...PARTS, String(built).trim(), ...(hasPrograms ? PROGRAMS : [])];
     const archive = git(ROOT, 'archive', '--format=tar', COMMITS[release], ...parts);

@@ -10,7 +10,7 @@ import { buildRelease, releaseFolder, releaseProblem } from '../../harness/relea
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 
-const RELEASE = '121bcbef';
+const RELEASE = '0.2.0';
 const SCENARIOS = ['saga', 'transfer', 'dunning'];
 const MIN_RATIO = 10;
 

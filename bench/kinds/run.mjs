@@ -12,7 +12,7 @@ import { machine } from '../support/machine.mjs';
 import { cpuMsOf, postmasterOf } from '../support/process-usage.mjs';
 import { median } from '../support/rounds.mjs';
 
-const RELEASE = 'e189fb79';
+const RELEASE = '0.5.0';
 const PROGRAM = new URL('node.mjs', import.meta.url);
 /** The long lease keeps a node that is slow to start in the cluster. */
 const CONFIG = {

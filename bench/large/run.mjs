@@ -1,7 +1,7 @@
 // Measures large work on PostgreSQL: the CPU time for each item of a long fan-out beside a short
 // one, and the server's CPU time for a workflow with a large context beside a release.
 //   node bench/large/run.mjs [--only fan-out] [--items 10000] [--rounds 5] [--workflows 200]
-//     [--kilobytes 100] [--release e7da767b]
+//     [--kilobytes 100] [--release 0.3.0]
 import { pathToFileURL } from 'node:url';
 import pg from 'pg';
 import { withProcesses } from '../../harness/fleet.mjs';
@@ -29,7 +29,7 @@ const { only, items, rounds, workflows, kilobytes, release } = readOptions({
   /**
    * The goal measures the gain from LZ4 compression, so the default is the last release without it.
    */
-  release: text('e7da767b', COMPARABLE.join(', '), (name) => COMPARABLE.includes(name)),
+  release: text('0.3.0', COMPARABLE.join(', '), (name) => COMPARABLE.includes(name)),
 });
 
 const goals = [];

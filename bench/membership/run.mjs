@@ -1,7 +1,7 @@
 // Benchmark of membership: the time to form a mesh, the time to notice a loss, and the costs of an
 // idle node and of guests.
 //   node bench/membership/run.mjs [--rounds 5] [--idle-seconds 10] [--only guests] [--json file]
-//     [--release 3e7ea980], which the part `idle` then measures too
+//     [--release 0.7.0], which the part `idle` then measures too
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';

@@ -1,8 +1,8 @@
 // Measures messages between two processes. Each round measures all variants in turn, including the
-// raw connection and release 1a1867f.
+// raw connection and release 0.1.0-a.
 //   node bench/messaging/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--only handler,release]
 //     [--payloads small,1k,64k,1m] [--phases one,64,256,sends] [--json file]
-//     [--release 3e7ea980]
+//     [--release 0.7.0]
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { certificates } from '../../harness/certificates.mjs';
@@ -18,7 +18,7 @@ const values = readOptions({
   rounds: whole(5, { max: 100 }),
   ms: whole(1_000, { min: 50, max: 60_000 }),
   unpinned: flag,
-  release: releaseOption('1a1867f'),
+  release: releaseOption('0.1.0-a'),
   /** Selects the variants whose name contains one of these texts. */
   only: text('', 'parts of names, with commas', () => true),
   payloads: text('small,1k,64k,1m', 'names with commas', () => true),

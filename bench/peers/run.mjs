@@ -1,5 +1,5 @@
 // Compares requests and sends with other messaging packages, the raw connection and release
-// 1a1867f, with both processes on one core.
+// 0.1.0-a, with both processes on one core.
 //   node bench/peers/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--payloads small,1k,64k,1m]
 //     [--only nats] [--beside folder] [--json file]
 import { existsSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ const values = readOptions({
   ),
   /** Selects the packages whose name begins with this text. */
   only: text('', 'the beginning of a name', () => true),
-  /** Another commit, which then takes the place of release 1a1867f. */
+  /** Another commit, which then takes the place of release 0.1.0-a. */
   beside: text(undefined, 'the folder of a built checkout', (path) =>
     existsSync(`${path}/dist/parts.js`),
   ),

@@ -60,8 +60,8 @@ function rivals() {
   });
 }
 
-function release(name = '0.5.0', commit = 'e189fb79') {
-  const found = ofRelease([{ ...OWN, name }], commit);
+function release(name = '0.5.0') {
+  const found = ofRelease([{ ...OWN, name }], name);
   return found.map((each) => ({ ...each, dist: new URL('.', each.parts).href }));
 }
 
@@ -120,7 +120,7 @@ function besideRelease(workload) {
   const title = `${values.size} ${workload}`;
   const options = { jobs: values.size, workload };
   const figures = ['perSecond', 'cpuMs', 'workerMs', 'rssMiB'];
-  return compare(title, [OWN, ...release('1.0.0', 'a24a56e3')], options, figures);
+  return compare(title, [OWN, ...release('1.0.0')], options, figures);
 }
 
 async function loads() {

@@ -122,7 +122,7 @@ async function moveLargeRoom() {
 }
 
 console.log(machine());
-for (const { parts } of ofRelease([{}], '7119e738')) await compareAsks(parts);
+for (const { parts } of ofRelease([{}], '0.6.0')) await compareAsks(parts);
 const moves = [];
 for (let round = 0; round < rounds; round += 1) moves.push(await moveLargeRoom());
 judge(
@@ -133,7 +133,7 @@ judge(
 if (brief) process.exit();
 
 const keyed = { file: file('../sharding/keyed.mjs'), carrier: 'mesh', isAssigned: true };
-const released = ofRelease([{ name: '0.4.0', ...keyed }], 'fb84526c');
+const released = ofRelease([{ name: '0.4.0', ...keyed }], '0.4.0');
 if (released.length > 0) {
   const shared = { rounds, isPinned: !unpinned, ms, payloads: ['small'], phases: ['1', '64'] };
   const [today] = rowsOf(

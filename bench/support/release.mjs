@@ -6,7 +6,7 @@ import { buildRelease, releaseFolder, releaseProblem } from '../../harness/relea
  * Returns copies of the variants that run on the build of a release, or none if the git history
  * lacks that release.
  */
-export function ofRelease(variants, release = '1a1867f') {
+export function ofRelease(variants, release = '0.1.0-a') {
   if (variants.length === 0) return [];
   const problem = releaseProblem(release);
   if (problem !== null) {

@@ -2,7 +2,7 @@
 // programs redis-server and nats-server, which it starts on loopback. With `--release`, it
 // measures that release in their place.
 //
-//   npm run bench -- topics [--rounds 5] [--ms 1000] [--release 3e7ea980]
+//   npm run bench -- topics [--rounds 5] [--ms 1000] [--release 0.7.0]
 import { spawnSync } from 'node:child_process';
 import { on, once } from 'node:events';
 import { fileURLToPath } from 'node:url';

@@ -114,8 +114,8 @@ export const LOADS = {
     beside: { '1.0.0': 1.1, '0.7.0': 1 },
   },
 };
-const RELEASES = { '0.6.0': '7119e738', '0.7.0': '3e7ea980', '1.0.0': 'a24a56e3' };
-export const OTHERS = [...Object.keys(RELEASES), 'Colyseus', 'whole views'];
+const RELEASES = ['0.6.0', '0.7.0', '1.0.0'];
+export const OTHERS = [...RELEASES, 'Colyseus', 'whole views'];
 const TODAY = {
   name: 'today',
   join: joinWeb,
@@ -147,7 +147,7 @@ export async function compareEvents(rounds, loads, others) {
       if (!atMost) continue;
       // A goal above 1 allows the current build to be slower, so only the other goals can show a
       // regression.
-      const bound = { atMost, ofRelease: name in RELEASES && atMost <= 1 };
+      const bound = { atMost, ofRelease: RELEASES.includes(name) && atMost <= 1 };
       goals.push(judged(`CPU time beside ${name}, ${load.name}`, ratio, bound));
     }
     console.log(`For each event with ${load.name}, at a load of ${short(loadavg()[0])}:`);
@@ -161,7 +161,7 @@ export async function compareEvents(rounds, loads, others) {
 
 /** The server with this name, or none if it is not available here. */
 function waysOf(name) {
-  if (name in RELEASES) return ofRelease([{ ...TODAY, name }], RELEASES[name]);
+  if (RELEASES.includes(name)) return ofRelease([{ ...TODAY, name }], name);
   if (name === 'whole views') return [{ ...TODAY, name, changes: false }];
   const packages = new Packages(fileURLToPath(new URL('../../.tmp/web-rivals', import.meta.url)));
   const missing = packages.has(...COLYSEUS) ? null : packages.install(...COLYSEUS);
@@ -185,7 +185,7 @@ async function measure(load, ways, rounds) {
 async function start({ name, join, changes, importer, parts }, load) {
   const { rooms, seats, senders, frames, items, rows, isPersonal, change } = load;
   // No release up to 1.0.0 has the rule `shared`, so their views return the same fields.
-  const isShared = load.isShared && !(name in RELEASES);
+  const isShared = load.isShared && !RELEASES.includes(name);
   const options = { rooms, items, rows, isPersonal, change, isShared, importer, parts };
   const script = fileURLToPath(new URL('game-server.mjs', import.meta.url));
   const server = spawn(process.execPath, [script, JSON.stringify(options)], {

@@ -20,7 +20,6 @@ import { inTurns, sum, whileJoining } from './drain.mjs';
 import { backlogMs, meanWaitMs } from './simulated.mjs';
 
 const PARTS = { waits, crowd, rates, release, slots, ceiling, cpu, join };
-const RELEASES = { '0.6.0': '7119e738', '0.7.0': '3e7ea980' };
 const TEN = { concurrency: 10 };
 /** The heap limits for a container of 512 MiB. */
 const SMALL_HEAP = '--max-old-space-size=256 --max-semi-space-size=1';
@@ -128,7 +127,7 @@ async function join({ jobs = 10_000 }) {
 
 function withRelease(variant, version = '0.6.0') {
   const name = `${variant.name} of ${version}`;
-  return [variant, ...ofRelease([{ ...variant, name }], RELEASES[version])];
+  return [variant, ...ofRelease([{ ...variant, name }], version)];
 }
 
 function summaryOf(values) {

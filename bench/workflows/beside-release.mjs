@@ -6,7 +6,7 @@ import { judged } from '../support/goals.mjs';
 import { measureMemory, measureWorkflows, onOwnServers } from './contestants.mjs';
 
 /** The releases that have `defineKind` and `step`. */
-export const COMPARABLE = RELEASES.slice(RELEASES.indexOf('1e0283a1'));
+export const COMPARABLE = RELEASES.slice(RELEASES.indexOf('0.1.0-c'));
 
 /** Returns a goal for each load: today's build costs no more than the release. */
 export async function besideRelease(release, { rounds, ms, seconds }) {

@@ -1,7 +1,7 @@
 // Measures whole workflows beside Restate, DBOS and Graphile Worker. An order is created, runs
 // three steps, and its caller awaits the result. The CPU time and memory of servers need Linux.
 //   node bench/workflows/run.mjs [--rounds 5] [--ms 2000] [--seconds 60] [--only rates]
-//     [--beside Restate,DBOS] [--partitions 1] [--release 121bcbef]
+//     [--beside Restate,DBOS] [--partitions 1] [--release 0.2.0]
 
 import { readOptions, text, whole } from '../../harness/options.mjs';
 import { measureFeedCost } from '../durable/costs.mjs';

@@ -1,6 +1,6 @@
 // Runs overlapping jobs on PostgreSQL, of which some fail, time out, halt or are cancelled. The live
 // heap of the node must stay flat:
-//   npm run campaign -- endurance-jobs [--count 50000] [--release e189fb79] [--record]
+//   npm run campaign -- endurance-jobs [--count 50000] [--release 0.5.0] [--record]
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';

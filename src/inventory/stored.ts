@@ -19,7 +19,7 @@ export interface StoredTotals {
   readonly states: Readonly<Record<string, StoredState>>;
   /** How many shards each node serves. */
   readonly shards: Readonly<Record<string, number>>;
-  /** The kind's problems. Missing in the answers of the releases 1a1867f and 66eb89d5. */
+  /** The kind's problems. Missing in the answers of the releases 0.1.0-a and 0.1.0-b. */
   readonly trouble?: StoredTrouble | undefined;
   /** The names of the indexed fields. Missing in the releases that lack `trouble`. */
   readonly fields?: readonly string[] | undefined;

@@ -1,11 +1,11 @@
 /**
- * Runs a test's own program on a node or guest of any build since 1e0283a1. `MixedCluster` starts them:
+ * Runs a test's own program on a node or guest of any build since 0.1.0-c. `MixedCluster` starts them:
  *
  *     const program = ({ cluster, durable, xstate }: AppScene) => {
  *       const kind = durable.defineKind({ name: 'jobs', machine: xstate.createMachine({}) });
  *       return { jobs: durable.entities(cluster, kind) };
  *     };
- *     const old = await site.startApp('121bcbef', 'a', program);
+ *     const old = await site.startApp('0.2.0', 'a', program);
  *     const today = await site.startApp('today', 'b', program);
  *     const keyOn = await site.keysOf('jobs', [old, today]);
  *     await today.call(async ({ jobs }, key) => void (await jobs.create(key)), keyOn(old));

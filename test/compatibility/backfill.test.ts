@@ -7,7 +7,7 @@ import type { AppScene } from './app.ts';
 import { describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '121bcbef';
+const OLD = '0.2.0';
 
 function program({ cluster, durable, xstate }: AppScene, feeds: readonly string[] = ['report']) {
   const add = xstate.assign({ n: ({ context }: { context: { n: number } }) => context.n + 1 });

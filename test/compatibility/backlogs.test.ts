@@ -9,7 +9,7 @@ import { releaseFolder } from '../../harness/release.mjs';
 import { describePostgresClusters } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 const IMPORTS = `
 import { defineKind, entities, limits, postgresStore } from 'chartmesh/durable';
 import { limit, sequence } from 'chartmesh/machine';

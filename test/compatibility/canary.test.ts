@@ -5,7 +5,7 @@ import { Load } from './load.ts';
 import { ask, describeStores, snapshot, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '66eb89d5';
+const OLD = '0.1.0-b';
 
 /** Nodes poll the store every second, so a node that wants shards has some after this time. */
 const SHARING_MS = 4_000;

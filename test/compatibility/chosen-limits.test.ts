@@ -10,7 +10,7 @@ import { command } from './command.ts';
 import { sqliteCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e7da767b';
+const OLD = '0.3.0';
 /** On a busy machine, a shorter lease or grace could give a permit to two nodes. */
 const config = { leaseMs: 600_000 };
 

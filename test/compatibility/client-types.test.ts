@@ -87,15 +87,15 @@ test('calls on a union of kinds, wrappers and mocks of `send` compile with today
   expect(refusedBy(ROOT, { ...PLAIN, ...MERGING })).toEqual([]);
 });
 
-describeRelease('3e7ea980', 'the same uses of `send` with release', () => {
+describeRelease('0.7.0', 'the same uses of `send` with release', () => {
   test('compile unless they use `merge`', () => {
-    expect(refusedBy(releaseFolder('3e7ea980'), PLAIN)).toEqual([]);
+    expect(refusedBy(releaseFolder('0.7.0'), PLAIN)).toEqual([]);
   });
 });
 
-describeRelease('a24a56e3', 'the same uses of `send` with release', () => {
+describeRelease('1.0.0', 'the same uses of `send` with release', () => {
   test('compile, except for a union of kinds and for options that are declared separately', () => {
-    const refused = refusedBy(releaseFolder('a24a56e3'), { ...PLAIN, ...MERGING });
+    const refused = refusedBy(releaseFolder('1.0.0'), { ...PLAIN, ...MERGING });
     expect(refused).toEqual(['options', 'union']);
   });
 });

@@ -11,7 +11,7 @@ import { Middleman } from '../support/middleman.ts';
 import { Member } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const RELEASE = '7119e738';
+const RELEASE = '0.6.0';
 const clusterSecret = 'a secret of both builds';
 const env = { ...process.env, CHARTMESH_SECRET: clusterSecret };
 

@@ -48,7 +48,7 @@ const start = async (build: Build, config: ClusterConfig) => {
 const killAll = () => Promise.all(started.splice(0).map((member) => member.kill()));
 afterAll(killAll);
 
-// The release gate covers releases both older and newer than 66eb89d5.
+// The release gate covers releases both older and newer than 0.1.0-b.
 describeReleases('clusters with nodes of release', testClusters);
 
 function testClusters(release: Release): void {
@@ -90,8 +90,8 @@ function testClusters(release: Release): void {
         expect(await b.run(({ cluster }, id) => cluster.ping(id), a.id)).toBe(true);
       });
 
-      // Release 1a1867f does not support guests.
-      if (release === '1a1867f') {
+      // Release 0.1.0-a does not support guests.
+      if (release === '0.1.0-a') {
         test('a guest avoids nodes that would mistake it for a member, and uses the others', async () => {
           const [older, newer] = first === release ? [a, b] : [b, a];
           const refused = createGuest({ seeds: older.id, clusterSecret: SECRET });
@@ -155,7 +155,7 @@ function testClusters(release: Release): void {
         expect(await answer).toEqual(values);
       });
 
-      test('a string that ends in half an emoji arrives intact, except that sending it to release 1a1867f is refused', async () => {
+      test('a string that ends in half an emoji arrives intact, except that sending it to release 0.1.0-a is refused', async () => {
         const cut = 'cut 😀'.slice(0, -1);
         const asked = [a, b].map(({ id }) =>
           (first === 'today' ? a : b).run(
@@ -168,7 +168,7 @@ function testClusters(release: Release): void {
           ),
         );
         const answers = [
-          [release === '1a1867f' ? 'text' : { text: cut }, 'more'],
+          [release === '0.1.0-a' ? 'text' : { text: cut }, 'more'],
           [{ text: cut }, 'more'],
         ];
         expect(await Promise.all(asked)).toEqual(first === release ? answers : answers.reverse());
@@ -427,11 +427,11 @@ function testClusters(release: Release): void {
   );
 }
 
-describeRelease('1a1867f', 'features of today’s build that are newer than release', () => {
+describeRelease('0.1.0-a', 'features of today’s build that are newer than release', () => {
   test('a node of the release ignores address updates, and keeps the link', async () => {
     // The test's fake peer (`Insider`) does not listen, so keep the node from dialing back to it.
     const limits = { dialBackDelayMs: 60_000 };
-    const older = await start('1a1867f', { nodeName: 'older', clusterSecret: SECRET, limits });
+    const older = await start('0.1.0-a', { nodeName: 'older', clusterSecret: SECRET, limits });
     const { port } = NodeId.components(older.id);
     const insider = await Insider.join(port, { secret: SECRET });
     const { id, uid } = insider.self;
@@ -454,7 +454,7 @@ describeRelease('1a1867f', 'features of today’s build that are newer than rele
 
   test('traced asks and requests reach a node that does not support tracing', async () => {
     const collected = new Collected();
-    const older = await start('1a1867f', { nodeName: 'older', clusterSecret: SECRET });
+    const older = await start('0.1.0-a', { nodeName: 'older', clusterSecret: SECRET });
     const { cluster, journal } = await LocalNode.start({
       ...{ nodeName: 'newer', clusterSecret: SECRET, seeds: [older.id] },
     });

@@ -32,12 +32,12 @@ async function program({ build, cluster, durable, machine, record, newStore }: A
   return { soon, codes, jobs: durable.entities<typeof job>(cluster, { name: 'index' }) };
 }
 
-describeRelease('a24a56e3', 'debounced jobs in one cluster with release', () => {
+describeRelease('1.0.0', 'debounced jobs in one cluster with release', () => {
   describeStores((openCluster) => {
     async function start() {
       const site = await openCluster();
       const config = { leaseMs: 600_000 };
-      const old = await site.startApp('a24a56e3', 'old', program, { config });
+      const old = await site.startApp('1.0.0', 'old', program, { config });
       const post = (page: string, input: unknown) =>
         old.call(({ soon }, key, event) => soon?.get(key).post(event), page, {
           type: 'run',

@@ -50,11 +50,11 @@ async function addToRooms(
   return Promise.all(keys.map((key) => kind.get(key).ask({ type: 'add' })));
 }
 
-describeRelease('a24a56e3', 'a cluster with a secret of release', () => {
+describeRelease('1.0.0', 'a cluster with a secret of release', () => {
   test.each([false, true])(
     'stays whole and keeps all rooms in a rolling upgrade and its rollback (tls: %s)',
     async (tls) => {
-      const builds = (['a24a56e3', 'today', 'a24a56e3'] as const).flatMap((one) => [one, one]);
+      const builds = (['1.0.0', 'today', '1.0.0'] as const).flatMap((one) => [one, one]);
       const running: Awaited<ReturnType<typeof start>>[] = [];
       for (const [index, build] of builds.entries()) {
         const seeds = running.map(({ id }) => id);

@@ -1,5 +1,5 @@
 /**
- * Programs on release 1a1867f can use references to entities, although that release has no
+ * Programs on release 0.1.0-a can use references to entities, although that release has no
  * entities.
  */
 import { expect, test } from 'vitest';
@@ -11,11 +11,11 @@ interface Errand {
   readonly to: { send(event: object): void; ask(event: object): Promise<unknown> };
 }
 
-describeRelease('1a1867f', 'entities beside nodes of release', () => {
+describeRelease('0.1.0-a', 'entities beside nodes of release', () => {
   test('an actor of the release reaches an entity through the node that sent the reference', async () => {
     const clusterSecret = 'a secret that both builds share';
     const today = await Member.start('today', { nodeName: 'today', clusterSecret });
-    const release = await Member.start('1a1867f', {
+    const release = await Member.start('0.1.0-a', {
       ...{ nodeName: 'release', clusterSecret, seeds: [today.id] },
     });
     try {

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { resultsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 
 /** `define` is code that declares `machine`. Only n2 and n3 serve it, and none of the nodes runs yet. */
 const simulation = (define: string) => `

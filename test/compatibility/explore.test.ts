@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 const PROGRAM = `
 import { defineKind } from 'chartmesh/durable';
 import { sequence } from 'chartmesh/machine';

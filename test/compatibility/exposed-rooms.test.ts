@@ -8,7 +8,7 @@ import type * as webModule from '../../src/web/index.ts';
 import { type Build, folderOf, Member, type Scene } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 
 async function start(build: Build, nodeName: string, seeds: string[] = []) {
   const member = await Member.start(build, {

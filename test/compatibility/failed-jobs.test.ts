@@ -9,7 +9,7 @@ import { command } from './command.ts';
 import { describeStores, sqliteCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
 const config = { leaseMs: 600_000 };
 

@@ -9,7 +9,7 @@ import { describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 import { bodyOf, workflowsProgram } from './workflows.ts';
 
-const OLD = 'e7da767b';
+const OLD = '0.3.0';
 const DEPLOYS: readonly (readonly [Build, Build])[] = [
   [OLD, 'today'],
   ['today', OLD],

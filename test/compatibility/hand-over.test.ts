@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 const PRELUDE = `
 import { cron, reply, startEntity } from 'chartmesh/machine';
 import { actorHandler, Client, meshTransport, message, Node, withTtl } from 'chartmesh/sharding';

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 const PRELUDE = `
 let defineKind, entities, memoryStore, sequence, createSimulation, store;
 async function load(folder) {

@@ -9,7 +9,7 @@ import { sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 import { haltPayment, paymentAt, workflowsProgram } from './workflows.ts';
 
-const OLD = 'e7da767b';
+const OLD = '0.3.0';
 
 describeRelease(OLD, 'history entries with `edgeIds`, and release', () => {
   describeSqlite('in a rollback and another upgrade', () => {

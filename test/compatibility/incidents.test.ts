@@ -11,7 +11,7 @@ import type { AppScene } from './app.ts';
 import { describeStores, SECRET, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 const PROGRAM = `
 import { check, defineKind, entities } from 'chartmesh/durable';
 import { sequence } from 'chartmesh/machine';

@@ -3,7 +3,7 @@ import { describeStores } from './mixed-cluster.ts';
 import { type PaymentsApp, paymentsProgram } from './payments.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'a24a56e3';
+const OLD = '1.0.0';
 const JOBS = [
   { id: 'running', hangsIn: 'mail', waitsAs: 'mail running' },
   { id: 'paused', failsIn: 'reserve', waitsAs: 'reserve paused' },

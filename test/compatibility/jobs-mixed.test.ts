@@ -29,7 +29,7 @@ function peakOf(site: MixedCluster): number {
   return Math.max(...site.effects().map(({ what }) => (running += what === 'start' ? 1 : -1)));
 }
 
-describeReleases('jobs in one cluster with release', testJobs, { since: '121bcbef' });
+describeReleases('jobs in one cluster with release', testJobs, { since: '0.2.0' });
 
 function testJobs(release: Release): void {
   const orders: readonly (readonly [Build, Build])[] = [

@@ -36,7 +36,7 @@ async function leaveWork(site: MixedCluster, app: JobsApp, build: Build, round: 
   };
 }
 
-describeReleases('the jobs of release', testJobs, { since: '121bcbef' });
+describeReleases('the jobs of release', testJobs, { since: '0.2.0' });
 
 function testJobs(release: Release): void {
   describeStores((openCluster) => {
@@ -68,7 +68,7 @@ function testJobs(release: Release): void {
         expect(await Promise.all(keys.map(jobs.history))).toEqual(histories);
         // Since 0.4.0, a cursor includes the name of its sort. After a rollback to an earlier
         // release, the cursor is rejected and the listing has to start again.
-        const beginsAgain = ['121bcbef', 'e7da767b'].includes(next);
+        const beginsAgain = ['0.2.0', '0.3.0'].includes(next);
         if (beginsAgain) await expect(jobs.dearest(2, page.cursor)).rejects.toThrow('cursor');
         const { cursor } = beginsAgain ? await jobs.dearest(1) : page;
         expect((await jobs.dearest(2, cursor)).keys).toEqual([keys[1], keys[0]]);

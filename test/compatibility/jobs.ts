@@ -89,7 +89,7 @@ export async function jobsProgram(scene: AppScene, graceMs = 600_000) {
     }),
     history: { keepMs: dayMs },
     feeds: ['audit'],
-    ...(build === '121bcbef' ? {} : { maxDeferred: 1_000 }),
+    ...(build === '0.2.0' ? {} : { maxDeferred: 1_000 }),
     sort: { cents: { by: ({ context }) => context.cents } },
   });
 

@@ -4,7 +4,7 @@ import type { Rooms } from '../../src/entries/sharding.ts';
 import { type Build, Member, type Scene } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 const PATIENT = { timeout: 120_000 };
 
 interface Game {

@@ -20,11 +20,11 @@ async function start(build: Build, file: string) {
   return { cluster, ...durable };
 }
 
-describeRelease('e7da767b', 'filters of `list` and `count`, in a cluster with release', () => {
+describeRelease('0.3.0', 'filters of `list` and `count`, in a cluster with release', () => {
   describeSqlite('in SQLite', () => {
     test('an old node refuses filters of later releases with `not_served`, and answers a query without them', async () => {
       const file = newFile();
-      const old = await start('e7da767b', file);
+      const old = await start('0.3.0', file);
       const kind = old.defineKind({ name: 'orders', machine: createMachine({}) });
       await old.entities(old.cluster, kind).create('o-1');
       const { cluster, entities } = await start('today', file);

@@ -68,7 +68,7 @@ function machinesOf({ build, chartmesh: { reply }, durable, xstate }, place, of)
         return {};
       }),
     },
-    // The delay must outlast the write of `break`, or release 66eb89d5 can halt in the former
+    // The delay must outlast the write of `break`, or release 0.1.0-b can halt in the former
     // state.
     delays: { moment: 2_000 },
   }).createMachine({

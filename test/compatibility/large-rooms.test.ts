@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Build, folderOf, Member, type Scene } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'a24a56e3';
+const OLD = '1.0.0';
 /** So many that each of two nodes owns some. */
 const KEYS = Array.from({ length: 24 }, (_, at) => `board-${at}`);
 

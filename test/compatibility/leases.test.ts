@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { ask, describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-for (const release of ['66eb89d5', '1e0283a1'] as const) {
+for (const release of ['0.1.0-b', '0.1.0-c'] as const) {
   describeRelease(release, 'a node with leaseMs beside release', () => {
     describeStores((openCluster) => {
       test('warns that the old node ignores `leaseMs`, and loses its entities to that node after a freeze despite the long lease', async () => {

@@ -5,7 +5,7 @@ import { Member } from './member.ts';
 import { SECRET } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'a24a56e3';
+const OLD = '1.0.0';
 
 describeRelease(OLD, '`doctor --strict` beside a guest of release', () => {
   test('names the unencrypted link and its remedy, and still exits with 0', async () => {

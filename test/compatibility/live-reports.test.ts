@@ -13,7 +13,7 @@ import { describeSqlite, newFile } from '../support/sqlite.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e7da767b';
+const OLD = '0.3.0';
 const load = (build: Build, path: string) => import(join(folderOf(build), 'dist', path));
 
 async function start(build: Build, file: string, onAttempt: (report: Report) => void) {

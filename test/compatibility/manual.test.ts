@@ -34,7 +34,7 @@ function blockIn(release: Release, page: string, language: string, words = ''): 
   return code;
 }
 
-describeReleases('the manual of release', testManual, { since: '121bcbef' });
+describeReleases('the manual of release', testManual, { since: '0.2.0' });
 
 function testManual(release: Release): void {
   const folder = releaseFolder(release);
@@ -63,18 +63,18 @@ function testManual(release: Release): void {
 
   async function expectRecipe(name: string, env = {}): Promise<void> {
     const page = `recipes/${name}`;
-    const source = releasedBlock(page, release === '121bcbef' ? 'js' : 'ts');
+    const source = releasedBlock(page, release === '0.2.0' ? 'js' : 'ts');
     const { code } = transformSync(source, { loader: 'ts' });
     expect(await outputOf(code, env)).toBe(releasedBlock(page, 'text'));
   }
 
   // Since 0.4.0, the recipe of the agent shows only parts of an example.
-  const recipes = RECIPES.filter((name) => name !== 'agent' || !isSince('fb84526c', release));
+  const recipes = RECIPES.filter((name) => name !== 'agent' || !isSince('0.4.0', release));
   test.each(recipes)('its recipe %s prints the documented output on today’s package', (name) =>
     expectRecipe(name),
   );
 
-  if (release === '121bcbef') {
+  if (release === '0.2.0') {
     beforeAll(() => {
       for (const file of ['subscription.mjs', 'payment.mjs']) {
         consumer.write(file, releasedBlock('machines', 'js', `// ${file}`));

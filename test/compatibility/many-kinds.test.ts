@@ -5,7 +5,7 @@ import type { Build } from './member.ts';
 import { describePostgresClusters, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 
 /** Serves 100 kinds. Between `begin` and `end`, it runs their jobs in turn. */
 async function program({ cluster, durable, machine, record, name, build }: AppScene) {

@@ -11,9 +11,9 @@ const load = (entry) => import(join(build, 'dist', entry, 'index.js'));
 const [chartmesh, sharding, { createTestCluster }] = await Promise.all(
   ['', 'sharding', 'testing'].map(load),
 );
-// Release 1a1867f has no entities.
+// Release 0.1.0-a has no entities.
 const durable = existsSync(join(build, 'dist', 'durable')) ? await load('durable') : undefined;
-// The releases before 1e0283a1 have no `chartmesh/machine`.
+// The releases before 0.1.0-c have no `chartmesh/machine`.
 const machineEntry = join(build, 'dist', 'machine.js');
 const machine = existsSync(machineEntry) ? await import(machineEntry) : undefined;
 // The build uses these copies of both packages.

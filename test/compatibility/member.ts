@@ -27,18 +27,18 @@ export const folderOf = (build: Build) => (build === 'today' ? TODAY : releaseFo
 export interface Scene {
   readonly build: Build;
   readonly chartmesh: typeof chartmesh;
-  /** The releases before 1e0283a1 lack this. */
+  /** The releases before 0.1.0-c lack this. */
   readonly machine: typeof machine;
   readonly xstate: typeof xstate;
   readonly appendFileSync: typeof appendFileSync;
   readonly cluster: LocalCluster;
   readonly actors: LocalCluster['actors'];
   readonly sharding: typeof sharding;
-  /** Release 1a1867f lacks this. */
+  /** Release 0.1.0-a lacks this. */
   readonly durable: typeof durable;
   /** The entities of the tests of an upgrade. */
   readonly kinds: Kinds;
-  /** Kinds that are declared with `defineKind`, which the releases before 1e0283a1 cannot serve. */
+  /** Kinds that are declared with `defineKind`, which the releases before 0.1.0-c cannot serve. */
   readonly shop: Shop;
   /** The machine of the behavior `counter`. */
   readonly counter: xstate.AnyStateMachine;

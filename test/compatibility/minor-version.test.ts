@@ -4,7 +4,7 @@ import type { App, AppScene } from './app.ts';
 import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'a24a56e3';
+const OLD = '1.0.0';
 /** On a busy machine, a shorter lease could move a job to the other build. */
 const config = { leaseMs: 600_000 };
 

@@ -29,7 +29,7 @@ async function startBoth(site: MixedCluster, release: Release, first: Build = re
   return { a, b, keys: [keyOn(release), keyOn('today')] };
 }
 
-describeReleases('entities in one cluster with release', testEntities, { since: '1e0283a1' });
+describeReleases('entities in one cluster with release', testEntities, { since: '0.1.0-c' });
 
 function testEntities(release: Release): void {
   describeStores((openCluster) => {
@@ -142,7 +142,7 @@ function testEntities(release: Release): void {
         );
       const outcomes = (options: object) => Promise.all(keys.map((key) => retry(key, options)));
       expect(await outcomes({ restart: true })).toEqual([false, false]);
-      const released = release === '1e0283a1' ? 'not_served' : false;
+      const released = release === '0.1.0-c' ? 'not_served' : false;
       expect(await outcomes({ resetAttempts: true })).toEqual([released, false]);
     });
   });

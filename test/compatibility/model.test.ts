@@ -12,14 +12,14 @@ const CAMPAIGN = fileURLToPath(new URL('../../campaigns/model/run.mjs', import.m
  * Runs the campaign with this seed, and returns the lines of its output that report on the seed.
  */
 async function linesOf(seed: number): Promise<readonly string[]> {
-  const args = ['--package', releaseFolder('66eb89d5'), '--seeds', `${seed}`];
+  const args = ['--package', releaseFolder('0.1.0-b'), '--seeds', `${seed}`];
   const program = new Program([CAMPAIGN, ...args]);
   onTestFinished(() => program.dispose());
   expect(await program.exit(), program.log).toBe(1);
   return program.stdout.split('\n').filter((line) => line.startsWith('seed '));
 }
 
-describeRelease('66eb89d5', 'the randomized test campaign `model`, run against release', () => {
+describeRelease('0.1.0-b', 'the randomized test campaign `model`, run against release', () => {
   test.each([
     [287, 'order: a forget ran out of its turn'],
     [334, 'doubling: a message ran twice'],

@@ -261,7 +261,7 @@ describePostgresClusters((openCluster) => {
     expect(await node.call(({ logOf }) => logOf('p'))).toEqual([1]);
   });
 
-  describeRelease('e7da767b', '`chartmesh move` between today’s build and release', () => {
+  describeRelease('0.3.0', '`chartmesh move` between today’s build and release', () => {
     const serve = async (
       { cluster, durable, xstate, openStore }: AppScene,
       at?: Place['store'],
@@ -273,8 +273,8 @@ describePostgresClusters((openCluster) => {
     };
 
     test.each([
-      ['e7da767b', 'today'],
-      ['today', 'e7da767b'],
+      ['0.3.0', 'today'],
+      ['today', '0.3.0'],
     ] as const)(
       'an empty kind that %s has moved twice is served and moved back by %s',
       { tags: 'full', timeout: 300_000 },
@@ -297,7 +297,7 @@ describePostgresClusters((openCluster) => {
     );
   });
 
-  describeRelease('121bcbef', 'with nodes of release', () => {
+  describeRelease('0.2.0', 'with nodes of release', () => {
     test('`chartmesh move` is refused while an old node uses either store, whichever kind that node serves', async () => {
       const [from, to] = [await openCluster(), await openCluster()];
       const serve = async ({ cluster, durable, xstate }: AppScene, name = '') => {
@@ -305,9 +305,9 @@ describePostgresClusters((openCluster) => {
         const served = durable.entities(cluster, kind);
         await served.create('k');
       };
-      await stop(await from.startApp('121bcbef', 'a', serve, { input: 'parcels' }));
+      await stop(await from.startApp('0.2.0', 'a', serve, { input: 'parcels' }));
       for (const site of [from, to]) {
-        const old = await site.startApp('121bcbef', 'b', serve, { input: 'orders' });
+        const old = await site.startApp('0.2.0', 'b', serve, { input: 'orders' });
         const { status, stderr } = await move(from, to);
         expect(status).toBe(1);
         expect(stderr).toMatch(/the node b@\S+ runs a release before 0\.3\.0 on postgres:/);

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Build, Member } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 
 /** Serves counters with a delay and a child. The key `linked` also keeps that child in a set. */
 async function serve(build: Build, nodeName: string, seeds: string[] = []) {

@@ -8,7 +8,7 @@ import { seededRandom } from '../../src/testing/clock/random.ts';
 import { type Build, Member, type Scene } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 const HOUR_MS = 3_600_000;
 
 /** Returns a function that starts a node, lets it serve, and stops the previous node. */

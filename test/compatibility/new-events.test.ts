@@ -26,11 +26,11 @@ async function program({ cluster, durable, xstate }: AppScene, knowsHold = false
   };
 }
 
-describeRelease('fb84526c', 'a deploy that adds an event, in a cluster with release', () => {
+describeRelease('0.4.0', 'a deploy that adds an event, in a cluster with release', () => {
   describeStores((openCluster) => {
     test('of two nodes whose machine lacks the event, only the one of today’s build gives up its shards, and no shard moves back and forth', async () => {
       const site = await openCluster();
-      const released = await site.startApp('fb84526c', 'a', program);
+      const released = await site.startApp('0.4.0', 'a', program);
       const old = await site.startApp('today', 'b', program);
       const next = await site.startApp('today', 'c', program, { input: true });
       const keyOn = await site.keysOf('orders', [released, old, next]);

@@ -8,7 +8,7 @@ import type { AppScene } from './app.ts';
 import { sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e7da767b';
+const OLD = '0.3.0';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
 const config = { leaseMs: 600_000 };
 

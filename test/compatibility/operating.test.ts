@@ -4,7 +4,7 @@ import type { AppScene } from './app.ts';
 import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 
 /** A bill halts after its step, except on today's build. An upload waits for `finish`. */
 function program({ cluster, durable, machine, build, record }: AppScene) {

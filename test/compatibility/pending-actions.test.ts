@@ -57,14 +57,14 @@ async function expectToContinue(before: string, after: string): Promise<void> {
 
 describePostgres('pending inline actions', () => {
   describeReleases('in a deploy between today’s build and release', testDeploys, {
-    since: '66eb89d5',
+    since: '0.1.0-b',
   });
 });
 
 function testDeploys(release: Release): void {
   test('that a crash of the release has left behind run on today’s build', () =>
     expectToContinue(releaseFolder(release), ROOT));
-  if (release === '66eb89d5') return;
+  if (release === '0.1.0-b') return;
   test('that a crash of today’s build has left behind run on the release', () =>
     expectToContinue(ROOT, releaseFolder(release)));
 }

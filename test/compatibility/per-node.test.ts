@@ -6,7 +6,7 @@ import { command } from './command.ts';
 import { describePostgresClusters, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 /** On a busy machine, a shorter lease or grace could give a permit to two nodes. */
 const config = { leaseMs: 600_000 };
 

@@ -27,7 +27,7 @@ const PACKAGES = [
   '@opentelemetry/exporter-prometheus',
   '@opentelemetry/sdk-metrics',
 ];
-/** The examples of 1a1867f import its source; here they import the package, as users do. */
+/** The examples of 0.1.0-a import its source; here they import the package, as users do. */
 const ENTRIES = [
   ['../src/index.ts', 'chartmesh'],
   ['../src/testing/index.ts', 'chartmesh/testing'],
@@ -52,8 +52,8 @@ const NEW_METHODS = ['Entities.reopen', 'EntitiesOf.reopen'];
  * no type may gain another.
  */
 const ADDED_FIELDS: Partial<Record<Release, readonly string[]>> = {
-  e7da767b: ['NodeInfo.name', 'NodeInfo.metadata', ...NEW_METHODS],
-  fb84526c: NEW_METHODS,
+  '0.3.0': ['NodeInfo.name', 'NodeInfo.metadata', ...NEW_METHODS],
+  '0.4.0': NEW_METHODS,
 };
 
 /** An application with compiler options and tests of its own. */
@@ -151,7 +151,7 @@ describeReleases('programs written for release', (release) => {
   }
 
   test('find every name that it exports in today’s package', async () => {
-    const isFrozen = isSince('e189fb79', release);
+    const isFrozen = isSince('0.5.0', release);
     const added = isFrozen ? [] : (ADDED_FIELDS[release] ?? null);
     const program = await namesProgram(folder, OLD_NAME, added, isFrozen);
     consumer.write('names.ts', program);
@@ -195,7 +195,7 @@ describeReleases('programs written for release', (release) => {
     expect(compile('examples')).toEqual([]);
   });
 
-  if (release !== '1a1867f') {
+  if (release !== '0.1.0-a') {
     test('find each of the release’s commands and flags in today’s `chartmesh --help`', () => {
       const commands = commandsOf(folder);
       expect(commands).toEqual(expect.arrayContaining(['ls entities', '--json']));
@@ -241,7 +241,7 @@ describeReleases('programs written for release', (release) => {
         onTestFinished(() => example.dispose());
         expect(await example.exit(), example.log).toBe(0);
         // Since 0.2.0, this example has the default log, which reports the process that it kills.
-        const logged = name === 'orders' && isSince('121bcbef', release);
+        const logged = name === 'orders' && isSince('0.2.0', release);
         // Since 0.7.0, that log also reports a step that the kill has interrupted.
         const log = /^chartmesh \[NODE_DOWN] .*\n(chartmesh \[STEP_FAILED_INTERRUPTED] .*\n)?$/;
         expect(example.stderr).toMatch(logged ? log : /^$/);

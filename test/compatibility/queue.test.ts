@@ -9,7 +9,7 @@ import { describeSqlite, newFile } from '../support/sqlite.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e189fb79';
+const OLD = '0.5.0';
 
 async function start(build: Build, file: string) {
   const load = (path: string) => import(join(folderOf(build), 'dist', path));

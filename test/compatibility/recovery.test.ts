@@ -9,7 +9,7 @@ import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 import { bodyOf } from './workflows.ts';
 
-const OLD = 'fb84526c';
+const OLD = '0.4.0';
 
 /** With `hasBug`, an order throws on its charge, and its label waits for `print`. */
 function program({ cluster, durable, machine, xstate, build, record }: AppScene, hasBug = false) {

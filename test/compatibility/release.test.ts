@@ -9,7 +9,7 @@ test('a git history without the release is reported as the reason why nothing is
   const checkout = mkdtempSync(join(tmpdir(), 'chartmesh-history-'));
   onTestFinished(() => rmSync(checkout, { recursive: true }));
   execFileSync('git', ['init', '--quiet', checkout]);
-  expect(releaseProblem('1a1867f', checkout)).toBe(
-    'the git history has no commit 1a1867f: a shallow clone, or no clone',
+  expect(releaseProblem('0.1.0-a', checkout)).toBe(
+    'the git history lacks release 0.1.0-a: a shallow clone, or no clone',
   );
 });

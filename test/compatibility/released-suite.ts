@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { JsonTestResults } from 'vitest/node';
-import type { Release } from '../../harness/release.mjs';
+import { COMMITS, type Release } from '../../harness/release.mjs';
 import { ROOT } from '../package/packed.ts';
 import { Program } from '../support/program.ts';
 import { withTodaysWording } from './reworded-messages.ts';
@@ -34,7 +34,9 @@ export class ReleasedSuite {
   /** `aliases` maps source paths of the release to today's, where git detects no rename. */
   constructor(release: Release, aliases: Readonly<Record<string, string>>) {
     const { folder } = this;
-    execFileSync('tar', ['-x', '-C', folder], { input: git('archive', release, '.', ':!src') });
+    execFileSync('tar', ['-x', '-C', folder], {
+      input: git('archive', COMMITS[release], '.', ':!src'),
+    });
     for (const name of readdirSync(join(folder, 'test'), { recursive: true, encoding: 'utf8' })) {
       if (!name.endsWith('.test.ts')) continue;
       const file = join(folder, 'test', name);
@@ -44,7 +46,9 @@ export class ReleasedSuite {
       cpSync(join(ROOT, path), join(folder, path), { recursive: true });
     }
     symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'dir');
-    const changes = String(git('diff', '--find-renames', '--name-status', release, '--', 'src'));
+    const changes = String(
+      git('diff', '--find-renames', '--name-status', COMMITS[release], '--', 'src'),
+    );
     const renames = [...changes.matchAll(/^R\d+\t(.+)\t(.+)$/gm)].map((match) => match.slice(1));
     for (const [old = '', now = ''] of [...renames, ...Object.entries(aliases)]) {
       mkdirSync(join(folder, dirname(old)), { recursive: true });

@@ -7,7 +7,7 @@ import type { App, AppScene } from './app.ts';
 import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'e7da767b';
+const OLD = '0.3.0';
 const DAY_MS = 86_400_000;
 const LONG_MS = 90 * DAY_MS;
 /** On a busy host, a shorter lease could expire while its node still runs. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { resultsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'a24a56e3';
+const OLD = '1.0.0';
 
 const withActor = (handler: string, run: string) => `
 import { createSimulation } from 'chartmesh/testing';

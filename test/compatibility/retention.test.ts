@@ -8,7 +8,7 @@ import type { App, AppScene } from './app.ts';
 import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '121bcbef';
+const OLD = '0.2.0';
 /** On a busy host, a shorter lease could expire while the old node still runs. */
 const config = { leaseMs: 600_000 };
 /** Longer than a node takes to begin its sweep. */

@@ -101,7 +101,7 @@ function deadLetters(member: StartedMember, key: string) {
   );
 }
 
-describeReleases('the data of release', testDeploys, { since: '1e0283a1' });
+describeReleases('the data of release', testDeploys, { since: '0.1.0-c' });
 
 function testDeploys(release: Release): void {
   describeStores((openCluster) => {
@@ -122,11 +122,11 @@ function testDeploys(release: Release): void {
   });
 }
 
-describeRelease('1e0283a1', 'stored deferred events (format 3) and a rollback to release', () => {
+describeRelease('0.1.0-c', 'stored deferred events (format 3) and a rollback to release', () => {
   describeStores((openCluster) => {
     test('an entity is unreadable after a rollback only if it has deferred events, and those survive until the next upgrade', async () => {
       const site = await openCluster();
-      let member = await site.startShop('1e0283a1', 'first');
+      let member = await site.startShop('0.1.0-c', 'first');
       const deploy = async (build: Build) => {
         await member.kill();
         member = await site.startShop(build, build, member);
@@ -145,7 +145,7 @@ describeRelease('1e0283a1', 'stored deferred events (format 3) and a rollback to
       await expect.poll(() => site.query('select 1 from chartmesh_inbox')).toEqual([]);
       await orders.ask('emptied', { type: 'resume' });
 
-      orders = await deploy('1e0283a1');
+      orders = await deploy('0.1.0-c');
       expect(await orders.ask('emptied', { type: 'note', text: 'c' })).toBe(3);
       await expect(orders.ask('waiting', { type: 'resume' })).rejects.toThrow('does not fit');
       await orders.post('waiting', { type: 'note', text: 'c' }, 'c');

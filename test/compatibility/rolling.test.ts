@@ -5,7 +5,7 @@ import { Load } from './load.ts';
 import { describeStores, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '66eb89d5';
+const OLD = '0.1.0-b';
 
 describeRelease(OLD, 'a rolling upgrade from release', () => {
   describeStores((openCluster) => {

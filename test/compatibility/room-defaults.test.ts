@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { resultsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 
 /** A table that refuses `mallory` by throwing. Only its first viewer may `deal`. */
 const TABLE = `

@@ -8,7 +8,7 @@ import type { MachineContext } from 'xstate';
 import { type Build, Member, type Scene } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 
 function program({ cluster, sharding, xstate: { assign, createMachine } }: Scene) {
   const machine = createMachine({

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Build, Member } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'fb84526c';
+const OLD = '0.4.0';
 
 async function start(build: Build, nodeName: string, seeds: string[] = []) {
   const member = await Member.start(build, {

@@ -9,7 +9,7 @@ import { type Build, folderOf, type StartedMember } from './member.ts';
 import { SECRET, sqliteCluster } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 const config = { guestsMayManage: true };
 
 /** An entity and a room are both `orders/a`. An actor and a room are both `games/a`. */

@@ -4,7 +4,7 @@ import { type Build, Member } from './member.ts';
 import { resultsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'a24a56e3';
+const OLD = '1.0.0';
 const clusterSecret = 'a secret of both builds';
 
 async function start(build: Build, nodeName: string, seeds: string[] = []) {

@@ -7,7 +7,7 @@ import { Member } from './member.ts';
 import { outputsOf, resultsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 
 /** `caller` is the code of a function that returns the caller's id. */
 const application = (caller: string, config = '') => `

@@ -5,7 +5,7 @@ import { type Build, Member } from './member.ts';
 import { SECRET } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const RELEASE = 'a24a56e3';
+const RELEASE = '1.0.0';
 
 async function start(build: Build, nodeName: string, seeds: readonly string[] = []) {
   const member = await Member.start(build, { nodeName, seeds, clusterSecret: SECRET });

@@ -36,7 +36,7 @@ async function startWorker(
 }
 
 function testServices(release: Release): void {
-  const hasDrain = isSince('fb84526c', release);
+  const hasDrain = isSince('0.4.0', release);
 
   test('`start` resolves without waiting for the join timeout, and the names and groups of the old nodes are known by then', async () => {
     const a = await startWorker(release, 'a');

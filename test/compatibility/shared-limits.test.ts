@@ -9,7 +9,7 @@ import type { AppScene } from './app.ts';
 import { describeStores } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 /**
  * Code for a simulation of two nodes. `serve` is an expression that each node evaluates at its
  * start, with its `name` and `cluster` in scope.

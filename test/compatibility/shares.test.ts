@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { releaseFolder } from '../../harness/release.mjs';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 /** Two nodes. `kindName` is an expression of the node's `name`. */
 const simulation = (kindName: string, options: string) => `
 import { defineKind, entities, limits } from 'chartmesh/durable';

@@ -1,4 +1,4 @@
-// Kinds of `defineKind` with steps, history, a feed and an index. Every build since 1e0283a1 runs
+// Kinds of `defineKind` with steps, history, a feed and an index. Every build since 0.1.0-c runs
 // this same program, which uses only the public API.
 import { appendFileSync } from 'node:fs';
 
@@ -89,7 +89,7 @@ function defineKinds({ build, durable, machine, xstate }, effects, name) {
       paying: invoke('charge', stepInput),
       refunding: invoke('refund', stepInput),
       quoting: invoke('price', ({ context }) => ({ key: context.key })),
-      // Release 1e0283a1 ignores `meta.defer`.
+      // Release 0.1.0-c ignores `meta.defer`.
       held: { meta: { defer: ['note'] }, on: { resume: 'open' } },
       reserved: { after: { month: 'closed' } },
       reminding: { after: { soon: { target: 'open', actions: log(() => 'reminded') } } },

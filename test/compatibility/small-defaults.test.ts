@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 const START = `
 import { consoleHandler } from 'chartmesh/console';
 import { defineKind, entities } from 'chartmesh/durable';

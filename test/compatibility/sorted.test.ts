@@ -1,4 +1,4 @@
-/** Sorted lists and `ifExists`, beside release 1e0283a1 and after a rollback to it. */
+/** Sorted lists and `ifExists`, beside release 0.1.0-c and after a rollback to it. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
@@ -9,7 +9,7 @@ import { describeSqlite, newFile } from '../support/sqlite.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '1e0283a1';
+const OLD = '0.1.0-c';
 
 const machine = createMachine({
   types: {} as { context: { total: number }; input: number },

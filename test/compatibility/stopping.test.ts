@@ -4,7 +4,7 @@ import { ACCEPTED_REQUESTS, stoppingServer } from '../support/stopping-server.ts
 import { outputsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = 'a24a56e3';
+const OLD = '1.0.0';
 
 const WORKING = {
   'a wrapper of `server.close` is called once': stoppingServer(`

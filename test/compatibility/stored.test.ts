@@ -5,7 +5,7 @@ import type { Member } from './member.ts';
 import { ask, describeStores, snapshot } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '66eb89d5';
+const OLD = '0.1.0-b';
 
 /** For an ask that gets no answer before its process ends. */
 function askInVain(...args: Parameters<typeof ask>): void {

@@ -9,7 +9,7 @@ import { Program } from '../support/program.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 const FOLDER = fileURLToPath(new URL('../../campaigns/swarm/', import.meta.url));
 const SECOND_PAYMENT = join(FOLDER, 'plans/second-payment.json');
 

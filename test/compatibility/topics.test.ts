@@ -33,14 +33,14 @@ describeReleases('topics and changed metadata beside release', (release) => {
   });
 });
 
-describeRelease('a24a56e3', 'a publisher that reaches only a witness, beside release', () => {
+describeRelease('1.0.0', 'a publisher that reaches only a witness, beside release', () => {
   test.each(['witness', 'subscriber', 'publisher'])(
     'causes a gap at the subscriber when it is killed, if the %s is old',
     async (old) => {
       const join = async (nodeName: string, secrets: string[], seeds: string[]) => {
         const clusterSecret = secrets.map((letter) => letter.repeat(32));
         const config = { nodeName, clusterSecret, seeds, heartbeatIntervalMs: 1_000 };
-        const member = await Member.start(nodeName === old ? 'a24a56e3' : 'today', config);
+        const member = await Member.start(nodeName === old ? '1.0.0' : 'today', config);
         onTestFinished(() => member.kill());
         return member;
       };
@@ -126,7 +126,7 @@ process.emit('SIGINT', 'SIGINT');
 setImmediate(() => process.emit('SIGINT', 'SIGINT'));
 `;
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 
 describeRelease(OLD, 'a program of release', () => {
   test.each([

@@ -9,7 +9,7 @@ import { command } from './command.ts';
 import { describeStores, sqliteCluster, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
 const config = { leaseMs: 600_000, guestsMayManage: true };
 

@@ -8,7 +8,7 @@ import { openBoard, TEXT } from '../web/board.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 const load = (build: Build, entry: string) =>
   import(join(folderOf(build), 'dist', entry, 'index.js'));
 
@@ -63,7 +63,7 @@ describeRelease(OLD, 'large views with release', () => {
   });
 });
 
-const FIRST_WITH_PATCHES = '3e7ea980';
+const FIRST_WITH_PATCHES = '0.7.0';
 
 describeRelease(FIRST_WITH_PATCHES, 'views that change completely, with release', () => {
   test.each([

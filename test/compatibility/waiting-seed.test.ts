@@ -5,7 +5,7 @@ import type { ClusterConfig } from '../../src/index.ts';
 import { type Build, Member } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 /** Long timeouts, so that a busy host does not cut a hand-over short. */
 const COMMON = {
   host: '127.0.0.1',

@@ -1,4 +1,4 @@
-/** `result()` and the deadline of `askEntity`, when a node of release 1e0283a1 has the entity. */
+/** `result()` and the deadline of `askEntity`, when a node of release 0.1.0-c has the entity. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { describeSqlite } from '../support/sqlite.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '1e0283a1';
+const OLD = '0.1.0-c';
 
 function fail(): never {
   throw new Error('a bug');

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { resultsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 
 /**
  * `kindOf` is the code of a function that returns the kind's options for a node's name. `run` starts

@@ -7,7 +7,7 @@ import { Chat } from '../web/chat.ts';
 import { folderOf } from './member.ts';
 import { describeReleases } from './release.ts';
 
-describeReleases('the browser client of release', testClient, { since: '1e0283a1' });
+describeReleases('the browser client of release', testClient, { since: '0.1.0-c' });
 
 function testClient(release: Release): void {
   test('receives the states of an entity whose step reports progress from today’s handler', async () => {
@@ -17,8 +17,7 @@ function testClient(release: Release): void {
     const page = await chat.page('ann', connect);
     await chat.report('Hello, Ann');
     expect(page.getSnapshot()).toMatchObject({ value: 'writing', stale: false });
-    if (release !== '1e0283a1')
-      expect(page.getSnapshot().progress).toEqual({ write: 'Hello, Ann' });
+    if (release !== '0.1.0-c') expect(page.getSnapshot().progress).toEqual({ write: 'Hello, Ann' });
     await chat.end();
     expect(page.getSnapshot()).toMatchObject({ value: 'written', stale: false });
   });

@@ -9,7 +9,7 @@ import type { Build } from './member.ts';
 import { describeRelease } from './release.ts';
 import { webModulesOf } from './web-modules.ts';
 
-const OLD = '7119e738';
+const OLD = '0.6.0';
 const machine = createMachine({
   initial: 'off',
   states: { off: { on: { flip: 'on' } }, on: { on: { flip: 'off' } } },

@@ -9,7 +9,7 @@ import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 import { webModulesOf } from './web-modules.ts';
 
-const OLD = '3e7ea980';
+const OLD = '0.7.0';
 
 async function open(client: Build, handler: Build) {
   const load = (path: string) => import(join(folderOf(handler), 'dist', path));

@@ -6,7 +6,7 @@ import { describeStores, type MixedCluster, sqliteCluster } from './mixed-cluste
 import { describeRelease } from './release.ts';
 import { bodyOf, haltPayment, paymentAt, workflowsProgram } from './workflows.ts';
 
-const OLD = '121bcbef';
+const OLD = '0.2.0';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
 const config = { leaseMs: 600_000 };
 const TRACEPARENT = /00-[\da-f]{32}-[\da-f]{16}-01/g;

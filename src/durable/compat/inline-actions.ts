@@ -19,12 +19,12 @@ export type Exec = NonNullable<ExecutableActionObject['exec']>;
 /**
  * The fixed hash at the end of the stored name of every `reply()` action. For other inline actions,
  * the hash is computed from their source code. But the source of `reply()` is part of chartmesh, so
- * an upgrade would change the names. This is the value that release 1e0283a1 computed.
+ * an upgrade would change the names. This is the value that release 0.1.0-c computed.
  */
 const REPLY_HASH = '5lk8k7';
 
 /**
- * Release 66eb89d5 stored the names of `reply()` actions with the hash `1lqko2p` at the end. This
+ * Release 0.1.0-b stored the names of `reply()` actions with the hash `1lqko2p` at the end. This
  * function replaces that hash with `REPLY_HASH`, and returns other names unchanged.
  */
 export function withCurrentReplyHash(name: string): string {

@@ -46,8 +46,8 @@ export const KIND_POLICIES: Policies = {
 };
 
 /**
- * The policies of the deprecated form without `defineKind`. They preserve the behaviour of an
- * earlier release of chartmesh (commit 66eb89d5), on which existing programs rely.
+ * The policies of the deprecated form without `defineKind`. They preserve the behaviour of
+ * release 0.1.0-b, on which existing programs rely.
  */
 export const LEGACY_POLICIES: Policies = {
   firstEvent: 'always_creates',

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { io } from 'socket.io-client';
 import { expect, onTestFinished, test } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
-import { releaseProblem } from '../../../harness/release.mjs';
+import { COMMITS, releaseProblem } from '../../../harness/release.mjs';
 import { freePort } from '../../support/free-port.ts';
 import { runFiles } from '../pages/run-program.ts';
 
@@ -109,9 +109,12 @@ test('an acknowledgement from another node is still a Buffer', async () => {
 });
 
 test('the adapter exchanges events with the adapter of release 0.7.0, which ignores events that are split into chunks', {
-  skip: releaseProblem('3e7ea980') !== null,
+  skip: releaseProblem('0.7.0') !== null,
 }, async () => {
-  const page = execFileSync('git', ['show', '3e7ea980:docs/recipes/topics.md']).toString();
+  const page = execFileSync('git', [
+    'show',
+    `${COMMITS['0.7.0']}:docs/recipes/topics.md`,
+  ]).toString();
   const { a, b } = await startServers(/\/\/ adapter\.ts\n.*?(?=```)/s.exec(page)?.[0] ?? '');
   for (const { socket } of [a, b]) await socket.emitWithAck('join', 'tea');
   a.socket.emit('large').emit('say', 'tea', 1);

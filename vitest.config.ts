@@ -1,43 +1,22 @@
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { COMPILED, compiledSources } from './test/support/compiled-sources.ts';
 import { progressReporter } from './test/support/progress-reporter.ts';
-import { skipReporter } from './test/support/skip-reporter.ts';
 
-/**
- * The folder and the tags of a test decide when it runs. `npm test` has the project `unit` without
- * the tag `slow`. `.ci/run` adds a fixed list of files, and `.ci/run --full` has all tests.
- */
-const below = (...folders: readonly string[]) =>
-  folders.map((folder) => `test/${folder}/**/*.test.ts`);
-
-/** Tests with short heartbeats or broken networks, which would disturb each other. */
-const quiet = below('processes/faults', 'processes/networks');
-
-/** Tests with real processes and servers, and others that take long. */
-const long = [
-  ...below('processes/{cluster,commands,console,entities,web}', 'manual/programs', 'campaigns'),
-  'test/durable/{store/postgres/*,entities/store-outage,ownership/postgres}.test.ts',
-  'test/console/drawing/own-charts.test.ts',
-  'test/actors/association/resync.test.ts',
-  'test/durable/versions/{changes,generated}.test.ts',
+// The path of a test decides its tier: see docs/contributing/tests.md.
+const INTEGRATION = [
+  'test/**/*.integration.test.ts',
+  'test/{processes,manual/programs,campaigns}/**/*.test.ts',
 ];
+const RELEASE = ['test/{package,examples,seeds,compatibility}/**/*.test.ts'];
 
-/** The package as others install it, and programs of its users. */
-const users = below('examples', 'package', 'seeds');
+/** Integration tests with short heartbeats or broken networks, which would disturb each other. */
+const SERIAL = ['test/processes/{faults,networks}/**/*.test.ts'];
 
-/** Today's build with nodes and programs of the releases. */
-const compatibility = below('compatibility');
-
-/** Tests that mock or reset modules, and so need Vitest to load the sources. */
-const mocking = [
-  'test/{actors/contexts,api/copies,sharding/messages}.test.ts',
-  'test/durable/store/sqlite/{connection,no-driver}.test.ts',
+/** Integration tests that mock or reset modules, and so need Vitest to load the sources. */
+const MOCKING = [
+  'test/{actors/contexts,api/copies,sharding/messages}.integration.test.ts',
+  'test/durable/store/sqlite/{connection,no-driver}.integration.test.ts',
 ];
-
-const plugins = [compiledSources];
-
-const CHILDREN = 'test/support/child-bundle.ts';
-const TARBALL = 'test/package/pack.ts';
 
 /**
  * Without the certificates of the machine, which Node.js and `openssl` would read at each start.
@@ -50,20 +29,15 @@ const report = process.env.CHARTMESH_REPORT;
 
 /** `minimal` prints the summary, and the errors and the console output of the tests that fail. */
 const reporters =
-  process.env.npm_lifecycle_event === 'test'
-    ? ['minimal', progressReporter(), skipReporter]
-    : ['default'];
+  process.env.npm_lifecycle_event === 'test' ? ['minimal', progressReporter()] : ['default'];
+
+function project(test: TestProjectInlineConfiguration['test'], plugins = [compiledSources]) {
+  const defaults = { env, globalSetup: 'test/support/child-bundle.ts' };
+  return { extends: true as const, plugins, test: { ...defaults, ...test } };
+}
 
 export default defineConfig({
   test: {
-    environment: 'node',
-    tags: [
-      {
-        name: 'slow',
-        description: 'Takes over 250 ms, so `npm test` leaves it to `.ci/run slow`.',
-      },
-      { name: 'full', description: 'Runs only in `.ci/run --full`.' },
-    ],
     pool: 'forks',
     server: { deps: { external: [COMPILED] } },
     setupFiles: 'test/support/loopback-setup.ts',
@@ -90,51 +64,27 @@ export default defineConfig({
       reporter: ['text-summary', 'html', 'json-summary'],
     },
     projects: [
-      {
-        extends: true,
-        plugins,
-        test: {
-          name: 'unit',
-          env,
-          include: ['test/**/*.test.ts'],
-          globalSetup: CHILDREN,
-          exclude: [...quiet, ...long, ...users, ...compatibility, ...mocking],
-        },
-      },
-      { extends: true, test: { name: 'unit-mocking', env, include: mocking } },
-      { extends: true, plugins, test: { name: 'gate', include: users, globalSetup: TARBALL } },
-      {
-        extends: true,
-        plugins,
-        test: {
-          name: 'gate-compatibility',
-          env,
-          include: compatibility,
-          globalSetup: [TARBALL, 'test/compatibility/release.ts'],
-        },
-      },
-      {
-        extends: true,
-        plugins,
-        test: {
-          name: 'gate-long',
-          include: long,
-          globalSetup: CHILDREN,
-          env,
-        },
-      },
-      {
-        extends: true,
-        plugins,
-        test: {
-          name: 'gate-quiet',
-          include: quiet,
-          globalSetup: CHILDREN,
-          env,
-          fileParallelism: false,
-          sequence: { groupOrder: 1 },
-        },
-      },
+      project({
+        name: 'quick',
+        include: ['test/**/*.test.ts'],
+        exclude: [...INTEGRATION, ...RELEASE],
+        env: { ...env, CHARTMESH_CASES: process.env.CHARTMESH_CASES ?? 'few' },
+      }),
+      project({ name: 'integration', include: INTEGRATION, exclude: [...SERIAL, ...MOCKING] }),
+      project({ name: 'integration-mocking', include: MOCKING }, []),
+      project({
+        name: 'integration-serial',
+        include: SERIAL,
+        fileParallelism: false,
+        sequence: { groupOrder: 1 },
+      }),
+      project({
+        name: 'release',
+        include: RELEASE,
+        // Package managers may need the computer's certificates.
+        env: {},
+        globalSetup: ['test/package/pack.ts', 'test/compatibility/release.ts'],
+      }),
     ],
   },
 });

@@ -4,10 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 
 const SLOWEST = 10;
-/**
- * A later status in this list replaces an earlier one. `full` and `slow` are left to other steps.
- */
-const RANKS = ['full', 'slow', 'skipped', 'passed', 'failed'];
+/** A later status in this list replaces an earlier one. */
+const RANKS = ['skipped', 'passed', 'failed'];
 
 const folder = process.argv[2] ?? '.tmp';
 const reports = readdirSync(folder)
@@ -27,7 +25,6 @@ const runs = reports.flatMap(({ step, testResults }) =>
 const hasRun = ({ status }) => status === 'passed' || status === 'failed';
 
 printSlowest();
-printRepeats();
 printMissing();
 printCount();
 
@@ -43,27 +40,6 @@ function printSlowest() {
   }
 }
 
-/** A file whose tests are divided between two steps by their tags is no repeat. */
-function printRepeats() {
-  const filesBySteps = new Map();
-  for (const file of new Set(runs.map((run) => run.file))) {
-    const ofFile = runs.filter((run) => run.file === file);
-    const repeats = ofFile.filter((run) => ofFile.some((other) => shareTest(run, other)));
-    if (repeats.length === 0) continue;
-    const steps = repeats.map(({ step }) => step).join(', ');
-    filesBySteps.set(steps, [...(filesBySteps.get(steps) ?? []), file]);
-  }
-  if (filesBySteps.size === 0) console.log('no test ran twice');
-  for (const [steps, files] of filesBySteps) {
-    console.log(`ran more than once, in ${steps}:\n  ${files.sort().join(' ')}`);
-  }
-}
-
-function shareTest(run, other) {
-  const isShared = (test, index) => hasRun(test) && hasRun(other.tests[index] ?? {});
-  return run !== other && run.tests.some(isShared);
-}
-
 function printMissing() {
   const missing = runs.flatMap(({ step, tests }) =>
     tests.flatMap(({ meta }) => (meta?.missing ? `skipped in ${step}: ${meta.missing}` : [])),
@@ -71,16 +47,14 @@ function printMissing() {
   for (const line of new Set(missing)) console.log(line);
 }
 
-/** Each test counts once, also if one step has left it to another, or has repeated it. */
+/** Each test counts once, also if a step has repeated it. */
 function printCount() {
   // By file and position in it: the names of tests need not differ.
   const statuses = new Map();
   for (const { file, tests } of runs) {
     for (const [index, test] of tests.entries()) {
       const id = `${file} ${index}`;
-      const tag = ['full', 'slow'].find((each) => test.tags?.includes(each));
-      const unrun = tag && !test.meta?.missing ? tag : 'skipped';
-      const now = hasRun(test) ? test.status : unrun;
+      const now = hasRun(test) ? test.status : 'skipped';
       if (RANKS.indexOf(now) > RANKS.indexOf(statuses.get(id))) statuses.set(id, now);
     }
   }
@@ -88,8 +62,5 @@ function printCount() {
   // A file with a load error has no tests, and an error outside of all tests fails none.
   const broken = reports.filter(({ success, numFailedTests }) => !success && numFailedTests === 0);
   const failed = count('failed') + broken.length;
-  for (const tag of ['slow', 'full']) {
-    if (count(tag) > 0) console.log(`tests with the tag ${tag} that did not run: ${count(tag)}`);
-  }
   console.log(`${count('passed')} passed, ${failed} failed, ${count('skipped')} skipped`);
 }

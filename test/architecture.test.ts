@@ -35,7 +35,7 @@ describe('code patterns that make tests flaky', () => {
       'await expect.poll(() => read(1, 2), { timeout: 10_000 }).toBe(1);',
       'remove the short timeout',
     ],
-    ["test('a', { tags: 'slow', timeout: 30_000 }, run);", 'remove the short timeout'],
+    ["test('a', { concurrent: true, timeout: 30_000 }, run);", 'remove the short timeout'],
     ['const SOON = { timeout: 30_000 };', 'remove the short timeout'],
     ["test('a', { retry: 2 }, run);", 'fix the cause instead of retrying'],
     ['await vi.waitFor(() => check(1, 2));', 'use expect.poll or until'],

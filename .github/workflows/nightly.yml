@@ -16,23 +16,11 @@ jobs:
     container:
       image: node:20-bookworm
       options: --privileged --init
-    timeout-minutes: 90
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
-        step:
-          - lint types unused
-          - test
-          - simulation
-          - drivers
-          - network
-          - postgres
-          - weather
-          - runtimes
-          - slow
-          - long
-          - package
-          - compatibility
+        step: [check test cost simulation, integration, release, variants]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -40,4 +28,4 @@ jobs:
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v3
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run --full programs install ${{ matrix.step }}
+      - run: .ci/run --full install ${{ matrix.step }}

@@ -1,4 +1,4 @@
-# The quick tests as a newcomer runs them, and the other steps of the gate: see docs/contributing/gate.md.
+# The quick tests as a newcomer runs them, and the gate: see docs/contributing/gate.md.
 name: Test
 
 on:
@@ -31,7 +31,7 @@ jobs:
       - run: npm ci
       - run: npm test
 
-  core:
+  gate:
     runs-on: ubuntu-24.04
     container:
       image: node:20-bookworm
@@ -45,4 +45,4 @@ jobs:
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v3
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run programs install lint types unused simulation core
+      - run: .ci/run

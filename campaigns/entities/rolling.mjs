@@ -1,7 +1,7 @@
 // Five nodes of a service are replaced one after the other under a steady load:
 //   node campaigns/entities/rolling.mjs [--rounds 2] [--rate 100] [--links auto] [--record]
 // Latencies have no goal here, because starting processes compete for the cores.
-// test/durable/entities/many-kinds.test.ts judges them in virtual time.
+// test/durable/entities/many-kinds.integration.test.ts judges them in virtual time.
 import { once } from 'node:events';
 import { cpus } from 'node:os';
 import pg from 'pg';

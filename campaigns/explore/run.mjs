@@ -5,7 +5,7 @@ import { flag, readOptions } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 
 readOptions({ record: flag });
-const { outcome } = await measureTests(['test/testing/explore/differential.test.ts'], {
+const { outcome } = await measureTests(['test/testing/explore/differential.integration.test.ts'], {
   CHARTMESH_EXPLORE: 'all',
 });
 

@@ -133,7 +133,7 @@ const MUTANTS = [
   {
     name: 'check passes an old shape in the input of a step',
     test: {
-      file: 'test/durable/versions/old-shapes.test.ts',
+      file: 'test/durable/versions/old-shapes.integration.test.ts',
       title: 'leaves the old shape in the input',
     },
     edits: [

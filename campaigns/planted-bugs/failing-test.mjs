@@ -17,10 +17,10 @@ export async function failureOf({ file, title }, edits) {
   check(edits);
   const options = {
     config: false,
-    // The tags are declared in the configuration file, which is not read here.
-    strictTags: false,
     watch: false,
-    include: [file],
+    // The test may be in either tier.
+    include: [file.replace(/(\.integration)?\.test/, '{,.integration}.test')],
+    env: { CHARTMESH_CASES: 'few' },
     testNamePattern: title,
     setupFiles: 'test/support/loopback-setup.ts',
     testTimeout: TEST_MS,

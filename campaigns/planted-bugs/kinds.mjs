@@ -8,7 +8,7 @@ const QUEUE = 'src/durable/entity/requests/queue.ts';
 const DEFERRED = 'src/durable/executor/deferred-events.ts';
 const INBOX_TESTS = 'test/durable/entities/inbox.test.ts';
 const STORE_TESTS = 'test/durable/store/memory/memory-store.test.ts';
-const TRANSACTION_TESTS = 'test/durable/store/postgres/user-transaction.test.ts';
+const TRANSACTION_TESTS = 'test/durable/store/postgres/user-transaction.integration.test.ts';
 const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false;';
 
 /** Breaks atomicity: runs `part` of a write although the store rejects the write. */
@@ -259,7 +259,7 @@ export const KIND_MUTANTS = [
   {
     name: 'inbox: a rejected write still deletes the messages that it processed',
     test: {
-      file: 'test/durable/store/postgres/postgres-store.test.ts',
+      file: 'test/durable/store/postgres/postgres-store.integration.test.ts',
       title: 'a rejected write changes no message',
     },
     edits: [

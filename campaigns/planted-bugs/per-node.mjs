@@ -5,8 +5,11 @@ import { edit } from '../../harness/bundle.mjs';
 const PERMITS = 'src/durable/permits/shared-permits.ts';
 const TURNS = 'src/durable/permits/turns.ts';
 const STEALING = 'src/durable/ownership/work-stealing.ts';
-const moves = (title) => ({ file: 'test/durable/ownership/work-stealing.test.ts', title });
-const bounds = (title) => ({ file: 'test/durable/permits/per-node.test.ts', title });
+const moves = (title) => ({
+  file: 'test/durable/ownership/work-stealing.integration.test.ts',
+  title,
+});
+const bounds = (title) => ({ file: 'test/durable/permits/per-node.integration.test.ts', title });
 const shares = (title) => ({ file: 'test/durable/permits/shares.test.ts', title });
 
 const MUTANTS = [

@@ -1,57 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { Ref } from '../../src/actors/refs/ref.ts';
 import { EmptyGroupError, NotSerializableError, OverloadedError } from '../../src/index.ts';
 import { type ActorEnd, spawnOn, startEnd, startPair } from './actor-pair.ts';
-
-function groupOf(end: ActorEnd, name = 'workers') {
-  return end.node.cluster.actors.group(name);
-}
-
-/** Resolves once all updates from one node have reached the other. An ask takes the same path. */
-async function heard(by: ActorEnd, from: ActorEnd): Promise<void> {
-  await by.node.cluster.actors.whereis('nobody', { on: from.id });
-}
-
-function failure(promise: Promise<unknown>): Promise<unknown> {
-  return promise.then(
-    (value) => {
-      throw new Error(`it came to ${String(value)}`);
-    },
-    (error: unknown) => error,
-  );
-}
-
-/** Answers with its name, and records sent messages in `heard`. */
-function named(name: string, heard: string[] = []) {
-  return (message: unknown, replyTo: unknown) => {
-    if (replyTo) return name;
-    return heard.push(`${name}: ${String(message)}`);
-  };
-}
-
-/** Two actors here and one there, which answer with their names: `a`, `b` and `c`. */
-async function startWorkers(config = {}, notes: string[] = []) {
-  const { here, there } = await startPair(config);
-  const refs: Ref[] = [];
-  for (const [name, place] of [
-    ['a', here],
-    ['b', here],
-    ['c', there],
-  ] as const) {
-    refs.push(await spawnOn(here, place, named(name, notes)));
-  }
-  // The actors join in reverse, so that the order of `members` cannot come from the order of
-  // joining.
-  for (const ref of [...refs].reverse()) await groupOf(here).join(ref);
-  await heard(there, here);
-  const [a, b, c] = refs;
-  if (!a || !b || !c) throw new Error('three were started');
-  return { here, there, a, b, c };
-}
-
-function idsOf(refs: readonly Ref[]): readonly string[] {
-  return refs.map(({ id }) => id);
-}
+import { failure, groupOf, heard, idsOf, named, startWorkers } from './groups.fixtures.ts';
 
 test('a group has the same members, in the same order, on every node', async () => {
   const { here, there, a, b, c } = await startWorkers();
@@ -61,17 +11,6 @@ test('a group has the same members, in the same order, on every node', async () 
   await groupOf(there).join(a);
   expect(groupOf(there).members).toHaveLength(3);
   expect(groupOf(here, 'others').members).toEqual([]);
-});
-
-test('an actor that leaves or ends is removed from the group', { tags: 'slow' }, async () => {
-  const { here, there, a, b, c } = await startWorkers();
-  expect(await groupOf(there).leave(a)).toBe(true);
-  expect(await groupOf(there).leave(a)).toBe(false);
-  expect(idsOf(groupOf(there).members)).toEqual([b.id, c.id]);
-  expect(idsOf(groupOf(here).members)).toEqual([b.id, c.id]);
-  await c.stop();
-  expect(idsOf(groupOf(here).members)).toEqual([b.id]);
-  expect(await failure(groupOf(here).join(c))).toMatchObject({ reason: 'no_actor' });
 });
 
 test('members on a lost node are already removed when nodeDown fires', async () => {

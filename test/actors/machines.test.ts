@@ -12,23 +12,12 @@ import { PLACES } from './actor-places.ts';
 import { brittle } from './brittle.ts';
 import { downOf } from './downs.ts';
 import { forwarding } from './forwarding.ts';
-
-type CounterEvent =
-  | { readonly type: 'add'; readonly by: number }
-  | { readonly type: 'read'; readonly replyTo?: ReplyTo<number> };
-
-const counterMachine = setup({
-  types: { context: {} as { readonly count: number }, events: {} as CounterEvent },
-  actions: {
-    add: assign({
-      count: ({ context, event }) => context.count + (event.type === 'add' ? event.by : 0),
-    }),
-    answer: reply(({ context }) => context.count),
-  },
-}).createMachine({
-  context: { count: 0 },
-  on: { add: { actions: 'add' }, read: { actions: 'answer' } },
-});
+import {
+  type Counter,
+  type CounterEvent,
+  counterMachine,
+  startCounter,
+} from './machines.fixtures.ts';
 
 const adder = setup({
   types: {
@@ -51,36 +40,7 @@ const adder = setup({
   output: ({ context }) => ({ sum: context.sum }),
 });
 
-type Counter = Ref<MessageOf<typeof counterMachine>>;
-
-async function startCounter() {
-  const { here, there } = await startPair();
-  there.actors.behaviors.register('counter', counterMachine);
-  const counter: Counter = await here.actors.spawn<typeof counterMachine>('counter', {
-    on: there.id,
-  });
-  return { here, there, counter };
-}
-
 describe('an XState machine in a cluster', () => {
-  test('sends to an actor on another node with `sendTo`, just as to a local actor', {
-    tags: 'slow',
-  }, async () => {
-    const { counter } = await startCounter();
-    const sender = setup({
-      types: { context: {} as { readonly counter: Counter } },
-    }).createMachine({
-      context: { counter },
-      on: { go: { actions: sendTo(({ context }) => context.counter, { type: 'add', by: 3 }) } },
-    });
-    const actor = createActor(sender).start();
-    actor.send({ type: 'go' });
-    actor.send({ type: 'go' });
-    expect(await counter.ask({ type: 'read' })).toBe(6);
-    expect(actor.getSnapshot().status).toBe('active');
-    actor.stop();
-  });
-
   test('can send `self`, which arrives as a reference', async () => {
     const { here, there } = await startPair();
     const guest = setup({

@@ -1,51 +1,14 @@
 /** Both sides of a partition register the same name, and reconnect. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { OverloadedError } from '../../src/index.ts';
 import { createSimulation, type SimulatedNode, type Simulation } from '../../src/testing/index.ts';
-
-const SIDES = { n1: ['n1', 'n2'], n4: ['n3', 'n4'] } as const;
-
-interface Told {
-  readonly on: string;
-  readonly winner: string;
-  readonly loser: string;
-}
-
-function world(seed: number): { readonly sim: Simulation; readonly told: Told[] } {
-  const told: Told[] = [];
-  const sim = createSimulation({
-    seed,
-    nodes: 4,
-    config: { heartbeatIntervalMs: 1_000, reconnectMaxDelayMs: 2_000 },
-    onLife: ({ name, cluster }) => {
-      cluster.actors.behaviors.register('leader', () => name);
-      cluster.actors.nameLost$.subscribe(({ winner, loser }) => {
-        told.push({ on: name, winner: winner.id, loser: loser.id });
-      });
-    },
-  });
-  onTestFinished(() => sim.dispose());
-  return { sim, told };
-}
-
-async function apart(sim: Simulation): Promise<void> {
-  sim.cut(SIDES.n1, SIDES.n4);
-  await sim.until(() => sim.nodes.every(({ cluster }) => cluster.getConnectedNodeCount() === 1));
-}
+import { apart, areAgreed, leaders, SIDES, world } from './names-apart.fixtures.ts';
 
 /** Registers the name for an actor on the same node. */
 async function lead(sim: Simulation, { cluster }: SimulatedNode): Promise<string> {
   const ref = await sim.settle(cluster.actors.spawn('leader'));
   await sim.settle(cluster.actors.register('leader', ref));
   return ref.id;
-}
-
-function leaders(sim: Simulation): readonly (string | undefined)[] {
-  return sim.nodes.map(({ cluster }) => cluster.actors.whereis('leader')?.id);
-}
-
-function areAgreed(sim: Simulation): boolean {
-  return new Set(leaders(sim)).size === 1 && leaders(sim)[0] !== undefined;
 }
 
 test.each([
@@ -131,27 +94,6 @@ test('a node that stops during a partition forgets all names', async () => {
   await sim.until(() => one.status === 'stopped');
   expect(one.cluster.actors.names().size).toBe(0);
   await sim.dispose();
-});
-
-test('a name that is registered on both sides of a partition at the same moment ends up with one holder', {
-  tags: 'slow',
-}, async () => {
-  const { sim, told } = world(6);
-  sim.start();
-  await sim.waitForConvergence();
-  await apart(sim);
-  const both = ['n1', 'n4'].map(async (name) => {
-    const { actors } = sim.node(name).cluster;
-    await actors.register('leader', await actors.spawn('leader'));
-  });
-  await sim.settle(Promise.all(both));
-  sim.heal();
-  await sim.until(() => areAgreed(sim));
-  await sim.advance(1_000);
-  expect(areAgreed(sim)).toBe(true);
-  expect(told).toHaveLength(1);
-  // Both were registered in the same millisecond: the smaller node id keeps the name.
-  expect(told[0]).toMatchObject({ on: 'n4', winner: leaders(sim)[0] });
 });
 
 test('when four connected nodes register the same name at the same moment, they agree on one holder', async () => {

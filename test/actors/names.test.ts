@@ -14,32 +14,13 @@ import { NodeId } from '../../src/membership/node-id.ts';
 import { createCounters } from '../../src/system/counters.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { type ActorEnd, spawnOn, startEnd, startPair } from './actor-pair.ts';
-
-const echo = (message: unknown) => message;
+import { echo, heard, join, namesOf } from './names.fixtures.ts';
 
 /** A machine that ends on request. */
 const mortal = setup({}).createMachine({
   initial: 'alive',
   states: { alive: { on: { end: 'over' } }, over: { type: 'final' } },
 });
-
-function namesOf(end: ActorEnd) {
-  return end.node.cluster.actors;
-}
-
-/** Resolves once all updates from one node have reached the other. An ask takes the same path. */
-async function heard(by: ActorEnd, from: ActorEnd): Promise<void> {
-  await namesOf(by).whereis('nobody', { on: from.id });
-}
-
-async function join(newcomer: string, to: ActorEnd, config: Partial<ClusterConfig> = {}) {
-  const end = await startEnd(newcomer, { ...config, seeds: [to.id] });
-  await Promise.all([
-    end.node.journal.waitForUp(to.id, 2_000),
-    to.node.journal.waitForUp(end.id, 2_000),
-  ]);
-  return end;
-}
 
 function failure(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
@@ -149,18 +130,6 @@ describe('a cluster-wide actor name', () => {
     });
     await there.node.cluster.stop();
     expect(await seen).toBeUndefined();
-  });
-
-  test('is known to a joining node after its first round trip, even if there are 1,000 names', {
-    tags: 'slow',
-  }, async () => {
-    const first = await startEnd('first');
-    const ref = await spawnOn(first, first, echo);
-    const names = Array.from({ length: 1_000 }, (_, i) => `name ${String(i).padStart(4, '0')}`);
-    await Promise.all(names.map((name) => namesOf(first).register(name, ref)));
-    const late = await join('late', first);
-    await heard(late, first);
-    expect([...namesOf(late).names().keys()]).toEqual(names);
   });
 });
 

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { assign, setup } from 'xstate';
+import { setup } from 'xstate';
 import { Actors } from '../../src/actors/actors.ts';
 import { Placements } from '../../src/actors/placement.ts';
 import { reply } from '../../src/actors/refs/reply.ts';
-import { SpawnError } from '../../src/errors/actors.ts';
 import { ClusterNotStartedError } from '../../src/errors.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
 import type { NodeInfo } from '../../src/membership/node-info.ts';
-import { silent, startEnd, startPair } from './actor-pair.ts';
+import { startEnd, startPair } from './actor-pair.ts';
+import { counter, refusal } from './placement.fixtures.ts';
 
 const [A, B, C] = ['a@10.0.0.1:1', 'b@10.0.0.2:1', 'c@10.0.0.3:1'].map((id) => NodeId.parse(id));
 
@@ -80,22 +80,6 @@ test('concurrent spawns with `on: least` are spread evenly over the nodes', asyn
   expect(nodes.filter((id) => id === here.id)).toHaveLength(3);
 });
 
-const counter = setup({
-  types: { context: {} as { readonly count: number } },
-}).createMachine({
-  context: { count: 0 },
-  on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
-});
-
-async function refusal(promise: Promise<unknown>): Promise<SpawnError> {
-  const error = await promise.then(
-    () => null,
-    (reason: unknown) => reason,
-  );
-  if (error instanceof SpawnError) return error;
-  throw new Error(`no SpawnError but ${String(error)}`);
-}
-
 describe('spawn', () => {
   test('starts the actor on the calling node by default', async () => {
     const here = await startEnd('here');
@@ -111,27 +95,6 @@ describe('spawn', () => {
       expect((await here.actors.spawn('counter', { on })).nodeId).toBe(there.id);
     },
   );
-
-  test('fails with `busy` on a node with too many pending spawns, and `on: any` skips that node', {
-    tags: 'slow',
-  }, async () => {
-    const there = await startEnd('there', { limits: { maxPendingAsks: 1 } });
-    const here = await startEnd('here', { seeds: [there.id] });
-    await here.node.journal.waitForUp(there.id, 2_000);
-    const slow = { init: silent, handleCall: () => [1, 1], handleCast: () => 1 };
-    there.actors.behaviors.register('slow', slow);
-    for (const end of [here, there]) end.actors.behaviors.register('counter', counter);
-    // As many service requests as a node accepts in addition to the asks of actors.
-    for (let n = 0; n < 1_001; n += 1) {
-      void here.actors.spawn('slow', { on: there.id }).catch(() => {});
-    }
-    expect(await refusal(here.actors.spawn('counter', { on: there.id }))).toMatchObject({
-      ...{ reason: 'busy', retryable: true, nodeId: there.id },
-      hint: 'That node has too many requests at once: try again later, or choose another one.',
-    });
-    expect((await here.actors.spawn('counter', { on: 'any' })).nodeId).toBe(here.id);
-    expect((await here.actors.spawn('counter', { on: 'any' })).nodeId).toBe(here.id);
-  });
 
   test('with `on: least` spreads successive actors evenly over equally loaded nodes', async () => {
     const { here, there } = await startPair();

@@ -1,80 +1,9 @@
 import { describe, expect, test, vi } from 'vitest';
-import { Actors } from '../../src/actors/actors.ts';
-import type { Ref } from '../../src/actors/refs/ref.ts';
-import { NodeId } from '../../src/membership/node-id.ts';
 import { MemoryLink } from '../../src/testing/network/memory-link.ts';
-import { A, B, virtualWorld } from '../api/virtual-nodes.ts';
-import { inGate } from '../support/gate.ts';
-import { spawnOn, startPair } from './actor-pair.ts';
-
-const A_ID = NodeId.parse('a@10.0.0.1:4369');
-const B_ID = NodeId.parse('b@10.0.0.2:4369');
-const OLD = 'old-secret-of-16-bytes';
-const NEW = 'new-secret-of-16-bytes';
-const SEEDS = inGate([1, 2, 3, 4, 5, 6, 7, 8], [1]);
-
-/** Two nodes with hops of 5 to 60 ms. An actor on each node records its messages. */
-async function noters(seed: number, limits: { readonly closeTimeoutMs?: number } = {}, pace = {}) {
-  const world = virtualWorld(seed, { min: 5, max: 60 });
-  const ends = [];
-  for (const host of [A, B]) {
-    const actors = new Actors();
-    const heard: unknown[] = [];
-    actors.behaviors.register('noter', (message: unknown) => {
-      heard.push(message instanceof Uint8Array ? message.length : message);
-      return message;
-    });
-    ends.push({ node: world.node(host, { actors }), actors, heard });
-  }
-  const [a, b] = ends;
-  if (!a || !b) throw new Error('there are two ends');
-  const shared = { clusterSecret: [OLD], limits: { secretGraceMs: 1_000, ...limits }, ...pace };
-  await world.start(a.node, { host: A, ...shared });
-  await world.start(b.node, { host: B, seeds: [A_ID], ...shared });
-  await world.advance(500);
-  let opened = 0;
-  a.node.cluster.events$.subscribe(({ type }) => {
-    if (type === 'session.opened') opened += 1;
-  });
-  const refs: Ref[] = [];
-  void a.actors.spawn('noter', { on: B_ID }).then((ref) => refs.push(ref));
-  await world.advance(500);
-  void b.actors.spawn('noter', { on: A_ID }).then((ref) => refs.push(ref));
-  await world.advance(500);
-  const [toB, toA] = refs;
-  if (!toB || !toA) throw new Error('both were spawned');
-  const changeSecret = () => {
-    for (const { node } of [a, b]) node.cluster.setSecrets([NEW, OLD]);
-  };
-  return { world, a, b, toA, toB, changeSecret, opened: () => opened };
-}
+import { A, B } from '../api/virtual-nodes.ts';
+import { A_ID, NEW, noters, OLD, SEEDS } from './renewal.fixtures.ts';
 
 describe('while a secret rotation replaces the link between two nodes', () => {
-  test.each(SEEDS)(
-    'all messages arrive, once and in order (seed %d)',
-    { tags: 'slow' },
-    async (seed) => {
-      const { world, a, b, toA, toB, changeSecret, opened } = await noters(seed);
-      const letters: unknown[] = [];
-      for (const { node } of [a, b]) {
-        node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
-      }
-      changeSecret();
-      let sent = 0;
-      for (; sent < 1_000; sent += 1) {
-        toA.send(sent);
-        toB.send(sent);
-        await world.advance(1);
-      }
-      await world.advance(3_000);
-      const all = Array.from({ length: sent }, (_, i) => i);
-      expect(opened()).toBe(1);
-      expect(b.heard).toEqual(all);
-      expect(a.heard).toEqual(all);
-      expect(letters).toEqual([]);
-    },
-  );
-
   test.each(SEEDS)('pending asks are answered (seed %d)', async (seed) => {
     const { world, toA, toB, changeSecret } = await noters(seed);
     changeSecret();
@@ -141,41 +70,6 @@ describe('while a secret rotation replaces the link between two nodes', () => {
     expect(b.heard).toEqual(sizes);
   });
 
-  test.each([
-    ['stops', 'a'],
-    ['stops', 'b'],
-    ['disconnects', 'a'],
-    ['disconnects', 'b'],
-  ])(
-    'all sent messages arrive, at whatever moment the sender %s (sender: %s)',
-    { tags: 'slow' },
-    async (end, name) => {
-      for (let afterMs = 0; afterMs < 80; afterMs += inGate(10, 20)) {
-        const { world, a, b, toA, toB, changeSecret } = await noters(1);
-        const [leaving, other, ref] = name === 'a' ? [a, b, toB] : [b, a, toA];
-        let hasBegun = false;
-        for (const { node } of [a, b]) {
-          node.cluster.events$.subscribe(({ type }) => {
-            if (type === 'session.opened') hasBegun = true;
-          });
-        }
-        changeSecret();
-        let sent = 0;
-        for (let leftMs = afterMs; !hasBegun || leftMs > 0; sent += 1) {
-          ref.send(sent);
-          await world.advance(5);
-          if (hasBegun) leftMs -= 5;
-        }
-        const { cluster } = leaving.node;
-        void (end === 'stops' ? cluster.stop() : cluster.disconnect(ref.nodeId));
-        await world.advance(3_000);
-        expect(other.heard).toEqual(Array.from({ length: sent }, (_, i) => i));
-        expect(other.node.cluster.getConnectedNodeCount()).toBe(0);
-        expect([A, B].map((host) => world.network.linkCount(host))).toEqual([0, 0]);
-      }
-    },
-  );
-
   test('a malformed record that has waited for the older link ends the session', async () => {
     const { world, a, b, toA, changeSecret } = await noters(1);
     const closed: unknown[] = [];
@@ -229,18 +123,6 @@ describe.each(['a', 'b'] as const)('a flood of messages from node %s over a slow
     };
     return { world, b, receiver, letters, sizes, renew, floodUntilRenewed };
   }
-
-  test.each(SEEDS)(
-    'loses nothing when the link is replaced four times in quick succession (seed %d)',
-    { tags: 'slow' },
-    async (seed) => {
-      const { world, receiver, letters, sizes, renew } = await flooded(seed);
-      for (const first of [NEW, OLD, NEW, OLD]) await renew([first, first === NEW ? OLD : NEW]);
-      await world.advance(10_000);
-      expect(letters).toEqual([]);
-      expect(receiver.heard).toEqual(sizes);
-    },
-  );
 
   test.each(['a new secret', 'a pause'])(
     'loses nothing when the receiver freezes for 3 s, shortly after %s has caused a link replacement',
@@ -332,35 +214,4 @@ describe('a replaced link that has gone silent', () => {
     // The ping has the silence limit of 3 s. The old link must not get that time once more.
     expect(world.clock.now() - since).toBe(3_200);
   });
-});
-
-test('a flood over real sockets, with megabytes in flight, is unaffected by a secret rotation', {
-  tags: 'slow',
-}, async () => {
-  const config = { clusterSecret: [OLD], limits: { secretGraceMs: 200 } };
-  const { here, there } = await startPair(config);
-  const letters: unknown[] = [];
-  for (const { node } of [here, there]) {
-    node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
-  }
-  const heard: number[] = [];
-  const ref = await spawnOn(here, there, ([number]: readonly [number]) => heard.push(number));
-  let isRenewed = false;
-  here.node.cluster.events$.subscribe(({ type }) => {
-    if (type === 'session.opened') isRenewed = true;
-  });
-  for (const { node } of [here, there]) node.cluster.setSecrets([NEW, OLD]);
-  const text = 'x'.repeat(20_000);
-  let sent = 0;
-  const flood = async () => {
-    for (; ref.queuedBytes < 8_000_000; sent += 1) ref.send([sent, text]);
-    await new Promise(setImmediate);
-  };
-  while (!isRenewed) await flood();
-  // The same amount goes over the new link while the old link is still being read.
-  for (const enough = sent + 500; sent < enough; ) await flood();
-  // The ask waits behind 8 MB, which can take longer than the default timeout on a host under load.
-  await ref.ask([sent, ''], { timeoutMs: 60_000 });
-  expect(heard).toEqual(Array.from({ length: sent + 1 }, (_, n) => n));
-  expect(letters).toEqual([]);
 });

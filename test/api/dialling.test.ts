@@ -13,9 +13,7 @@ function deadSeeds(world: World): string[] {
   });
 }
 
-it('`connect` and `ping` are not delayed while many dead seeds are being dialled', {
-  tags: 'slow',
-}, async () => {
+it('`connect` and `ping` are not delayed while many dead seeds are being dialled', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(b, { host: B });

@@ -71,22 +71,6 @@ test('/livez answers 503 when the node has failed permanently', async () => {
   expect(await ask(`${address}/readyz`)).toEqual([503, { isReady: false, ...cause }]);
 });
 
-test('a node is not ready while its seed refuses its secret, and is ready once the seed is down, because it may be the first node', {
-  tags: 'slow',
-}, async () => {
-  const clusterSecret = 'the secret of the other nodes';
-  const other = await LocalNode.start({ nodeName: 'other', clusterSecret });
-  const { cluster } = await LocalNode.start({
-    ...{ nodeName: 'a', clusterSecret: 'not the secret of the others', seeds: [other.id] },
-    reconnectBaseDelayMs: 100,
-    reconnectMaxDelayMs: 100,
-  });
-  const detail = 'other nodes refuse this node: auth';
-  expect(cluster.ready()).toEqual({ isReady: false, reason: 'alone', detail });
-  await other.cluster.stop();
-  await expect.poll(() => cluster.ready()).toEqual(READY);
-});
-
 test('a node is not ready while its shard server starts or stops', async () => {
   const { cluster } = await LocalNode.start({ nodeName: 'a' });
   const transport = meshTransport(cluster);

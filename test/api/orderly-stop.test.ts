@@ -3,22 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { step } from '../../src/machine.ts';
-import type { Simulation } from '../../src/testing/index.ts';
+import { spawnServer, stop } from './orderly-stop.fixtures.ts';
 import { addWorker, outcomeOf, services, sleep, timeOf } from './services.ts';
-
-/** Spawns a server on n2 that counts casts, and whose asks take the given time. */
-function spawnServer(sim: Simulation, terminate: (reason: string, count: number) => unknown) {
-  const node = sim.node('n2');
-  node.cluster.actors.behaviors.register('server', {
-    init: () => 0,
-    handleCall: (ms: number, count: number) => sleep(node, ms).then(() => ['done', count] as const),
-    handleCast: (_: unknown, count: number) => sleep(node, 10).then(() => count + 1),
-    terminate,
-  });
-  return sim.settle(node.cluster.actors.spawn('server'));
-}
-
-const stop = (sim: Simulation) => sim.node('n2').cluster.stop();
 
 describe('while a node stops gracefully', () => {
   it('asks that have begun finish, and later asks are refused with `delivered: no`', async () => {
@@ -196,20 +182,6 @@ describe('when a node stops, the `terminate` callback of a server', () => {
 });
 
 describe('`stop` on a node that serves entities', () => {
-  it('lets the `terminate` callback of a server create entities on the node that has taken over', {
-    tags: 'slow',
-  }, async () => {
-    const { sim } = await services({ nodes: 2 });
-    const kind = defineKind({ name: 'saves', machine: setup({}).createMachine({}) });
-    const serve = (name: string) => entities(sim.node(name).cluster, kind, { store: sim.store });
-    const [there, here] = [serve('n1'), serve('n2')];
-    await sim.advance(3_000);
-    const keys = [...'abcdef'];
-    await spawnServer(sim, () => Promise.all(keys.map((key) => here.create(key))));
-    await sim.settle(stop(sim));
-    expect(await sim.settle(there.count())).toBe(6);
-  });
-
   it('goes through its phases in order, and lets a running step still ask local actors and groups', async () => {
     const { sim, actorsOf } = await services();
     const { cluster } = sim.node('n2');

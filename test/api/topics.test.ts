@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { play } from '../../campaigns/topics/play.ts';
 import {
   ClusterNotStartedError,
   createCluster,
@@ -7,7 +6,6 @@ import {
   NotSerializableError,
 } from '../../src/index.ts';
 import type { SimulationOptions } from '../../src/testing/index.ts';
-import { inGate } from '../support/gate.ts';
 import { services } from './services.ts';
 import { A, virtualWorld } from './virtual-nodes.ts';
 
@@ -186,12 +184,4 @@ describe("a report of lost messages on a topic's `gaps$`", () => {
     sim.run(1_000);
     expect(logs.n2?.at(-1)).toBe('gap of n1');
   });
-});
-
-test('under random faults, a topic loses no message without reporting a gap', {
-  tags: 'slow',
-}, () => {
-  for (let seed = 1; seed <= inGate(30, 5); seed += 1) {
-    expect(play(seed).finding, `seed ${seed}`).toBeNull();
-  }
 });

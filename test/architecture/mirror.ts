@@ -45,7 +45,7 @@ function ancestors(folder: string): readonly string[] {
 }
 
 function nameOf(path: string): string {
-  return posix.basename(path).replace(/(?:\.test)?\.tsx?$/, '');
+  return posix.basename(path).replace(/(?:\.integration)?(?:\.test)?\.tsx?$/, '');
 }
 
 /**

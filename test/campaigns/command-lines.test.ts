@@ -1,4 +1,3 @@
-// @module-tag full
 /** How campaigns and scripts respond to a wrong command line, before anything runs. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';

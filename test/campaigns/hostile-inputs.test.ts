@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * Short versions of those campaigns with hostile input that do not measure time. `npm run campaign`
  * runs them in full.

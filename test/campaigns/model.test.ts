@@ -4,7 +4,5 @@ import { expectGoals } from '../support/campaign.ts';
 // Together these seeds cover each kind of scenario and fault. Each takes up to 20 CPU seconds.
 for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 14]) {
   const name = `generated machines, workloads and faults of seed ${seed} agree with the reference model`;
-  test(name, { tags: seed <= 4 ? [] : 'full' }, () =>
-    expectGoals('model/run.mjs', ['--seeds', `${seed}`]),
-  );
+  test(name, () => expectGoals('model/run.mjs', ['--seeds', `${seed}`]));
 }

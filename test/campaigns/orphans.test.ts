@@ -1,4 +1,3 @@
-// @module-tag full
 /** No process stays behind when a program that starts others is killed, at whatever moment. */
 import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -30,7 +29,7 @@ const TEST_RUN = [
   'node_modules/vitest/vitest.mjs',
   'run',
   '--project',
-  'gate-quiet',
+  'integration-serial',
   'flap.test.ts',
 ];
 const TEST_RUN_ENV = { CHARTMESH_FLAP_MS: '600000' };

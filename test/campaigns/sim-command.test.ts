@@ -1,4 +1,3 @@
-// @module-tag full
 /** What the campaign prints about a failing seed is enough to reproduce the failure. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';

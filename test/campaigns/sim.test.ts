@@ -9,7 +9,7 @@ import { simulate } from '../simulation/run.ts';
 const SEEDS = Array.from({ length: 12 }, (_, index) => 101 + index);
 
 // The step `simulation` of the CI gate runs the same kind of scenario with other seeds.
-describe('a small cluster under all kinds of faults', { tags: 'full' }, () => {
+describe('a small cluster under all kinds of faults', () => {
   it.each(SEEDS)('keeps its invariants with the seed %i', async (seed) => {
     const { breach, virtualMs } = await simulate(planOf(seed, { nodes: 4 }));
     expect(breach).toBeNull();

@@ -2,66 +2,27 @@ import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { Unpackr } from 'msgpackr/unpack';
 import { describe, expect, test } from 'vitest';
-import type { Foreign } from '../../src/codec/foreign.ts';
 import { MalformedError } from '../../src/codec/malformed.ts';
-import { payloadFault } from '../../src/codec/payload-fault.ts';
-import { Reader } from '../../src/codec/reader.ts';
 import { Writer } from '../../src/codec/writer.ts';
 import { decode, encode } from '../../src/wire/codec.ts';
-import { inGate } from '../support/gate.ts';
+import { allOrFew } from '../support/cases.ts';
 import { measure } from '../support/timing.ts';
-
-class Badge {
-  readonly number: number;
-  constructor(number: number) {
-    this.number = number;
-  }
-}
-
-const foreign: Foreign = {
-  toParts: (value) => (value instanceof Badge ? [value.number] : null),
-  fromParts: ([number]) => (typeof number === 'number' ? new Badge(number) : undefined),
-};
+import {
+  Badge,
+  carried,
+  faultOf,
+  foreign,
+  keyed,
+  read,
+  reader,
+  values,
+  written,
+} from './payload.fixtures.ts';
 
 /** Plain data of another realm, such as a test file of Jest. */
 const ofOtherRealm = (code: string): unknown => runInNewContext(code);
 
-const reader = new Reader(foreign, () => 0);
 const independentReader = new Unpackr({ useRecords: false, mapsAsObjects: true });
-
-function written(value: unknown): Uint8Array {
-  const writer = new Writer(foreign);
-  writer.begin(0);
-  writer.payload(value);
-  return writer.finish(0);
-}
-
-function read(bytes: Uint8Array): unknown {
-  reader.begin(bytes);
-  const value = reader.value();
-  expect(reader.isAtEnd).toBe(true);
-  return value;
-}
-
-/** Writes the value and reads it back. */
-function carried(value: unknown): unknown {
-  return read(written(value));
-}
-
-function isRefused(value: unknown): boolean {
-  try {
-    written(value);
-    return false;
-  } catch {
-    return true;
-  }
-}
-
-function faultOf(value: unknown): string {
-  expect(isRefused(value)).toBe(true);
-  const { path, reason } = payloadFault(value, foreign);
-  return `${path} ${reason}`;
-}
 
 describe('the message codec round-trips', () => {
   test.each([
@@ -165,12 +126,6 @@ describe('the message codec round-trips', () => {
     expect(carried(error)).toMatchObject({ cause: { cause: { message: 'again' } } });
   });
 
-  test('32,500 BigInts of more than 64 bits, and refuses one more', { tags: 'slow' }, () => {
-    const list = new Array(32_500).fill(2n ** 64n);
-    expect(carried(list)).toEqual(list);
-    expect(faultOf([...list, 2n ** 64n])).toBe(' holds more than 65000 values');
-  });
-
   test('60 levels of objects', () => {
     let deep: unknown = 1;
     for (let i = 0; i < 60; i += 1) deep = { deep };
@@ -206,7 +161,7 @@ describe('the message codec round-trips', () => {
       fc.property(tree, (value) => {
         expect(carried(value)).toEqual(value);
       }),
-      { numRuns: inGate(500, 100) },
+      { numRuns: allOrFew(500, 100) },
     );
   });
 });
@@ -335,7 +290,7 @@ describe('the MessagePack encoding of messages:', () => {
         expect(decode(written(plain))).toEqual({ ok: true, value: plain });
         expect(read(encode(plain))).toEqual(plain);
       }),
-      { numRuns: inGate(500, 100) },
+      { numRuns: allOrFew(500, 100) },
     );
   });
 
@@ -369,29 +324,10 @@ describe('the MessagePack encoding of messages:', () => {
   });
 });
 
-function keyed(keys: number): Record<string, number> {
-  return Object.fromEntries(
-    Array.from({ length: keys }, (_, i) => [String.fromCharCode(97 + i), i]),
-  );
-}
-
 function* keyedHex(keys: number) {
   for (let i = 0; i < keys; i += 1)
     yield `a1${(97 + i).toString(16)}${i.toString(16).padStart(2, '0')}`;
 }
-
-test('strings, lists, byte strings and objects round-trip at the sizes where their encoding changes', {
-  tags: 'slow',
-}, () => {
-  for (const size of [23, 24, 25, 31, 32, 47, 48, 49, 255, 256, 65_535, 65_536]) {
-    expect(carried('x'.repeat(size))).toBe('x'.repeat(size));
-    expect(carried('ž'.repeat(size))).toBe('ž'.repeat(size));
-    expect(carried(new Uint8Array(size).fill(1))).toEqual(new Uint8Array(size).fill(1));
-  }
-  for (const size of [15, 16, 17, 65_000])
-    expect(carried(new Array(size).fill(1))).toHaveLength(size);
-  for (const size of [15, 16, 17, 26]) expect(carried(keyed(size))).toEqual(keyed(size));
-});
 
 test('a string is encoded identically whether or not the buffer has room for three bytes per character', () => {
   const lengths = [1, 10, 11, 15, 16, 31, 32, 49, 85, 86, 127, 128, 256, 21_846, 32_767, 32_768];
@@ -423,27 +359,6 @@ test('a short string round-trips with a non-ASCII character at any position', ()
 });
 
 describe('a record that arrives in several chunks', () => {
-  const values = [
-    [1, 'a text that is longer than a head', new Uint8Array(300).fill(7), 'ž', -5, 1e300],
-    { key: { inner: new Uint8Array(70).fill(1) }, 'a longer key': new Map([[1, new Set(['x'])]]) },
-    [new Error('x', { cause: 2n ** 70n }), new Date(5), null, undefined, true],
-    [new Set([1, 2, 3]), 7, 8, 9, 10, 11, 12, 13, 14, 15, 16],
-    [new Map([['id', 1]]), new Error('m', { cause: 5 }), 'some text behind it'],
-  ];
-
-  test('decodes to the same value wherever it is split', { tags: 'slow' }, () => {
-    for (const value of values) {
-      const bytes = written(value);
-      for (let at = 0; at <= bytes.length; at += 1) {
-        reader.begin([bytes.subarray(0, at), bytes.subarray(at)]);
-        expect(reader.value()).toEqual(value);
-        expect(reader.isAtEnd).toBe(true);
-      }
-      reader.begin(Array.from(bytes, (byte) => Uint8Array.of(byte)));
-      expect(reader.value()).toEqual(value);
-    }
-  });
-
   test('gives each large byte string its own buffer', () => {
     const bytes = written([new Uint8Array(5_000).fill(1), new Uint8Array(3_000).fill(2)]);
     reader.begin([bytes.subarray(0, 2_000), bytes.subarray(2_000, 4_000), bytes.subarray(4_000)]);
@@ -527,7 +442,7 @@ describe('given untrusted bytes, the message decoder', () => {
         const fault = faultOfReading();
         expect(fault === null || fault instanceof MalformedError).toBe(true);
       }),
-      { numRuns: inGate(5_000, 1_000) },
+      { numRuns: allOrFew(5_000, 1_000) },
     );
   });
 

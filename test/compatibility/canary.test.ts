@@ -1,4 +1,3 @@
-// @module-tag full
 /** Which node runs the entities of a kind while the release and today's build both serve it. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';

@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * A step whose `limit` is a function, in a cluster with nodes and commands of 0.3.0, which supports
  * only fixed limits.

@@ -1,4 +1,3 @@
-// @module-tag full
 /** Nodes of each release and nodes of today's build form one cluster. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -48,7 +48,7 @@ describeRelease(OLD, '`explore` on today’s build and on release', () => {
 
   test(
     'a search with three faults, in which one step can be late twice, does not fall back to the slower engine',
-    { tags: 'full', timeout: 600_000 },
+    { timeout: 600_000 },
     () => expectQuickSearches({ faults: 3, maxRuns: 11_069 }),
   );
 });

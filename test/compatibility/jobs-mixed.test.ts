@@ -1,4 +1,3 @@
-// @module-tag full
 /** Nodes and guests of a release and of today share limits, deferred events, sorts and feeds. */
 import { expect, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';

@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * A release and today's build replace each other on a store that contains records of format 3,
  * limits, progress reports and sort fields.

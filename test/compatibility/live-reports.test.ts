@@ -1,4 +1,3 @@
-// @module-tag full
 /** Progress reports between the owner, the web handler and the client of different builds. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

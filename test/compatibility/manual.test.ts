@@ -1,4 +1,3 @@
-// @module-tag full
 /** The manual's programs, the type tests and the HTTP routes of releases, on today's package. */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,3 @@
-// @module-tag full
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';
 import type { Build } from './member.ts';

@@ -3,31 +3,11 @@
 import { expect, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';
 import { describeSqlite } from '../support/sqlite.ts';
-import { command } from './command.ts';
-import type { Build, StartedMember } from './member.ts';
-import { describeStores, type MixedCluster, sqliteCluster } from './mixed-cluster.ts';
+import type { Build } from './member.ts';
+import { startBoth } from './mixed.fixtures.ts';
+import { describeStores, sqliteCluster } from './mixed-cluster.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
 import { describeReleases } from './release.ts';
-
-const PROBES = Array.from({ length: 16 }, (_, index) => `o-${index}`);
-
-/** Resolves once both builds run entities, with the key of an order that each of them runs. */
-async function startBoth(site: MixedCluster, release: Release, first: Build = release) {
-  const a = await site.startShop(first, 'a');
-  const b = await site.startShop(first === release ? 'today' : release, 'b');
-  const orders = ordersAt(a);
-  await Promise.all(PROBES.map((key) => orders.create(key, key)));
-  const owners = () => Promise.all(PROBES.map((key) => orders.ask(key, { type: 'whichBuild' })));
-  let builds: unknown[] = [];
-  const haveSettled = async () => {
-    const before = builds.join();
-    builds = await owners();
-    return new Set(builds).size === 2 && builds.join() === before;
-  };
-  await expect.poll(haveSettled, { interval: 500 }).toBe(true);
-  const keyOn = (build: Build) => String(PROBES[builds.indexOf(build)]);
-  return { a, b, keys: [keyOn(release), keyOn('today')] };
-}
 
 describeReleases('entities in one cluster with release', testEntities, { since: '0.1.0-c' });
 
@@ -35,11 +15,8 @@ function testEntities(release: Release): void {
   describeStores((openCluster) => {
     test('both builds share a kind, and today’s node takes over when the old node, which started first, is killed', () =>
       shareOrders(release));
-    test(
-      'both builds share a kind, and the old node takes over when today’s node, which started first, is killed',
-      { tags: 'full' },
-      () => shareOrders('today'),
-    );
+    test('both builds share a kind, and the old node takes over when today’s node, which started first, is killed', () =>
+      shareOrders('today'));
 
     async function shareOrders(first: Build): Promise<void> {
       const site = await openCluster();
@@ -85,51 +62,6 @@ function testEntities(release: Release): void {
       }
       await expectAuditOfHistories(site, b);
     }
-  });
-
-  describeSqlite('the command of each build', () => {
-    test('prints the fields that the release prints, whichever build runs the entity', {
-      tags: 'full',
-    }, async () => {
-      const { a, keys } = await startBoth(sqliteCluster(), release);
-      for (const key of keys) {
-        const ask = ['ask', `orders/${key}`, '{"type":"note","text":"typed"}', '--once', 'typed'];
-        for (const args of [ask, ['snapshot', `orders/${key}`], ['history', `orders/${key}`]]) {
-          expect(await command('today', a, args)).toMatchObject(await command(release, a, args));
-        }
-        expect((await ordersAt(a).snapshot(key))?.context.log).toEqual(['typed']);
-        for (const build of [release, 'today'] as const) {
-          const list = ['ls', 'entities', 'orders', '--where', `customer=${key}`];
-          expect(await command(build, a, list)).toMatchObject([{ id: `orders/${key}` }]);
-        }
-      }
-    });
-
-    test('lists the same entities in the same order, whichever build answers', {
-      tags: 'full',
-    }, async () => {
-      const site = sqliteCluster();
-      const old = await site.startShop(release, 'a');
-      for (const key of ['c', 'a', 'd', 'b']) await ordersAt(old).create(key, key);
-      for (const key of ['d', 'c']) await ordersAt(old).ask(key, { type: 'reserve' });
-      // Each command converts times to its own clock, so they differ by a few milliseconds.
-      const list = async (build: Build, node: StartedMember, ...filter: readonly string[]) => {
-        const rows = await command(build, node, ['ls', 'entities', 'orders', ...filter]);
-        return rows.map((row) => ({ ...row, since: typeof row.since, due: typeof row.due }));
-      };
-      const listsOf = async (build: Build, node: StartedMember) => [
-        await list(build, node),
-        await list(build, node, '--state', 'reserved'),
-      ];
-      const released = await listsOf(release, old);
-      expect(released.map(({ length }) => length)).toEqual([4, 2]);
-      expect(await listsOf('today', old)).toEqual(released);
-      await old.kill();
-      const today = await site.startShop('today', 'a', old);
-      for (const build of [release, 'today'] as const) {
-        expect(await listsOf(build, today)).toEqual(released);
-      }
-    });
   });
 
   describeSqlite('the options of `retry`', () => {

@@ -1,4 +1,3 @@
-// @module-tag full
 /** The model campaign is useful only as long as it finds the known bugs of a release. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';

@@ -142,7 +142,7 @@ async function rowsOfParcels(site: MixedCluster) {
 describePostgresClusters((openCluster) => {
   for (const type of ['PostgreSQL', 'SQLite']) {
     const name = `a kind moves from ${type} without loss, although the command is killed in each phase and others keep sending`;
-    test(name, { tags: 'full', timeout: 300_000 }, async () => {
+    test(name, { timeout: 300_000 }, async () => {
       const from = type === 'SQLite' ? sqliteCluster() : await openCluster();
       const to = await openCluster();
       const node = await from.startApp('today', 'a', program, { input: to.store });
@@ -277,7 +277,7 @@ describePostgresClusters((openCluster) => {
       ['today', '0.3.0'],
     ] as const)(
       'an empty kind that %s has moved twice is served and moved back by %s',
-      { tags: 'full', timeout: 300_000 },
+      { timeout: 300_000 },
       async (mover, next) => {
         const [main, second, third] = [
           await openCluster(),

@@ -12,8 +12,6 @@ const OLD = '0.3.0';
 /** On a busy machine, a shorter lease could move an entity to the other build. */
 const config = { leaseMs: 600_000 };
 
-const FULL = { tags: 'full' };
-
 /** An order pays two suppliers. Ann's first call halts it, while Bob's first call hangs. */
 function program(scene: AppScene, options?: { atMostOnce?: boolean; version?: number }) {
   const { cluster, durable, machine, xstate, record } = scene;
@@ -104,28 +102,24 @@ describeRelease(OLD, '`atMostOnce` and `resolve`, in a cluster with release', ()
       expect(calls(order)).toEqual(before);
     });
 
-    test(
-      'an entity that is still halted after one of its two steps was resolved can be resolved further on an old node',
-      FULL,
-      async () => {
-        const { nodes, old, today, halt, calls } = await startBoth({ atMostOnce: true });
-        const order = await halt('orders', nodes.today);
-        // An old caller cannot confirm that an `atMostOnce` call may be repeated, so this retry
-        // repeats nothing.
-        await old.retry('orders', order).catch(() => {});
-        await old.resolve('orders', order, 'bob');
-        await today.stop();
-        expect(await old.state('orders', order)).toMatchObject({
-          value: { ann: 'paying', bob: 'paid' },
-          halted: expect.stringContaining('the step "ann" is unknown'),
-        });
-        await old.resolve('orders', order, 'ann');
-        expect((await old.state('orders', order)).value).toEqual({ ann: 'paid', bob: 'paid' });
-        expect(calls(order)).toEqual(['ann', 'bob']);
-      },
-    );
+    test('an entity that is still halted after one of its two steps was resolved can be resolved further on an old node', async () => {
+      const { nodes, old, today, halt, calls } = await startBoth({ atMostOnce: true });
+      const order = await halt('orders', nodes.today);
+      // An old caller cannot confirm that an `atMostOnce` call may be repeated, so this retry
+      // repeats nothing.
+      await old.retry('orders', order).catch(() => {});
+      await old.resolve('orders', order, 'bob');
+      await today.stop();
+      expect(await old.state('orders', order)).toMatchObject({
+        value: { ann: 'paying', bob: 'paid' },
+        halted: expect.stringContaining('the step "ann" is unknown'),
+      });
+      await old.resolve('orders', order, 'ann');
+      expect((await old.state('orders', order)).value).toEqual({ ann: 'paid', bob: 'paid' });
+      expect(calls(order)).toEqual(['ann', 'bob']);
+    });
 
-    test('a higher version keeps an old node from repeating an atMostOnce call', FULL, async () => {
+    test('a higher version keeps an old node from repeating an atMostOnce call', async () => {
       const { site, nodes, old, today, halt, calls } = await startBoth({
         atMostOnce: true,
         version: 2,

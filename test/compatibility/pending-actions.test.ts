@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * A process dies during an inline action, and another release runs the actions that were pending.
  */

@@ -1,4 +1,3 @@
-// @module-tag full
 /** A deploy adds `perNode` to a limit while a node of 0.5.0 still runs, and is then rolled back. */
 import { expect, test } from 'vitest';
 import type { AppScene } from './app.ts';

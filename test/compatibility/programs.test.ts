@@ -1,4 +1,3 @@
-// @module-tag full
 /** Programs that were written for a release compile and run with today's package. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';

@@ -14,9 +14,7 @@ const config = { leaseMs: 600_000 };
 
 describeRelease(OLD, 'a child whose key is taken, with release', () => {
   describeSqlite('on one store', () => {
-    test('the parent gets the error `exists`, and the creation is also a dead letter unless parent and child both run on today’s build', {
-      tags: 'full',
-    }, async () => {
+    test('the parent gets the error `exists`, and the creation is also a dead letter unless parent and child both run on today’s build', async () => {
       const site = sqliteCluster();
       const old = await site.startApp(OLD, 'old', workflowsProgram, { config });
       const today = await site.startApp('today', 'today', workflowsProgram, { config });

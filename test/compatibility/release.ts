@@ -1,21 +1,22 @@
-import type { TestProject } from 'vitest/node';
 import { buildRelease, RELEASES, type Release, releaseProblem } from '../../harness/release.mjs';
+import { allOrFew } from '../support/cases.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 
 export const PREVIOUS = RELEASES.at(-1) as Release;
+const TESTED = allOrFew(RELEASES, [PREVIOUS]);
 
 export function isSince(first: Release, release: Release): boolean {
   return RELEASES.indexOf(release) >= RELEASES.indexOf(first);
 }
 
 /**
- * Declares tests that need the build of a release, whose commit is appended to the title. If the
+ * Declares tests that need the build of a release, whose version is appended to the title. If the
  * git history is missing, the tests are skipped with the reason printed, except in the gate (the
- * full CI run), where they fail. Tests with any release but the previous one get the tag `full`.
+ * full CI run), where they fail. With few cases, only the previous release is tested.
  */
 export function describeRelease(release: Release, name: string, tests: () => void): void {
-  const tags = release === PREVIOUS ? [] : ['full'];
-  describeUnless(releaseProblem(release), `${name} ${release}`, tests, { tags });
+  if (!TESTED.includes(release)) return;
+  describeUnless(releaseProblem(release), `${name} ${release}`, tests);
 }
 
 /** The same tests for each release, or for those from `since` on. */
@@ -30,7 +31,6 @@ export function describeReleases(
 }
 
 /** Vitest calls this function once, before the first test of the project. */
-export function setup({ globalConfig }: TestProject): void {
-  const needed = globalConfig.tagsFilter?.includes('!full') ? [PREVIOUS] : RELEASES;
-  for (const release of needed) buildRelease(release);
+export function setup(): void {
+  for (const release of TESTED) buildRelease(release);
 }

@@ -63,9 +63,7 @@ export class ReleasedSuite {
   ): Promise<{ passed: number; failures: Failure[] }> {
     const report = join(this.folder, 'report.json');
     rmSync(report, { force: true });
-    const inherited = Object.entries(process.env).filter(
-      ([name]) => !/^(VITEST|CHARTMESH_GATE$|CI$)/.test(name),
-    );
+    const inherited = Object.entries(process.env).filter(([name]) => !/^(VITEST|CI$)/.test(name));
     const env = { ...Object.fromEntries(inherited), ...variables, CHARTMESH_REPORT: report };
     const args = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit', ...paths];
     const vitest = new Program([...args, '--tagsFilter=!slow && !full'], { cwd: this.folder, env });

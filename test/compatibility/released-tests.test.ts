@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * The previous release's tests of the public API pass on today's code, unchanged except for the
  * wording in `reworded-messages.ts`. Today's tests cannot show that, because they change together

@@ -1,4 +1,3 @@
-// @module-tag full
 /** A rolling upgrade from the release to today's build, while the entities are in use. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';

@@ -1,4 +1,3 @@
-// @module-tag full
 /** The random plans of the campaign `swarm` have to find the known bugs of 0.6.0. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

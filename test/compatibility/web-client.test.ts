@@ -1,4 +1,3 @@
-// @module-tag full
 /** A page that was loaded before the deploy talks to today's handler. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

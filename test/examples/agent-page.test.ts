@@ -1,4 +1,3 @@
-// @module-tag full
 /** examples/agent with `useChat` in Chromium, on real processes and PostgreSQL. */
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';

@@ -32,7 +32,7 @@ describeAgent('the agent example', () => {
     expect(stdout).toContain('# pass 22\n# fail 0\n');
   });
 
-  test('compiles', { ...LONG, tags: 'full' }, async () => {
+  test('compiles', { ...LONG }, async () => {
     await run('node_modules/typescript/bin/tsc');
   });
 });

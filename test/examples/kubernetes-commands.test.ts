@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * The commands of docs/guides/kubernetes.md, as written. The API server has no worker nodes, so it starts
  * no pod: this test starts the image, and test/processes/networks/kubernetes.test.ts simulates a rolling

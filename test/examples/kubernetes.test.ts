@@ -1,4 +1,3 @@
-// @module-tag full
 /** The manifests of `examples/kubernetes`, as `kubectl` renders them, without a cluster. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { PeerEvent } from '../../src/machines/peer.ts';
 import type { SeedEvent } from '../../src/machines/seed.ts';
 import type { NodeId } from '../../src/membership/node-id.ts';
-import { inGate } from '../support/gate.ts';
+import { allOrFew } from '../support/cases.ts';
 import { createTestCluster, EVENT_NAMES, EVENTS, type EventName } from './cluster-rig.ts';
 
 type Step =
@@ -81,7 +81,7 @@ function actual(test: ReturnType<typeof createTestCluster>): string[] {
   return [...own, ...invoked].sort();
 }
 
-const RUNS_OF_STEPS = { numRuns: inGate(100, 25) };
+const RUNS_OF_STEPS = { numRuns: allOrFew(100, 25) };
 
 describe("the node's lifecycle statechart, after any random sequence of events,", () => {
   it('runs in each state exactly the actors of that state, and never fails', () => {

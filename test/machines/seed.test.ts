@@ -1,78 +1,9 @@
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createActor, fromCallback, initialTransition, transition } from 'xstate';
+import { createActor, initialTransition, transition } from 'xstate';
 import { getShortestPaths } from 'xstate/graph';
-import {
-  type RoundLogic,
-  type SearchLogic,
-  type SeedEvent,
-  type SeedInput,
-  seedMachine,
-} from '../../src/machines/seed.ts';
-import { NodeId } from '../../src/membership/node-id.ts';
-import { TestClock } from '../../src/testing/clock/clock.ts';
+import { type SeedEvent, seedMachine } from '../../src/machines/seed.ts';
 import { eventTable, leafOf } from './event-table.ts';
-
-const A = NodeId.parse('a@10.0.0.1:4369');
-
-const NAME: SeedInput = {
-  seed: 'a@seed.example:4369',
-  silenceLimitMs: 3_000,
-  backoff: (attempt) => 100 * 2 ** attempt,
-};
-
-const EVENTS: Record<SeedEvent['type'], SeedEvent> = {
-  'round.met': { type: 'round.met', nodes: [A, NodeId.parse('c@10.0.0.1:4370')] },
-  'round.failed': { type: 'round.failed', failure: 'refused' },
-  'round.self': { type: 'round.self' },
-  found: { type: 'found', node: A },
-  lost: { type: 'lost' },
-  dial: { type: 'dial' },
-  redial: { type: 'redial' },
-};
-
-/**
- * A seed chart on its own clock. Its rounds (attempts to dial all addresses of the seed) only
- * record when they start and end.
- */
-function startSeed() {
-  const clock = new TestClock();
-  const rounds = { startedAtMs: [] as number[], open: 0, seeds: new Set<string>() };
-  const errors: unknown[] = [];
-  const round: RoundLogic = fromCallback(({ input }) => {
-    rounds.startedAtMs.push(clock.now());
-    rounds.seeds.add(input.seed);
-    rounds.open += 1;
-    return () => {
-      rounds.open -= 1;
-    };
-  });
-  const searches: string[] = [];
-  const search: SearchLogic = fromCallback(({ input }) => {
-    searches.push(input.seed);
-    return () => {
-      searches.pop();
-    };
-  });
-  const machine = seedMachine.provide({ actors: { round, search } });
-  const seed = createActor(machine, { clock, input: NAME });
-  seed.subscribe({ error: (error) => errors.push(error) });
-  seed.start();
-  const send = (...types: readonly SeedEvent['type'][]) => {
-    for (const type of types) seed.send(EVENTS[type]);
-  };
-  const context = () => seed.getSnapshot().context;
-  return {
-    seed,
-    clock,
-    rounds,
-    searches,
-    errors,
-    send,
-    state: () => seed.getSnapshot().value,
-    context,
-  };
-}
+import { EVENTS, NAME, startSeed } from './seed.fixtures.ts';
 
 describe('the statechart for a seed address', () => {
   const GIVEN: Record<string, readonly SeedEvent['type'][]> = {
@@ -216,48 +147,5 @@ describe('a seed address', () => {
     expect(context().nodes).toEqual(['a@10.0.0.1:4369', 'c@10.0.0.1:4370']);
     send('lost');
     expect(searches).toEqual([]);
-  });
-});
-
-const TIMERS: Record<string, { readonly min: number; readonly max: number }> = {
-  dialing: { min: 0, max: 0 },
-  waiting: { min: 1, max: 1 },
-  held: { min: 0, max: 1 },
-  itself: { min: 1, max: 1 },
-};
-
-describe('the statechart for a seed address, after any random sequence of events,', () => {
-  const event = fc.constantFrom(...Object.values(EVENTS).map(({ type }) => type));
-  const wait = fc.constantFrom(1, 100, 8_000);
-  const steps = fc.array(fc.oneof(event, wait), { maxLength: 40, size: 'max' });
-
-  it('has at most one dial attempt open, has only the timers of its state, and can still connect', {
-    tags: 'slow',
-  }, () => {
-    fc.assert(
-      fc.property(steps, (steps) => {
-        const test = startSeed();
-        for (const step of steps) {
-          if (typeof step === 'number') test.clock.advance(step);
-          else test.send(step);
-          expect(test.rounds.open).toBe(test.state() === 'dialing' ? 1 : 0);
-          // `held` has one timer until the seed has been connected for a whole heartbeat timeout.
-          const { min, max } = TIMERS[test.state()] ?? { min: 0, max: 0 };
-          expect(test.clock.pending).toBeGreaterThanOrEqual(min);
-          expect(test.clock.pending).toBeLessThanOrEqual(max);
-        }
-        // After the loss of its node the seed starts a round by itself, and a successful round
-        // leads back to `held`.
-        test.send('lost');
-        test.clock.advance(Math.max(8_000, test.context().delayMs));
-        expect(test.state()).toBe('dialing');
-        test.send('round.met');
-        expect(test.state()).toBe('held');
-        expect(test.errors).toEqual([]);
-
-        test.seed.stop();
-        expect([test.clock.pending, test.rounds.open]).toEqual([0, 0]);
-      }),
-    );
   });
 });

@@ -1,20 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { NodeId } from '../../src/membership/node-id.ts';
 import { dialsFirst, hearsayDelays } from '../../src/membership/precedence.ts';
-
-const NODES = Array.from({ length: 100 }, (_, index) =>
-  NodeId.parse(`n${index}@10.0.0.1:${4_369 + index}`),
-);
+import { NODES } from './precedence.fixtures.ts';
 
 describe('`dialsFirst`, which decides which of two nodes dials the other,', () => {
-  it('chooses exactly one node of every pair', { tags: 'slow' }, () => {
-    for (const a of NODES) {
-      for (const b of NODES) {
-        if (a !== b) expect(dialsFirst(a, b)).toBe(!dialsFirst(b, a));
-      }
-    }
-  });
-
   it('chooses each node for about half of its peers', () => {
     const firsts = NODES.map((a) => NODES.filter((b) => a !== b && dialsFirst(a, b)).length);
     expect(Math.min(...firsts)).toBeGreaterThanOrEqual(35);

@@ -149,9 +149,7 @@ test('calls that cannot mix two copies of the package fail immediately, and thei
   ]);
 });
 
-test('inline actions interrupted by a crash run after a restart with another build of the program (tsc, tsx or minified)', {
-  tags: 'full',
-}, async () => {
+test('inline actions interrupted by a crash run after a restart with another build of the program (tsc, tsx or minified)', async () => {
   const mail = `
     export const mailer = { send: (text: string) => console.log(text) };
     export function charge(order: string): void {

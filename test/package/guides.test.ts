@@ -1,4 +1,3 @@
-// @module-tag full
 /** Runs the code blocks of docs/guides, and the transaction adapters, with the real frameworks. */
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,3 @@
-// @module-tag full
 /** Mermaid draws the diagrams of the pages, as it does on GitHub. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

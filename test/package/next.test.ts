@@ -1,4 +1,3 @@
-// @module-tag full
 /** examples/next with the packed chartmesh, PostgreSQL and Chromium. */
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, renameSync } from 'node:fs';

@@ -5,9 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ROOT } from './packed.ts';
 
-export function setup(): (() => void) | undefined {
-  // Another Vitest project of this run has already packed the build.
-  if (process.env.CHARTMESH_TARBALL !== undefined) return undefined;
+export function setup(): () => void {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-pack-'));
   // `prepack` would build again, while other tests start nodes from the build.
   const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];

@@ -1,4 +1,3 @@
-// @module-tag full
 /** docs/reference/ matches the comments of the source, and has every export. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

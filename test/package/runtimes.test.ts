@@ -1,4 +1,3 @@
-// @module-tag full
 /** The installed package on Bun and Deno, alone and in a cluster with Node.js. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

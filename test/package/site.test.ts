@@ -1,4 +1,3 @@
-// @module-tag full
 /** The site of the manual builds without a dead link, and works in a browser. */
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';

@@ -55,7 +55,7 @@ describeUnless(problem, 'the tutorial and the first programs of the manual', () 
   test('work as written after installing from the tarball', { timeout }, () =>
     followFrom(SOURCES.tarball),
   );
-  test('work as written after installing from a git URL', { timeout, tags: 'full' }, () =>
+  test('work as written after installing from a git URL', { timeout }, () =>
     followFrom(SOURCES.gitUrl),
   );
 

@@ -89,7 +89,6 @@ test('TypeScript 7 reports errors in test/types exactly on the lines marked with
 });
 
 test('TypeScript 5.9 reports errors in test/types exactly on the lines marked with @ts-expect-error', {
-  tags: 'full',
   timeout: 600_000,
 }, () => {
   expectMarkedLinesRefused(join(unpacked('typescript', '5.9.3'), 'bin/tsc'));

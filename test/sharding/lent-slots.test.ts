@@ -1,8 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Server } from '../../src/actors/refs/behavior.ts';
-import type { MemoryTransportOptions } from '../../src/sharding/carriers/memory.ts';
 import { Client } from '../../src/sharding/client/client.ts';
 import { Envelope } from '../../src/sharding/envelope/envelope.ts';
 import { actorHandler } from '../../src/sharding/keys/actor-handler.ts';
@@ -10,6 +8,7 @@ import { keyHandler } from '../../src/sharding/keys/key-handler.ts';
 import { type HandlerFailure, Node } from '../../src/sharding/node/node.ts';
 import type { HandlerContext } from '../../src/sharding/transport/transport.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
+import { asking, codeOf } from './lent-slots.fixtures.ts';
 import { PatientClock } from './patient-clock.ts';
 
 test('a handler whose nested request is refused immediately keeps its slot, so `maxConcurrentHandlers` is not exceeded', async () => {
@@ -31,29 +30,6 @@ test('a handler whose nested request is refused immediately keeps its slot, so `
   await Promise.all(asked);
   expect(most).toBe(1);
 });
-
-/** Serial keys. The handler of `a` sends a request to `b`. */
-async function asking(options: MemoryTransportOptions) {
-  const clock = new PatientClock();
-  const transport = createMemoryTransport(onTestFinished, { clock, ...options });
-  const client = new Client({ transport, numShards: 1, clock });
-  let [working, most] = [0, 0];
-  const handler = keyHandler(
-    (key) => async (_envelope, context) => {
-      if (key === 'a') return client.requestKey('b', 'Ask', '', { within: context });
-      working += 1;
-      most = Math.max(most, working);
-      await clock.quiet();
-      working -= 1;
-      return key;
-    },
-    { serial: true, clock },
-  );
-  await transport.subscribeShard(0, handler);
-  const ask = (key: string, data = '') =>
-    client.requestKey(key, 'Ask', data).then((answer) => Buffer.from(answer).toString());
-  return { clock, transport, client, ask, most: () => most };
-}
 
 test.each([
   { maxConcurrentHandlers: 1 },
@@ -165,44 +141,3 @@ test('queued messages are refused when their node stops, and the node reports no
   expect(await Promise.all(asked)).toEqual(['one', 'NO_SHARD_SUBSCRIBER', 'NO_SHARD_SUBSCRIBER']);
   expect([begun, failures]).toEqual([['one'], []]);
 });
-
-test('all handler slots are free again after any sequence of cancellations and timeouts', {
-  tags: 'slow',
-}, async () => {
-  const message = fc.record({
-    key: fc.constantFrom('a', 'b', 'c', 'd'),
-    abortAt: fc.option(fc.nat({ max: 30 })),
-    timeoutMs: fc.constantFrom(5, 1_000),
-  });
-  const plan = fc.record({
-    messages: fc.array(message, { minLength: 5, maxLength: 40, size: 'max' }),
-    maxConcurrentHandlers: fc.integer({ min: 1, max: 3 }),
-    maxConcurrentPerShard: fc.constantFrom(1, 2, Number.POSITIVE_INFINITY),
-  });
-  await fc.assert(
-    fc.asyncProperty(plan, async ({ messages, ...limits }) => {
-      const { clock, transport, client, ask, most } = await asking(limits);
-      const asked = messages.map(async ({ key, abortAt, timeoutMs }) => {
-        const controller = new AbortController();
-        const { signal } = controller;
-        const answer = client.requestKey(key, 'Ask', '', { signal, timeoutMs }).catch(codeOf);
-        for (let turn = 0; turn < (abortAt ?? 0); turn += 1) await setImmediate();
-        if (abortAt !== null) controller.abort();
-        return answer;
-      });
-      await clock.pass(10);
-      await Promise.all(asked);
-      await clock.quiet();
-      expect(transport.load()).toMatchObject({ pending: 0, working: 0, waiting: 0 });
-      const keys = Array.from({ length: 12 }, (_, index) => `${index % 6}`);
-      expect(await Promise.all(keys.map((key) => ask(key)))).toEqual(keys);
-      expect(most()).toBe(Math.min(limits.maxConcurrentHandlers, limits.maxConcurrentPerShard));
-      await transport.close();
-    }),
-    { numRuns: 60 },
-  );
-});
-
-function codeOf(error: { readonly code: string }): string {
-  return error.code;
-}

@@ -5,37 +5,9 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ClusterConfig } from '../../src/api/config/config.ts';
-import type { ClusterEvent } from '../../src/inspect/events.ts';
 import type { Link, Network } from '../../src/ports.ts';
-import { A, B, C, type VirtualNode, virtualWorld, type World } from '../api/virtual-nodes.ts';
-
-const T = 3_000;
-
-type EventOf<K extends ClusterEvent['type']> = Extract<ClusterEvent, { readonly type: K }>;
-
-/** What a node reported, and when. */
-class Diary {
-  readonly events: { readonly atMs: number; readonly event: ClusterEvent }[] = [];
-  readonly told: { readonly atMs: number; readonly what: string }[] = [];
-
-  constructor({ cluster, clock }: VirtualNode) {
-    cluster.events$.subscribe((event) => this.events.push({ atMs: clock.now(), event }));
-    cluster.onNodeUp(({ id }) => this.told.push({ atMs: clock.now(), what: `up ${id}` }));
-    cluster.onNodeDown((id, reason) =>
-      this.told.push({ atMs: clock.now(), what: `down ${id} ${reason}` }),
-    );
-  }
-
-  of<K extends ClusterEvent['type']>(type: K): { atMs: number; event: EventOf<K> }[] {
-    return this.events.filter((entry): entry is { atMs: number; event: EventOf<K> } => {
-      return entry.event.type === type;
-    });
-  }
-
-  since(atMs: number): string[] {
-    return this.told.filter((entry) => entry.atMs >= atMs).map(({ what }) => what);
-  }
-}
+import { A, B, C, virtualWorld } from '../api/virtual-nodes.ts';
+import { Diary, idOf, stopAll, T } from './liveness.fixtures.ts';
 
 let stop: (() => Promise<void>) | null = null;
 
@@ -60,15 +32,6 @@ async function three(config: Omit<Partial<ClusterConfig>, 'host'> = {}) {
   return { world, a, b, c, ofA, ofB, ofC };
 }
 
-async function stopAll(world: World, nodes: readonly VirtualNode[]): Promise<void> {
-  world.network.heal();
-  for (const { clock } of nodes) clock.thaw();
-  const stopped = Promise.all(nodes.map(({ cluster }) => cluster.stop()));
-  await world.advance(5_000);
-  await stopped;
-}
-
-const idOf = (letter: 'a' | 'b' | 'c', host: string) => `${letter}@${host}:4369`;
 describe('a bridge partition: two nodes lose each other, a third reaches both', () => {
   it('is reported as a link fault, and the third node reports no node down', async () => {
     const { world, a, ofA, ofB, ofC } = await three();
@@ -91,19 +54,6 @@ describe('a bridge partition: two nodes lose each other, a third reaches both', 
     // No node had to refute its own death: none was declared dead.
     for (const diary of [ofA, ofB, ofC]) expect(diary.of('health.changed')).toEqual([]);
     expect(a.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([idOf('c', C)]);
-  });
-
-  it('does not make either node be declared dead while a third node reaches it, and the two reconnect after it heals', {
-    tags: 'slow',
-  }, async () => {
-    const { world, ofA, ofB, ofC } = await three({ limits: { hearsayRetentionMs: 30_000 } });
-    world.network.cut(A, B);
-    await world.advance(600_000);
-    for (const diary of [ofA, ofB, ofC]) expect(diary.of('health.changed')).toEqual([]);
-    const healedAt = world.clock.now();
-    world.network.heal();
-    await world.advance(40_000);
-    expect(ofA.since(healedAt)).toEqual([`up ${idOf('b', B)}`]);
   });
 
   it('is not reported as a link fault if no other node reaches the silent node either', async () => {
@@ -245,27 +195,6 @@ describe('a node whose own process freezes repeatedly', () => {
     expect(ofA.since(unwellAt)).toEqual([]);
   });
 
-  it('waits longer to declare others dead, but not forever', { tags: 'slow' }, async () => {
-    const { world, a, ofA } = await three();
-    // Repeatedly late, like a process that is starved of CPU time.
-    const stutter = async (times: number) => {
-      for (let time = 0; time < times; time += 1) {
-        a.clock.freeze();
-        await world.advance(500);
-        a.clock.thaw();
-        await world.advance(200);
-      }
-    };
-    await stutter(10);
-    const lostAt = world.clock.now();
-    world.network.vanish(B);
-    await stutter(40);
-    const down = ofA.told.find(({ what }) => what.startsWith(`down ${idOf('b', B)}`));
-    expect(down?.atMs).toBeGreaterThan(lostAt + 1.5 * T);
-    expect(down?.atMs).toBeLessThanOrEqual(lostAt + 3 * T + 500);
-    expect(ofA.of('health.changed').at(-1)?.event.score).toBe(8);
-  });
-
   it('returns to the health score 0 a few seconds after a freeze', async () => {
     const { world, a, ofA } = await three();
     a.clock.freeze();
@@ -273,59 +202,5 @@ describe('a node whose own process freezes repeatedly', () => {
     a.clock.thaw();
     await world.advance(5_000);
     expect(ofA.of('health.changed').map(({ event }) => event.score)).toEqual([1, 0]);
-  });
-});
-
-describe('a flapping node', () => {
-  async function flapping(config: Omit<Partial<ClusterConfig>, 'host'> = {}) {
-    const { world, a, b, ofA } = await three(config);
-    const startedAt = world.clock.now();
-    for (let time = 0; time < 6; time += 1) {
-      const hungUp = b.cluster.disconnect(idOf('a', A));
-      await world.advance(500);
-      const connected = b.cluster.connect(idOf('a', A));
-      await world.advance(500);
-      await Promise.all([hungUp, connected]);
-    }
-    return { world, a, ofA, told: () => ofA.since(startedAt) };
-  }
-
-  it('is announced with a growing delay, and only if it stays up', { tags: 'slow' }, async () => {
-    const { world, a, ofA, told } = await flapping();
-    // Flap damping allows three connections, including the initial one. None of the later ones
-    // outlasted its delay.
-    expect(told().filter((what) => what.startsWith('up'))).toHaveLength(2);
-    expect(ofA.of('node.held').map(({ event }) => event.holdMs)).toEqual([
-      1_000, 2_000, 4_000, 8_000,
-    ]);
-    expect(a.cluster.isNodeConnected(idOf('b', B))).toBe(true);
-    await world.advance(8_000);
-    expect(told().at(-1)).toBe(`up ${idOf('b', B)}`);
-    expect(told().filter((what) => what.startsWith('up'))).toHaveLength(3);
-  });
-
-  it('is announced every time without damping', { tags: 'slow' }, async () => {
-    const { ofA, told } = await flapping({ flapDamping: false });
-    expect(told().filter((what) => what.startsWith('up'))).toHaveLength(6);
-    expect(ofA.of('node.held')).toEqual([]);
-  });
-});
-
-describe('with `phiAccrual: true`, a node', () => {
-  it('declares a silent peer down after the mean heartbeat interval, the acceptable pause and some deviations, not after the fixed timeout', {
-    tags: 'slow',
-  }, async () => {
-    const { world, ofA } = await three({ phiAccrual: true });
-    await world.advance(300_000);
-    const lostAt = world.clock.now();
-    world.network.vanish(B);
-    await world.advance(10_000);
-    const [, ...later] = ofA.since(lostAt);
-    expect(later).toEqual([]);
-    const silentFor = (ofA.told.at(-1)?.atMs ?? 0) - lostAt;
-    // The limit is the mean (1,000 ms), the acceptable pause (3,000 ms) and 5.2 deviations of 100
-    // ms. It counts from the last heartbeat, which came up to a second before the loss.
-    expect(silentFor).toBeGreaterThan(3_500);
-    expect(silentFor).toBeLessThanOrEqual(4_640);
   });
 });

@@ -15,7 +15,6 @@ export function fateOf(problem: string | null, mustRun: boolean): 'run' | 'fail'
 interface Options {
   /** Whether a problem fails the tests. Default: only in `.ci/run`. */
   readonly mustRun?: boolean;
-  readonly tags?: string[];
 }
 
 /**
@@ -28,11 +27,11 @@ export function describeUnless(
   problem: string | null,
   name: string,
   tests: () => void,
-  { mustRun = areProgramsRequired, tags = [] }: Options = {},
+  { mustRun = areProgramsRequired }: Options = {},
 ): void {
   const fate = fateOf(problem, mustRun);
-  if (fate === 'run') return void describe(name, { tags }, tests);
-  test(name, { tags }, ({ task, skip }) => {
+  if (fate === 'run') return void describe(name, tests);
+  test(name, ({ task, skip }) => {
     if (fate === 'fail') throw new Error(problem ?? undefined);
     // The reason also goes into `meta`, because Vitest's JSON report omits the note of a skipped
     // test.

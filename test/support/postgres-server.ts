@@ -7,7 +7,7 @@ export { PostgresServer } from '../../harness/postgres-server.mjs';
 /** Without a server, skips the tests and prints the reason. In CI they fail instead. */
 export function describePostgres(name: string, tests: () => void): void {
   const problem = programFolder() === null ? 'PostgreSQL is not installed' : null;
-  describeUnless(problem, name, tests, { tags: ['slow'] });
+  describeUnless(problem, name, tests);
 }
 
 /** Without PgBouncer, skips the tests and prints the reason. In CI they fail instead. */

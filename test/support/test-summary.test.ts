@@ -10,22 +10,19 @@ const file = (name: string, seconds: number, ...statuses: string[]) => ({
   assertionResults: statuses.map((status) => ({ status })),
 });
 
-test('the summary lists slow files and repeated tests, and counts each test once', () => {
+test('the summary lists slow files, and counts each test once', () => {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-summary-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const write = (name: string, ...testResults: object[]) =>
     writeFileSync(join(folder, name), JSON.stringify({ success: true, testResults }));
   write('tests-quick.json', file('split', 1, 'passed', 'skipped'), file('twice', 2, 'passed'));
   write('tests-slow.1.json', file('split', 4, 'skipped', 'passed'), file('unrun', 0, 'skipped'));
-  const left = { ...file('left', 0), assertionResults: [{ status: 'skipped', tags: ['full'] }] };
-  write('tests-slow.2.json', file('twice', 3, 'failed'), left);
+  write('tests-slow.2.json', file('twice', 3, 'failed'));
 
   const args = ['scripts/test-summary.mjs', folder];
   expect(execFileSync(process.execPath, args, { encoding: 'utf8' }).split('\n')).toEqual([
     ...['slowest files of quick:', '     2.0 s  twice', '     1.0 s  split'],
     ...['slowest files of slow:', '     4.0 s  split', '     3.0 s  twice'],
-    ...['ran more than once, in quick, slow:', '  twice'],
-    'tests with the tag full that did not run: 1',
     ...['2 passed, 1 failed, 1 skipped', ''],
   ]);
 });

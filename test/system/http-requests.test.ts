@@ -6,19 +6,18 @@ import * as https from 'node:https';
 import * as net from 'node:net';
 import * as tls from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { spawn } from '../../harness/child-process.mjs';
 import type { Clock } from '../../src/ports.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { HttpRequests } from '../../src/system/http/requests.ts';
 import { HttpTraffic } from '../../src/system/http/traffic.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { HOST, listen, plain } from './http-requests.fixtures.ts';
 
 const {
   key,
   cert,
   ca: [ca],
 } = new CertificateAuthority().issue('shop', 'IP:127.0.0.1');
-const HOST = '127.0.0.1';
 const GET = 'GET / HTTP/1.1\r\nHost: shop\r\n\r\n';
 const LARGE = Buffer.alloc(20_000_000);
 const ignore = () => {};
@@ -54,13 +53,6 @@ function shutdown() {
   return { requests, at, drain, advance };
 }
 
-async function listen(server: net.Server): Promise<number> {
-  await once(server.listen(0, HOST), 'listening');
-  onTestFinished(() => void server.close());
-  return (server.address() as net.AddressInfo).port;
-}
-
-const plain = (port: number) => net.connect(port, HOST);
 const secure = (port: number) => tls.connect({ port, host: HOST, ca, ALPNProtocols: ['http/1.1'] });
 
 describe.for([
@@ -296,25 +288,4 @@ describe.for([
     server.close();
     await expect.poll(sizes).toEqual([0, 0, 0, 0]);
   });
-});
-
-test('connections that were sent to a child process are forgotten', { tags: 'slow' }, async () => {
-  const traffic = new HttpTraffic(systemClock);
-  const program = "process.on('message', (_, socket) => socket.destroy())";
-  const child = spawn(process.execPath, ['-e', program], {
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-  onTestFinished(() => {
-    traffic.close();
-    child.kill();
-  });
-  const port = await listen(
-    http.createServer().on('upgrade', ({ socket }) => child.send('take', socket)),
-  );
-  for (let count = 0; count < 5; count += 1) {
-    const client = plain(port).resume();
-    client.write('GET / HTTP/1.1\r\nHost: shop\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n');
-    await once(client, 'close');
-  }
-  expect(traffic.connections.size).toBe(1);
 });

@@ -43,9 +43,7 @@ describe('the key that is derived from the cluster secret', () => {
     );
   });
 
-  it('differs by secret and by cluster, and is not affected when a caller mutates the result', {
-    tags: 'slow',
-  }, () => {
+  it('differs by secret and by cluster, and is not affected when a caller mutates the result', () => {
     const first = systemKeys.stretch(bytes('s'), 'a');
     expect(systemKeys.stretch(bytes('s'), 'b')).not.toEqual(first);
     expect(systemKeys.stretch(bytes('sa'), '')).not.toEqual(first);

@@ -1,56 +1,12 @@
 /** The alert rules of the package, with the names and values of the real exporter. */
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import { metrics } from '@opentelemetry/api';
-import { PrometheusExporter, PrometheusSerializer } from '@opentelemetry/exporter-prometheus';
-import { MeterProvider } from '@opentelemetry/sdk-metrics';
-import { expect, onTestFinished, test } from 'vitest';
-import { createMachine, fromPromise, sendTo, setup } from 'xstate';
-import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
-import { entity, limit, sequence } from '../../src/machine.ts';
-import { telemetry } from '../../src/telemetry/index.ts';
-import { describeUnless } from '../support/describe-unless.ts';
-import { LocalNode } from '../support/local-node.ts';
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { defineKind, entities } from '../../src/durable/index.ts';
+import { limit, sequence } from '../../src/machine.ts';
+import { pathOf, RULES, shop } from './alerts.fixtures.ts';
 
-const pathOf = (file: string) => fileURLToPath(new URL(`../../${file}`, import.meta.url));
-const RULES = pathOf('prometheus/alerts.yml');
 const rules = readFileSync(RULES, 'utf8');
 const alertsIn = (text: string) => [...new Set(text.match(/\bChartmesh[A-Z]\w+/g))];
-
-const order = setup({
-  actors: { charge: fromPromise(() => Promise.reject(new Error('503'))) },
-}).createMachine({
-  initial: 'open',
-  states: {
-    open: { on: { pay: 'charging', pack: 'packing' } },
-    charging: { invoke: { src: 'charge' } },
-    packing: { meta: { stuckAfterMs: 0 } },
-  },
-});
-
-/** One halted order, one that is stuck, and a feed without a consumer. */
-async function shop() {
-  const exporter = new PrometheusExporter({ preventServerStart: true });
-  metrics.setGlobalMeterProvider(new MeterProvider({ readers: [exporter] }));
-  onTestFinished(() => metrics.disable());
-  const outage = { isOn: false };
-  const fate = (name: string) =>
-    outage.isOn && name === 'trouble' ? ({ lost: 'refused' } as const) : null;
-  const { cluster } = await LocalNode.start({ nodeName: 'a', store: memoryStore({ fate }) });
-  onTestFinished(telemetry(cluster));
-  const kind = defineKind({ name: 'orders', machine: order, input: () => ({}), feeds: ['mail'] });
-  const orders = entities(cluster, kind);
-  await orders.get('o-1').ask({ type: 'pack' });
-  await orders.get('o-2').ask({ type: 'pay' });
-  const scrape = async () => {
-    const { resourceMetrics } = await exporter.collect();
-    const text = new PrometheusSerializer().serialize(resourceMetrics);
-    return text.replace(/,?otel_scope_\w+="[^"]*"/g, '').split('\n');
-  };
-  await expect.poll(scrape).toContain('chartmesh_entity_halted{entity="orders"} 1');
-  return { scrape, outage, cluster, orders };
-}
 
 test('the Prometheus exporter provides each metric and label that the alert rules use', async () => {
   const lines = await (await shop()).scrape();
@@ -109,46 +65,8 @@ test('a stopped node sets `chartmesh_entity_uncounted` for its kind', async () =
   expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 1');
 });
 
-test('a node that serves another kind of the same store reports `chartmesh_entity_unserved` until the kind is served again', {
-  tags: 'slow',
-}, async () => {
-  const { scrape, cluster, orders } = await shop();
-  await entities(cluster, defineKind({ name: 'carts', machine: order })).started;
-  await orders.stop();
-  await expect.poll(scrape).toContain('chartmesh_entity_unserved{entity="orders"} 2');
-  await entities(cluster, defineKind({ name: 'orders', machine: order })).started;
-  await expect.poll(scrape).toContain('chartmesh_entity_unserved{entity="orders"} 0');
-  expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 0');
-});
-
-test('a message for a misspelt kind counts as an unserved entity', { tags: 'slow' }, async () => {
-  const { scrape, cluster } = await shop();
-  const machine = createMachine({ entry: sendTo(entity('odrers', 'o'), { type: 'pay' }) });
-  await entities(cluster, defineKind({ name: 'carts', machine })).create('c');
-  await expect.poll(scrape).toContain('chartmesh_entity_unserved{entity="odrers"} 1');
-});
-
 test.each(['docs/production/runbook.md', 'test/telemetry/alert-cases.yml'])(
   '%s mentions exactly the alerts that the rules define',
   (file) =>
     expect(alertsIn(readFileSync(pathOf(file), 'utf8')).sort()).toEqual(alertsIn(rules).sort()),
 );
-
-const promtool = [pathOf('.tmp/prometheus/usr/bin'), ...(process.env.PATH ?? '').split(':')]
-  .map((folder) => `${folder}/promtool`)
-  .find(existsSync);
-
-describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => {
-  const run = (...args: readonly string[]) =>
-    execFileSync(promtool ?? '', args, { encoding: 'utf8' });
-
-  test("accepts the package's alert rules", { tags: 'slow' }, () => {
-    expect(run('check', 'rules', RULES)).toContain('SUCCESS: 13 rules found');
-  });
-
-  test('sees each alert fire once per kind, whatever the number of nodes', {
-    tags: 'slow',
-  }, () => {
-    expect(run('test', 'rules', pathOf('test/telemetry/alert-cases.yml'))).toContain('SUCCESS');
-  });
-});

@@ -1,62 +1,10 @@
 /** A trace propagates to the work that other nodes do for it. */
-import { context, createTraceState, ROOT_CONTEXT, SpanKind, trace } from '@opentelemetry/api';
-import { expect, onTestFinished, test } from 'vitest';
-import { sendTo, setup } from 'xstate';
-import { type EntityRef, entities, memoryStore } from '../../src/durable/index.ts';
+import { SpanKind } from '@opentelemetry/api';
+import { expect, test } from 'vitest';
+import { setup } from 'xstate';
 import { actorHandler, Client, meshTransport, Node } from '../../src/entries/sharding.ts';
 import { type Ref, reply } from '../../src/index.ts';
-import { telemetry } from '../../src/telemetry/index.ts';
-import { LocalNode } from '../support/local-node.ts';
-import { Collected } from '../support/telemetry.ts';
-
-/** Each test has a provider of its own. */
-const tracer = () => trace.getTracer('the program');
-
-/** An application span on the node that does the work. */
-function work(name = 'work'): void {
-  tracer().startSpan(name).end();
-}
-
-/** A request from outside, with a `tracestate`. */
-const CALLER = trace.setSpanContext(ROOT_CONTEXT, {
-  traceId: '1'.repeat(32),
-  spanId: '2'.repeat(16),
-  traceFlags: 1,
-  traceState: createTraceState('vendor=a b,other=1'),
-});
-
-async function startPair() {
-  const collected = new Collected();
-  const a = await LocalNode.start({ nodeName: 'a' });
-  const b = await LocalNode.start({ nodeName: 'b', seeds: [a.id] });
-  await a.journal.waitForUp(b.id, 5_000);
-  for (const { cluster } of [a, b]) onTestFinished(telemetry(cluster));
-  /** Runs an ask within a span, and returns the span names from the work's span up to that one. */
-  const trail = async (ask: () => Promise<unknown>, last = 'work') => {
-    await context.with(CALLER, () =>
-      tracer().startActiveSpan('shop', async (span) => {
-        await ask();
-        span.end();
-      }),
-    );
-    const find = () => collected.spans.findLast(({ name }) => name === last);
-    await expect.poll(find).toBeDefined();
-    expect(find()?.spanContext().traceState?.serialize()).toBe('vendor=a b,other=1');
-    const names: string[] = [];
-    let span = find();
-    while (span) {
-      names.push(span.name);
-      const { traceId } = span.spanContext();
-      const parent = span.parentSpanContext;
-      span = collected.spans.find(
-        (each) =>
-          each.spanContext().spanId === parent?.spanId && each.spanContext().traceId === traceId,
-      );
-    }
-    return names;
-  };
-  return { a, b, collected, trail };
-}
+import { startPair, work } from './traces.fixtures.ts';
 
 const TRAIL = ['work', 'handle pay', 'ask pay', 'shop'];
 
@@ -126,32 +74,4 @@ test('a keyed request propagates the trace to the actor of the key', async () =>
   await node.started;
   const client = new Client({ transport: meshTransport(a.cluster), numShards: 8 });
   expect(await trail(() => client.requestKey('user-1', 'pay'))).toEqual(TRAIL);
-});
-
-test('an event propagates the trace to an entity, its actions and the entities it sends to', {
-  tags: 'slow',
-}, async () => {
-  const { a, b, collected, trail } = await startPair();
-  const next = (): EntityRef => entities(b.cluster, { name: 'orders' }).get('o-2');
-  const order = setup({
-    types: {} as { events: { readonly type: 'pay' | 'more' } },
-    actions: {
-      work: ({ event }) => work(event.type === 'pay' ? 'work' : 'more work'),
-      tell: sendTo(next, { type: 'more' }),
-    },
-  }).createMachine({ on: { pay: { actions: ['work', 'tell'] }, more: { actions: 'work' } } });
-  const served = entities(b.cluster, { name: 'orders', machine: order, store: memoryStore() });
-  await served.started;
-  const orders = entities<typeof order>(a.cluster, { name: 'orders' });
-  await orders.started;
-  const pay = () => orders.get('o-1').ask({ type: 'pay' });
-  const path = ['work', 'handle orders', 'ask orders', 'shop'];
-  expect(await trail(pay)).toEqual(path);
-  expect(await trail(pay, 'more work')).toEqual(['more work', 'handle orders', ...path.slice(1)]);
-  const about = collected.spans
-    .filter(({ attributes }) => attributes['chartmesh.entity.kind'] === 'orders')
-    .map(({ name, attributes }) => `${name} ${attributes['chartmesh.event.type']}`);
-  expect(about).toEqual(
-    expect.arrayContaining(['ask orders pay', 'handle orders pay', 'handle orders more']),
-  );
 });

@@ -5,7 +5,7 @@ import { TestClock } from '../../src/testing/clock/clock.ts';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 import { createMemoryNetwork } from '../../src/testing/network/memory-network.ts';
 import type { PathConditions } from '../../src/testing/network/memory-path.ts';
-import { inGate } from '../support/gate.ts';
+import { allOrFew } from '../support/cases.ts';
 
 const A = '10.0.0.1';
 const B = '10.0.0.2';
@@ -81,7 +81,7 @@ describe('the simulated packets of a TCP connection', () => {
         expect(Buffer.from(farSeen.bytes).equals(numbers(sent))).toBe(true);
         expect(farSeen.closed).toEqual([null]);
       }),
-      { numRuns: inGate(40, 10) },
+      { numRuns: allOrFew(40, 10) },
     );
   });
 

@@ -135,9 +135,7 @@ test('links of members are read first, and then those of unauthenticated clients
   expect(await heardTogether(20, 0)).toMatch(/^m\|*a\|b\|c\|$/);
 });
 
-test('when ticks are long, several unauthenticated clients are read in one tick', {
-  tags: 'slow',
-}, async () => {
+test('when ticks are long, several unauthenticated clients are read in one tick', async () => {
   expect(await heardTogether(0, 200)).toMatch(/^m\|?abc\|$/);
 });
 

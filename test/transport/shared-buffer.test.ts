@@ -33,9 +33,7 @@ test('after `keep()`, a link delivers slices of the shared buffer', async () => 
   expect(chunks.map(({ buffer }) => buffer.byteLength)).toContain(65_536);
 });
 
-test('links with slow handlers deliver all bytes in order before they close', {
-  tags: 'slow',
-}, async () => {
+test('links with slow handlers deliver all bytes in order before they close', async () => {
   const sent = Buffer.alloc(1_000_000).map((_, at) => at % 251);
   const hear = async (_: unknown, index: number) => {
     const { near, far } = await sockets(connectSharing);

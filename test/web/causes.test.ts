@@ -82,9 +82,7 @@ test('a cluster that is not running is reported, for a stream and for an event',
   expect(shop.errors).toHaveLength(2);
 });
 
-test('a stream shorter than `askMs` reports an entity without a state as unavailable', {
-  tags: 'slow',
-}, async () => {
+test('a stream shorter than `askMs` reports an entity without a state as unavailable', async () => {
   const shop = await WebNodes.open({ limits: { streamMs: 5_000 } });
   const client = shop.client('ann');
   const [shown, other] = [client.entity('orders', 'o-1'), client.entity('orders', 'o-2')];

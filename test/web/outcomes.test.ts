@@ -80,9 +80,7 @@ test('an event or a creation whose resulting state is too large to read fails wi
   expect(await settle(client.entity('pads', 'q').create(TOO_LARGE))).toMatchObject(stored);
 });
 
-test('an event that the rules have allowed for version 1 does not run if the entity has meanwhile moved to version 2', {
-  tags: 'slow',
-}, async () => {
+test('an event that the rules have allowed for version 1 does not run if the entity has meanwhile moved to version 2', async () => {
   const { sim, pads, pad, errors, settle } = await open();
   // The entity moves to the next version between the read for the rules and the event.
   const live = liveKindOf(pads);

@@ -1,47 +1,8 @@
 /** Progress reports of steps, on their way to a page. */
-import { expect, expectTypeOf, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { expose } from '../../src/web/index.ts';
-import { Chat, machine, TRANSCRIPT } from './chat.ts';
+import { Chat, machine } from './chat.ts';
 import { statesIn } from './web-nodes.ts';
-
-test('a step’s progress report reaches the page without resending the view, and is cleared when the step ends', {
-  tags: 'slow',
-}, async () => {
-  const chat = await Chat.open();
-  const frames = await chat.watch('ann');
-  const page = await chat.page('ann');
-  expectTypeOf(page.getSnapshot().progress.write).toEqualTypeOf<string | undefined>();
-  expect(page.getSnapshot().progress).toEqual({});
-  const { context } = page.getSnapshot();
-  await chat.report('Hello');
-  await chat.report('Hello, Ann');
-  expect(page.getSnapshot().progress).toEqual({ write: 'Hello, Ann' });
-  expect(page.getSnapshot().context).toBe(context);
-  expect(frames.slice(2)).toEqual(
-    ['Hello', 'Hello, Ann'].map((write) => ({
-      ...{ type: 'progress', kind: 'chats', key: 'c' },
-      state: { revision: expect.any(Number), progress: { write } },
-    })),
-  );
-  expect(JSON.stringify(frames).split(TRANSCRIPT)).toHaveLength(2);
-  await chat.end();
-  expect(page.getSnapshot().value).toBe('written');
-  expect(page.getSnapshot().progress).toEqual({});
-});
-
-test('the progress of a retried step replaces that of the failed attempt, and a new page gets the current progress', {
-  tags: 'slow',
-}, async () => {
-  const chat = await Chat.open();
-  const page = await chat.page('ann');
-  await chat.report('Helo, An');
-  await chat.end(new Error('503'));
-  await chat.report('');
-  expect(page.getSnapshot().progress).toEqual({ write: '' });
-  await chat.report('Hello');
-  expect(page.getSnapshot().progress).toEqual({ write: 'Hello' });
-  expect((await chat.page('ann')).getSnapshot().progress).toEqual({ write: 'Hello' });
-});
 
 test('a step’s progress is sent only if it has a `progress` rule, which decides separately for each caller', async () => {
   const chat = await Chat.open();

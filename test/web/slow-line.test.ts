@@ -58,9 +58,7 @@ test('a stream that is slow to open still updates its entities while the page ke
   expect(other.getSnapshot()).toMatchObject({ context: 1, stale: false });
 });
 
-test('a stream that is slow to open still updates other entities while the page keeps sending events', {
-  tags: 'slow',
-}, async () => {
+test('a stream that is slow to open still updates other entities while the page keeps sending events', async () => {
   const { sim, own, other } = await open();
   for (let clicks = 0; clicks < 12; clicks += 1) {
     own.send({ type: 'add' });

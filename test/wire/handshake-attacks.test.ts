@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { FRAME } from '../../src/wire/framing/frame.ts';
-import { inGate } from '../support/gate.ts';
+import { allOrFew } from '../support/cases.ts';
 import {
   acceptor,
   configOf,
@@ -25,7 +25,7 @@ describe('with any bit flipped in transit', () => {
     expect(bits).toBeGreaterThan(250);
     const passed: number[] = [];
     // The frame reader checks the four bytes of the length.
-    for (let bit = 32; bit < bits; bit += inGate(1, 5)) {
+    for (let bit = 32; bit < bits; bit += allOrFew(1, 5)) {
       const tamper = (bytes: Uint8Array, at: number) => (at === message ? flip(bytes, bit) : bytes);
       const outcome = run(dialer(), acceptor(), tamper);
       if (isAgreed(outcome) || keysOf(outcome.dialer)) passed.push(bit);
@@ -42,7 +42,7 @@ describe('with any bit flipped in transit', () => {
       const none = { psks: [] };
       const bits = (run(dialer(none), acceptor(none)).frames[message]?.length ?? 0) * 8;
       // Fewer bits: with and without a secret, the same code reads the fields.
-      for (let bit = 32; bit < bits; bit += inGate(3, 11)) {
+      for (let bit = 32; bit < bits; bit += allOrFew(3, 11)) {
         const tamper = (bytes: Uint8Array, at: number) =>
           at === message ? flip(bytes, bit) : bytes;
         expect(keysOf(run(dialer(none), acceptor(none), tamper).dialer)).toBe(null);

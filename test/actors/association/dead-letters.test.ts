@@ -1,17 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
-import { Actors } from '../../../src/actors/actors.ts';
-import type { Ref } from '../../../src/actors/refs/ref.ts';
-import type { ClusterConfig, ClusterEvent, DeadLetter } from '../../../src/index.ts';
+import type { DeadLetter } from '../../../src/index.ts';
 import { kindOf } from '../../../src/inspect/dead-letter.ts';
-import { NodeId } from '../../../src/membership/node-id.ts';
-import { createCounters } from '../../../src/system/counters.ts';
-import { A, B, virtualWorld } from '../../api/virtual-nodes.ts';
+import { A, B } from '../../api/virtual-nodes.ts';
 import { type ActorEnd, spawnOn, startEnd, startPair } from '../actor-pair.ts';
 import { PLACES } from '../actor-places.ts';
-
-const A_ID = NodeId.parse('a@10.0.0.1:4369');
-const B_ID = NodeId.parse('b@10.0.0.2:4369');
+import { A_ID, B_ID, virtualEnds } from './dead-letters.fixtures.ts';
 
 const adder = setup({
   types: { context: {} as { readonly sum: number }, events: {} as { type: 'add'; by: number } },
@@ -257,33 +251,6 @@ describe('a dead letter', () => {
   });
 });
 
-/** Two nodes on a virtual clock; a has a reference to an actor of b. */
-async function virtualEnds(config: Omit<Partial<ClusterConfig>, 'host'> = {}) {
-  const world = virtualWorld();
-  const counters = createCounters();
-  const events: ClusterEvent[] = [];
-  const actors = new Actors();
-  const a = { node: world.node(A, { actors, counters }), counters };
-  const thereActors = new Actors();
-  let heard = 0;
-  thereActors.behaviors.register('echo', (message: unknown) => {
-    heard += 1;
-    return message;
-  });
-  const b = world.node(B, { actors: thereActors });
-  await world.start(a.node, { ...config, host: A });
-  await world.start(b, { ...config, host: B, seeds: [A_ID] });
-  await world.advance(500);
-  a.node.cluster.events$.subscribe((event) => events.push(event));
-  const refs: Ref[] = [];
-  void actors.spawn('echo', { on: B_ID }).then((ref) => refs.push(ref));
-  await world.advance(500);
-  const [ref] = refs;
-  if (!ref) throw new Error('it was spawned');
-  const dead = () => events.filter((event) => event.type === 'letter.dead');
-  return { world, a: a.node, b, counters, ref, dead, heard: () => heard };
-}
-
 describe('the queue of outgoing messages for a lost node', () => {
   test('is reported as one dead letter with the number of messages, and counted', async () => {
     const { world, a, counters, ref, dead } = await virtualEnds();
@@ -337,32 +304,6 @@ describe('the queue of outgoing messages for a lost node', () => {
     await world.advance(100);
     expect(counters.get('letters.lost')).toBe(0);
   });
-});
-
-test('the receiver reports messages that were lost in a replaced link', {
-  tags: 'slow',
-}, async () => {
-  const [old, next] = ['old-secret-of-16-bytes', 'new-secret-of-16-bytes'];
-  const config = { clusterSecret: [old], limits: { secretGraceMs: 6_000, closeTimeoutMs: 20 } };
-  const { world, a, b, ref, heard } = await virtualEnds({ ...config, heartbeatMissThreshold: 30 });
-  const letters: DeadLetter[] = [];
-  b.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
-  let opened = 0;
-  a.cluster.events$.subscribe(({ type }) => {
-    if (type === 'session.opened') opened += 1;
-  });
-  // More than the old link can send in its remaining time.
-  world.network.setConditions(A, B, { latencyMs: { min: 1, max: 1 }, bytesPerSecond: 60_000 });
-  for (let sent = 0; sent < 100; sent += 1) ref.send(new Uint8Array(10_000));
-  for (const { cluster } of [a, b]) cluster.setSecrets([next, old]);
-  await world.advance(8_000);
-  world.network.setConditions(A, B);
-  await world.advance(3_000);
-  expect(opened).toBe(1);
-  expect(a.cluster.getConnectedNodeCount()).toBe(1);
-  const lost = 100 - heard();
-  expect(lost).toBeGreaterThan(0);
-  expect(letters).toMatchObject([{ reason: 'lost', from: A_ID, message: null, count: lost }]);
 });
 
 test('events for a flood of dead letters are rate-limited, and count the suppressed ones', async () => {

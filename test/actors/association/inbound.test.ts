@@ -126,9 +126,7 @@ describe('data that arrives on a new link while the link that it replaces is sti
     expect(present.cuts).toBe(1);
   });
 
-  test('does not count against the buffer limit of a later link replacement', {
-    tags: 'slow',
-  }, () => {
+  test('does not count against the buffer limit of a later link replacement', () => {
     const { inbound, former, present } = startMoved();
     for (let n = 0; n < 12; n += 1) inbound.received(present, recordOf('x'.padEnd(65_000)));
     former.isOver = true;

@@ -210,21 +210,6 @@ describe.each(PLACES)('the exit of a monitored actor %s is reported', (_, start)
     ref.send({ type: 'finish' });
     expect(await downs.reasons(2)).toEqual(['normal', 'normal']);
   });
-
-  test('through monitors that are released on both nodes when they are stopped, even after 10,000 of them', {
-    tags: 'slow',
-  }, async () => {
-    const { here, there } = await start();
-    const ref = await spawnOn(here, there, echo);
-    for (let round = 0; round < 10; round += 1) {
-      for (let n = 0; n < 1_000; n += 1) here.node.cluster.actors.monitor(ref, () => {}).stop();
-      await ref.ask(round);
-    }
-    expect([
-      here.actors.node.outgoingMonitors.size,
-      there.actors.node.incomingMonitors.size,
-    ]).toEqual([0, 0]);
-  });
 });
 
 describe('when a node is gone', () => {

@@ -1,12 +1,11 @@
-import type { Observable, Subscription } from 'rxjs';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { assign, fromPromise, fromTransition, setup } from 'xstate';
 import type { Ref } from '../../../src/actors/refs/ref.ts';
 import { AskError, OverloadedError } from '../../../src/errors/actors.ts';
 import { SERVICE } from '../../../src/wire/data.ts';
-import { A, B, virtualWorld } from '../../api/virtual-nodes.ts';
 import { spawnOn, startPair } from '../actor-pair.ts';
 import { PLACES } from '../actor-places.ts';
+import { Listener } from './state-publisher.fixtures.ts';
 
 const counter = setup({
   types: {
@@ -29,68 +28,7 @@ const counter = setup({
   },
 });
 
-/** A machine that increments `count` every millisecond, up to 1,000. */
-const ticking = setup({
-  types: { context: {} as { readonly count: number } },
-  actions: { add: assign({ count: ({ context }) => context.count + 1 }) },
-  guards: { isEarly: ({ context }) => context.count < 999 },
-}).createMachine({
-  context: { count: 0 },
-  initial: 'on',
-  states: {
-    on: {
-      after: {
-        1: [
-          { guard: 'isEarly', target: 'on', reenter: true, actions: 'add' },
-          { target: 'off', actions: 'add' },
-        ],
-      },
-    },
-    off: { on: { end: 'done' } },
-    done: { type: 'final' },
-  },
-});
-
 const open = (count: number) => ({ status: 'active', value: 'open', context: { count } });
-
-/** Records all states of a subscription, and its end. */
-class Listener {
-  readonly heard: unknown[] = [];
-  readonly subscription: Subscription;
-  /** The error at the end, or null. */
-  readonly end: Promise<unknown>;
-  readonly #waiting = new Set<() => void>();
-
-  constructor(values$: Observable<unknown>) {
-    let finish = (_: unknown) => {};
-    this.end = new Promise((resolve) => {
-      finish = resolve;
-    });
-    this.subscription = values$.subscribe({
-      next: (value) => {
-        this.heard.push(value);
-        for (const check of [...this.#waiting]) check();
-      },
-      error: finish,
-      complete: () => finish(null),
-    });
-    onTestFinished(() => this.subscription.unsubscribe());
-  }
-
-  /** Resolves once the listener has got an equal state. */
-  async until(value: unknown): Promise<void> {
-    const text = JSON.stringify(value);
-    await new Promise<void>((resolve) => {
-      const check = () => {
-        if (JSON.stringify(this.heard.at(-1)) !== text) return;
-        this.#waiting.delete(check);
-        resolve();
-      };
-      this.#waiting.add(check);
-      check();
-    });
-  }
-}
 
 async function failure(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
@@ -387,31 +325,6 @@ describe('the values of `snapshots$` for an actor on another node', () => {
     const mine = await spawnOn(there, there, counter);
     const listener = new Listener(mine.snapshots$);
     await expect.poll(() => listener.heard).toEqual([open(0)]);
-  });
-
-  test('are sent one at a time: a slow link carries few of them, including the latest', {
-    tags: 'slow',
-  }, async () => {
-    const world = virtualWorld(1, { min: 50, max: 50 });
-    const [a, b] = [world.node(A), world.node(B)];
-    await world.start(a, { host: A });
-    await world.start(b, { host: B, seeds: ['a@10.0.0.1:4369'] });
-    await world.advance(200);
-    b.cluster.actors.behaviors.register('ticking', ticking);
-    const spawned = a.cluster.actors.spawn('ticking', { on: b.cluster.getLocalNodeId() });
-    await world.advance(200);
-    const ref = await spawned;
-    const { heard, end } = new Listener(ref.snapshots$);
-    await world.advance(950);
-    // Each state takes one round trip of 100 ms.
-    expect(heard.length).toBeGreaterThanOrEqual(8);
-    expect(heard.length).toBeLessThanOrEqual(9);
-    await world.advance(300);
-    expect(heard.at(-1)).toMatchObject({ value: 'off', context: { count: 1_000 } });
-    ref.send({ type: 'end' });
-    await world.advance(200);
-    expect(heard.at(-1)).toMatchObject({ status: 'done', context: { count: 1_000 } });
-    expect(await end).toBeNull();
   });
 
   test('stop being published after `unsubscribe`, even if the queue to that node was full at that moment', async () => {

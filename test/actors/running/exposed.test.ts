@@ -1,8 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type AnyActorRef, assign, createActor, setup } from 'xstate';
-import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
+import { type AnyActorRef, createActor, setup } from 'xstate';
 import type { Ref } from '../../../src/actors/refs/ref.ts';
-import { reply } from '../../../src/actors/refs/reply.ts';
 import { ExposedActor } from '../../../src/actors/running/exposed.ts';
 import {
   ActorLimitError,
@@ -13,28 +11,7 @@ import { spawnOn, startEnd, startPair } from '../actor-pair.ts';
 import { PLACES } from '../actor-places.ts';
 import { brittle } from '../brittle.ts';
 import { downOf, settled } from '../downs.ts';
-
-type TallyEvent =
-  | { readonly type: 'add'; readonly by: number }
-  | { readonly type: 'read'; readonly replyTo?: ReplyTo<number> }
-  | { readonly type: 'close' };
-
-const tally = setup({
-  types: { context: {} as { readonly sum: number }, events: {} as TallyEvent },
-  actions: {
-    add: assign({
-      sum: ({ context, event }) => context.sum + (event.type === 'add' ? event.by : 0),
-    }),
-    answer: reply(({ context }) => context.sum),
-  },
-}).createMachine({
-  context: { sum: 0 },
-  initial: 'open',
-  states: {
-    open: { on: { add: { actions: 'add' }, read: { actions: 'answer' }, close: 'closed' } },
-    closed: { type: 'final' },
-  },
-});
+import { tally } from './exposed.fixtures.ts';
 
 function startTally() {
   const actor = createActor(tally).start();
@@ -171,18 +148,6 @@ describe('when an XState actor that is published with `expose` ends', () => {
     await settled(here, there);
     mute.stop();
     expect(await asked).toBe('stopped');
-  });
-
-  test('without ever having started, its monitors report `stopped`', { tags: 'slow' }, async () => {
-    const { here, there } = await startPair();
-    const [first, second] = [createActor(tally), createActor(tally)];
-    const refs = [first, second].map((actor) => here.actors.expose(actor));
-    const downs = refs.map((ref) => downOf(there, ref));
-    await settled(here, there);
-    first.stop();
-    expect(await downs[0]).toMatchObject({ reason: 'stopped' });
-    second.start().stop();
-    expect(await downs[1]).toMatchObject({ reason: 'stopped' });
   });
 
   test('before `expose` is called, a monitor on its reference reports `no_actor`', async () => {

@@ -1,25 +1,10 @@
 /** `attachInspector` shows a node that is already running. */
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test } from 'vitest';
-import { assign, createMachine, type InspectionEvent } from 'xstate';
-import { defineKind, entities } from '../../../src/durable/index.ts';
+import type { InspectionEvent } from 'xstate';
 import { rooms } from '../../../src/entries/sharding.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
-
-const machine = createMachine({
-  context: { password: 'hunter2', count: 0 },
-  initial: 'open',
-  invoke: { id: 'helper', src: createMachine({}) },
-  states: {
-    open: {
-      on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) }, end: 'ended' },
-    },
-    ended: { type: 'final' },
-  },
-});
-const kind = defineKind({ name: 'carts', machine });
+import { busyNode, machine, nameOf } from './attached-inspectors.fixtures.ts';
 
 /** Collects what an inspector receives. */
 class Recording {
@@ -38,26 +23,6 @@ class Recording {
         : [],
     );
   }
-}
-
-const nameOf = ({ actorRef }: InspectionEvent) => String(Reflect.get(actorRef, 'id'));
-
-/** A node with a room, an entity and a spawned actor, and a peer that has none of them. */
-async function busyNode(config = {}) {
-  const sim = createSimulation({ seed: 1, nodes: 2, config });
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  await sim.waitForConvergence();
-  const { cluster } = sim.node('n1');
-  const games = rooms(cluster, { name: 'games', machine });
-  const carts = entities(cluster, kind);
-  cluster.actors.behaviors.register('counter', machine);
-  await sim.advance(1_000);
-  await sim.settle(cluster.actors.spawn('counter', { on: cluster.getLocalNodeId() }));
-  const room = await sim.settle(games.create('g1'));
-  const cart = await sim.settle(carts.create('c1'));
-  await sim.settle(Promise.all([room.ask({ type: 'add' }), cart.ask({ type: 'add' })]));
-  return { sim, cluster, games, carts, room, cart };
 }
 
 test('an attached inspector gets the same actors as the option `inspect`, the root first', async () => {
@@ -135,26 +100,6 @@ test('an inspector that throws is reported once, and the machines continue', asy
   await room.ask({ type: 'add' });
   expect(await room.snapshot()).toMatchObject({ context: { count: 1 } });
   expect(failures).toEqual(['attachInspector']);
-});
-
-test('an inspector does not keep an ended room in memory', { tags: 'slow' }, async () => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc');
-  const { sim, cluster, games } = await busyNode();
-  const contexts: WeakRef<object>[] = [];
-  cluster.attachInspector((event) => {
-    if (event.type === '@xstate.snapshot' && nameOf(event) === 'games/g1')
-      contexts.push(new WeakRef(Reflect.get(event.snapshot, 'context')));
-  });
-  await sim.settle(games.forget('g1'));
-  await sim.advance(60_000);
-  expect(contexts.length).toBeGreaterThan(0);
-  await expect
-    .poll(() => {
-      collect();
-      return contexts.filter((context) => context.deref()).length;
-    })
-    .toBe(0);
 });
 
 test.each([undefined, {}, { inspect: () => {} }])(

@@ -1,101 +1,7 @@
 /** What a node without a `logger` prints. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type AnyEventObject, type AnyStateMachine, assign, fromPromise, setup } from 'xstate';
-import { defineKind, entities } from '../../../src/durable/index.ts';
-import type { ClusterEvent } from '../../../src/index.ts';
-import { step } from '../../../src/machine.ts';
-import { createSimulation, type SimulationOptions } from '../../../src/testing/index.ts';
+import { refuse, shop, WITH_STORE } from './default-log.fixtures.ts';
 
-const reject = ({ input }: { input: unknown }) => Promise.reject(input);
-const error = ({ event }: { event: Record<string, unknown> }) =>
-  new Error(String(event.message ?? 'bank down'), { cause: event.cause });
-
-function refuse(message: string): never {
-  throw new Error(message);
-}
-
-function readReceipt(): never {
-  throw new TypeError('no receipt in\n    at forged (file.js:1:1)');
-}
-
-const order: AnyStateMachine = setup({
-  actors: {
-    charge: fromPromise(reject),
-    call: step(reject, { retries: 1, minDelayMs: 1_000, maxDelayMs: 1_000 }),
-    parse: step(
-      function parsePage() {
-        return JSON.parse('<');
-      },
-      { retries: 0 },
-    ),
-    work: step(async () => {}),
-    load: step(({ progress = 'page 1', report }) => new Promise(() => report(progress)), {
-      timeoutMs: 1_000,
-    }),
-  },
-  actions: { mail: async () => {}, text: async () => {} },
-}).createMachine({
-  initial: 'open',
-  states: {
-    open: {
-      on: {
-        pay: 'charging',
-        call: 'calling',
-        work: 'working',
-        load: 'loading',
-        book: 'booking',
-        parse: 'parsing',
-        mail: { actions: 'mail' },
-        text: { actions: 'text' },
-        bad: { actions: assign(() => JSON.parse('')) },
-        sign: { actions: assign(({ event }) => refuse(`${event.user.password} is too short`)) },
-      },
-    },
-    charging: { invoke: { src: 'charge', input: error } },
-    calling: { invoke: { src: 'call', input: error, onError: 'open' } },
-    working: { invoke: { src: 'work', onDone: 'open' } },
-    booking: { invoke: { src: 'work', onDone: { actions: assign(readReceipt) } } },
-    parsing: { invoke: { src: 'parse', onError: 'open' } },
-    loading: { invoke: { src: 'load' } },
-  },
-});
-
-async function shop(options: SimulationOptions = {}) {
-  const lines: string[] = [];
-  const events: ClusterEvent[] = [];
-  const kinds = ['orders', 'refunds'].map((name) => defineKind({ name, machine: order }));
-  const served = new Map<
-    string,
-    { create(key: string): Promise<{ send(event: AnyEventObject): void }> }
-  >();
-  const sim = createSimulation({
-    nodes: 1,
-    ports: () => ({ print: (line) => void lines.push(line) }),
-    onLife: ({ name, cluster }) => {
-      for (const kind of kinds) served.set(`${name} ${kind.name}`, entities(cluster, kind));
-      cluster.events$.subscribe((event) => events.push(event));
-    },
-    ...options,
-  });
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  await sim.advance(3_000);
-  /** Creates the entities, and sends the event to each. */
-  const send = async (ids: readonly string[], event: AnyEventObject) => {
-    for (const id of ids) {
-      const [name = '', key = ''] = id.split('/');
-      const created = served.get(`n1 ${name}`)?.create(key) ?? Promise.reject(new Error(id));
-      (await sim.settle(created)).send(event);
-    }
-    await sim.advance(100);
-  };
-  return { sim, lines, events, send };
-}
-
-/** A simulated node gets the option `store` only with `links`. */
-const WITH_STORE = { links: 'auto', clusterSecret: 'a secret of the shop' } as const;
-
-const orders = (count: number) => Array.from({ length: count }, (_, n) => `orders/o-${n}`);
 const RETRY =
   'Fix the cause, then call retry(key) or run `chartmesh retry`. If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.';
 
@@ -236,28 +142,6 @@ test('an event with a getter that throws is printed as a dead letter', async () 
 });
 
 describe('in the default log, a flood of errors', () => {
-  const heads = (lines: readonly string[]) => lines.map((line) => line.split(/:| is /, 1)[0]);
-
-  test('is cut off after 8 entities and then summarized by a count, while other codes and kinds are still printed', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, lines, send } = await shop();
-    await send(orders(20), { type: 'pay' });
-    expect(lines.splice(0)).toHaveLength(8);
-    await send(['refunds/r-1'], { type: 'pay' });
-    await send(['orders/other'], { type: 'settled' });
-    expect(heads(lines.splice(0))).toEqual([
-      'chartmesh [ENTITY_HALTED] entity refunds/r-1',
-      'chartmesh [ENTITY_FAILED_NO_TRANSITION] entity orders/other',
-    ]);
-    await sim.advance(10_000);
-    expect(lines.splice(0)).toEqual([
-      'chartmesh [ENTITY_HALTED] orders: 12 more reports suppressed',
-    ]);
-    await send(['orders/later'], { type: 'pay' });
-    expect(heads(lines)).toEqual(['chartmesh [ENTITY_HALTED] entity orders/later']);
-  });
-
   test('from one entity gets one line, and `stop` prints the number of suppressed reports', async () => {
     const { sim, lines, send } = await shop();
     await send(['orders/o-1', 'orders/o-1'], { type: 'settled' });
@@ -270,21 +154,6 @@ describe('in the default log, a flood of errors', () => {
 });
 
 describe('the default log prints nothing', () => {
-  test('for healthy nodes during a start, a rolling deploy and a stop', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, lines, send } = await shop({ nodes: 2, config: WITH_STORE });
-    for (const name of ['n1', 'n2']) {
-      await send(orders(4), { type: 'work' });
-      await sim.settle(sim.node(name).cluster.stop());
-      sim.kill(name);
-      sim.start(name);
-      await sim.advance(3_000);
-    }
-    await sim.settle(Promise.all(['n1', 'n2'].map((name) => sim.node(name).cluster.stop())));
-    expect(lines).toEqual([]);
-  });
-
   test('about a lost node, if the nodes have no store', async () => {
     const { sim, lines, events } = await shop({ nodes: 2 });
     sim.kill('n2');

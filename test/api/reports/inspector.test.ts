@@ -11,7 +11,6 @@ import type { Ref } from '../../../src/actors/refs/ref.ts';
 import { InspectorFilter } from '../../../src/api/reports/inspector-filter.ts';
 import type { ClusterEvent } from '../../../src/inspect/events.ts';
 import { seedMachine } from '../../../src/machines/seed.ts';
-import { createSimulation } from '../../../src/testing/index.ts';
 import { A, B, virtualWorld } from '../virtual-nodes.ts';
 
 /** Two connected nodes; both are inspected. */
@@ -118,23 +117,6 @@ describe('the inspector in the option `inspect`', () => {
     expect(await refused).toMatchObject({ reason: 'port_in_use' });
     await world.start(second, { nodeName: 'late', host: A, port: 4370, inspect });
     expect(seen).toEqual(['cluster@late', 'cluster@late@10.0.0.1:4370']);
-  });
-
-  it('receives nothing from idle nodes that have themselves as seeds', {
-    tags: 'slow',
-  }, async () => {
-    const seen: InspectionEvent[] = [];
-    const seeds = ['a:4369', 'b:4369', 'c:4369'];
-    const sim = createSimulation({
-      nodes: ['a', 'b', 'c'].map((name) => ({ name, seeds })),
-      config: { inspect: (event) => seen.push(event) },
-    });
-    sim.start();
-    await sim.advance(60_000);
-    expect(created(seen)).toHaveLength(18);
-    seen.length = 0;
-    await sim.advance(600_000);
-    expect(seen).toEqual([]);
   });
 
   it('is not shown the retries of a seed that is the node itself, but sees that seed again once it leads to another node', () => {

@@ -112,14 +112,6 @@ describe('the argument `call`', () => {
   });
 });
 
-test("Fastify's `params` and `query` can be an input", { tags: 'slow' }, async () => {
-  const { on, outcome, users } = await simulated(1);
-  await outcome(on(1).serve('users', { echo: (input) => input }));
-  const app = (await import('fastify')).fastify();
-  app.get('/:id', ({ params, query }) => outcome(users.ask('echo', [params, query])));
-  expect((await app.inject('/u1?page=2')).json()).toEqual([{ id: 'u1' }, { page: '2' }]);
-});
-
 describe('errors', () => {
   test('a `ServiceError` keeps its code, message and data through a nested call, and is not reported', async () => {
     const { eventsOn, on, outcome, users } = await simulated(2);

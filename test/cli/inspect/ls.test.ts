@@ -8,9 +8,7 @@ import { virtualPair } from '../../api/virtual-nodes.ts';
 
 const REFUSED = { lost: 'refused' } as const;
 
-test('`ls` warns that its list may be incomplete when a node does not answer', {
-  tags: 'slow',
-}, async () => {
+test('`ls` warns that its list may be incomplete when a node does not answer', async () => {
   const { world, a, b } = await virtualPair();
   const printed: string[] = [];
   const warnings: string[] = [];

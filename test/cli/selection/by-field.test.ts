@@ -1,29 +1,6 @@
 /** `--where` selects by any field of the context, without an index. */
 import { expect, test } from 'vitest';
-import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { sequence } from '../../../src/machine.ts';
-import { callProgram } from '../../support/call-program.ts';
-import { LocalNode } from '../../support/local-node.ts';
-
-const machine = sequence<{ team?: unknown }>().sleep('due', 3_600_000).done();
-
-/** Creates a job for each key of `inputs`. */
-async function mailsWith(inputs: Record<string, Record<string, unknown>>, index = {}) {
-  const node = await LocalNode.start({
-    nodeName: 'a',
-    store: memoryStore(),
-    guestsMayManage: true,
-  });
-  const mails = entities(node.cluster, defineKind({ name: 'mails', machine, index }));
-  await Promise.all(Object.entries(inputs).map(([key, input]) => mails.create(key, input)));
-  const cli = (...args: string[]) => callProgram([...args, '--seed', node.id]);
-  const ls = (...args: string[]) => cli('ls', 'entities', 'mails', ...args);
-  const found = async (where: string, ...more: string[]) => {
-    const { stdout } = await ls('--where', where, ...more);
-    return [...stdout.matchAll(/^mails\/(\w+)/gm)].map(([, key]) => key);
-  };
-  return { mails, cli, ls, found };
-}
+import { mailsWith } from './by-field.fixtures.ts';
 
 test('`--where` with a context path matches strings, numbers, booleans, null, dates, array items and Map entries by their text', async () => {
   const { found } = await mailsWith({
@@ -99,18 +76,4 @@ test('`--where` can select by secret values only with `--reveal`', async () => {
   expect(await found(`context.input.url=${url}`)).toEqual([]);
   expect(await found(`context.input.url=${url}`, '--reveal')).toEqual(['a']);
   expect(await found('context.input.email=ada@example.com', '--reveal')).toEqual(['a']);
-});
-
-test('a bulk `send --where` reaches matching entities that come after whole pages without a match', {
-  tags: 'slow',
-}, async () => {
-  const inputs = Array.from({ length: 1_500 }, (_, n) => [
-    `m${10_000 + n}`,
-    n < 1_050 ? {} : { team: n % 2 ? 'bolt' : 'acme' },
-  ]);
-  const { cli, mails } = await mailsWith(Object.fromEntries(inputs));
-  const sent = await cli('send', 'mails', 'cancel', '--where', 'context.input.team=bolt', '--yes');
-  expect(sent.stdout).toContain('225 of 225 entities done');
-  const cancelled = await mails.list({ in: 'cancelled', limit: 1_000 });
-  expect(cancelled.map(({ context }) => context.input.team)).toEqual(Array(225).fill('bolt'));
 });

@@ -1,38 +1,11 @@
 /** A command acts on the entities that its filters name, and on no others. */
 import { expect, test } from 'vitest';
 import { createMachine, sendTo } from 'xstate';
-import { defineKind, entities, memoryStore, sqliteStore } from '../../../src/durable/index.ts';
-import type { EntityStore } from '../../../src/durable/store/entity-store.ts';
+import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { entity } from '../../../src/machine.ts';
 import { callProgram } from '../../support/call-program.ts';
-import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
 import { openShop, typed } from '../shop.ts';
-
-const machine = createMachine({
-  id: 'claim',
-  initial: 'open',
-  states: {
-    open: { on: { fail: 'failed', refund: 'refund', review: 'review' } },
-    failed: {},
-    refund: { initial: 'failed', states: { failed: {} } },
-    review: { id: 'byHand' },
-  },
-});
-
-/** Each claim has received the event that its key names. */
-async function claimsOn(store: EntityStore) {
-  const node = await LocalNode.start({ nodeName: 'a', store });
-  const kind = defineKind({ name: 'claims', machine, index: { year: () => 2026 } });
-  const claims = entities(node.cluster, kind);
-  for (const type of ['fail', 'refund', 'review']) await (await claims.create(type)).ask({ type });
-  return { node, claims };
-}
-
-async function listed(...args: readonly string[]) {
-  const { stdout } = await callProgram(['ls', 'entities', 'claims', ...args]);
-  return [...stdout.matchAll(/^claims\/(\w+)/gm)].map(([, key]) => key).sort();
-}
+import { claimsOn, listed, machine } from './selecting.fixtures.ts';
 
 async function shopWithHalts(errors: readonly string[]) {
   const shop = await openShop();
@@ -154,23 +127,6 @@ test('`doctor` reports messages for a misspelt kind', async () => {
   });
 });
 
-test('`doctor` reports an unserved kind of which only unconsumed feed entries remain, but not while it is served', {
-  tags: 'slow',
-}, async () => {
-  const { node } = await claimsOn(memoryStore());
-  const kind = defineKind({ name: 'bills', machine: createMachine({}), feeds: ['ledger'] });
-  const bills = entities(node.cluster, kind);
-  await bills.create('b');
-  await bills.forget('b');
-  const doctor = () => callProgram(['doctor', '--strict', '--seed', node.id]);
-  expect(await doctor()).toMatchObject({ code: 0 });
-  await bills.stop();
-  await expect.poll(doctor).toMatchObject({
-    code: 1,
-    stdout: expect.stringMatching(/^bills: messages wait for this kind, and no node serves it\n/),
-  });
-});
-
 test.each([
   [['ls', 'entities'], 0],
   [['ls', 'entities', '--strict'], 1],
@@ -189,21 +145,6 @@ test.each([
   });
 });
 
-test('`drain` warns of the kinds that only its node has served', { tags: 'slow' }, async () => {
-  const store = memoryStore();
-  const first = await LocalNode.start({ nodeName: 'a', guestsMayManage: true });
-  const second = await LocalNode.start({ nodeName: 'b', seeds: first.id });
-  await entities(first.cluster, { name: 'claims', machine, store }).started;
-  for (const { cluster } of [first, second]) {
-    await entities(cluster, { name: 'bills', machine, store }).started;
-  }
-  await expect.poll(() => second.cluster.isNodeConnected(first.id)).toBe(true);
-  expect(await callProgram(['drain', 'a', '--seed', second.id])).toMatchObject({
-    code: 0,
-    stderr: expect.stringContaining('chartmesh: no other node that answers serves claims\n'),
-  });
-});
-
 test.each([
   [['discard', 'orders', ''], 'ID'],
   [['resend', 'orders', ''], 'ID'],
@@ -219,27 +160,3 @@ test.each([
     });
   },
 );
-
-describeSqlite('with `--store`', () => {
-  test('an outer state is not mistaken for the machine id while no node runs', {
-    tags: 'slow',
-  }, async () => {
-    const file = newFile();
-    await (await claimsOn(sqliteStore(file))).node.cluster.stop();
-    expect(await listed('--store', file, '--state', 'refund.failed')).toEqual(['refund']);
-    expect(await listed('--store', file, '--state', 'claim.failed')).toEqual(['fail']);
-  });
-
-  test('`doctor` reports a kind that no node serves any more', { tags: 'slow' }, async () => {
-    const file = newFile();
-    const { node } = await claimsOn(sqliteStore(file));
-    await LocalNode.start({ nodeName: 'b', store: sqliteStore(file) });
-    const doctor = (...more: readonly string[]) =>
-      callProgram(['doctor', '--store', file, ...more]);
-    expect((await doctor()).stdout).not.toContain('claims');
-    await node.cluster.stop();
-    const stdout = expect.stringContaining('claims: 3 in the store, and no node serves them');
-    expect(await doctor()).toMatchObject({ code: 0, stdout });
-    expect((await doctor('--strict')).code).toBe(1);
-  });
-});

@@ -1,8 +1,6 @@
 /** Tests the input of commands as users type it, and as shells and editors encode it. */
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
 import { readSeconds } from '../../../src/cli/call/arguments.ts';
 import { dueText, durationIn } from '../../../src/cli/terminal/durations.ts';
 import { readEvent, textFor } from '../../../src/cli/terminal/events.ts';
@@ -10,13 +8,7 @@ import { Printer } from '../../../src/cli/terminal/printer.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { openShop, typed } from '../shop.ts';
-
-function fileWith(content: string | Uint8Array): string {
-  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-typed-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  writeFileSync(join(folder, 'file'), content);
-  return join(folder, 'file');
-}
+import { fileWith } from './typing.fixtures.ts';
 
 const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le');
 const PAY = '{"type":"pay","for":"Zoë"}';
@@ -163,16 +155,3 @@ test.each([
     expect(() => readEvent(text)).toThrow(problem);
   },
 );
-
-test('an event with a string of millions of quotes, brackets and backslashes is parsed correctly', {
-  tags: 'slow',
-}, () => {
-  const note = '"[\\'.repeat(2_000_000);
-  expect(readEvent(JSON.stringify({ type: 'note', note }))).toEqual({ type: 'note', note });
-});
-
-test('a file of more than 64 MiB is refused without reading it all', { tags: 'slow' }, async () => {
-  const file = fileWith('');
-  truncateSync(file, 2 ** 32);
-  await expect(textFor(`@${file}`, {})).rejects.toThrow('has more than 67108864 bytes');
-});

@@ -27,9 +27,7 @@ async function consoleWith(inputs: object[]) {
 
 const keysOf = ({ page }: Table) => page.rows.map(({ key }) => key);
 
-test("the console's table lists the matches for an unindexed context field page by page, and says how many entities it scanned", {
-  tags: 'slow',
-}, async () => {
+test("the console's table lists the matches for an unindexed context field page by page, and says how many entities it scanned", async () => {
   const { table } = await consoleWith(
     Array.from({ length: 60 }, (_, n) => ({ team: n % 2 ? 'bolt' : 'acme' })),
   );

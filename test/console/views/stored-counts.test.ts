@@ -1,6 +1,5 @@
 /** How often the console counts, and what it says while the store is slow. */
-import { expect, test, vi } from 'vitest';
-import { createMachine } from 'xstate';
+import { expect, test } from 'vitest';
 import type {
   FeedsView,
   LettersView,
@@ -8,28 +7,7 @@ import type {
   Overview,
   SearchView,
 } from '../../../src/console/protocol/views.ts';
-import { defineKind, entities } from '../../../src/durable/index.ts';
-import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { openBank } from './bank.ts';
-
-const machine = createMachine({ initial: 'open', states: { open: {} } });
-const kind = defineKind({
-  name: 'loans',
-  machine,
-  feeds: ['ledger'],
-  index: { customer: () => 'c-17' },
-});
-
-async function openLoans(count: number) {
-  const bank = await openBank();
-  const loans = entities(bank.cluster, kind);
-  await bank.sim.settle(
-    Promise.all(Array.from({ length: count }, (_, n) => loans.create(`l-${n}`))),
-  );
-  await bank.sim.advance(1_000);
-  const slowDown = () => bank.sim.store.degrade({ latencyMs: { min: 500, max: 500 } });
-  return { ...bank, slowDown };
-}
+import { openLoans } from './stored-counts.fixtures.ts';
 
 test('before a slow store has answered, the console shows counts as unknown rather than zero', async () => {
   const { sim, ops, slowDown } = await openLoans(3);
@@ -66,17 +44,4 @@ test('while the store is slow, the console shows the last counts and says how ol
   sim.store.degrade({});
   await sim.advance(60_000);
   expect((await view<FeedsView>('feeds')).failures).toEqual([]);
-});
-
-test('an overview that is polled every second counts a kind with 1,000 entities only every five seconds', {
-  tags: 'slow',
-}, async () => {
-  const { sim, view } = await openLoans(1_000);
-  const count = vi.spyOn(MemorySession.prototype, 'count');
-  for (let second = 0; second < 30; second += 1) {
-    await sim.advance(400);
-    await view('overview');
-  }
-  expect(count).toHaveBeenCalledTimes(6);
-  count.mockRestore();
 });

@@ -2,51 +2,14 @@ import { describe, expect, expectTypeOf, test } from 'vitest';
 import { createMachine } from 'xstate';
 import {
   check,
-  type DebounceOptions,
   debounced,
   defineKind,
-  entities,
   InvalidEntityOptionError,
   type Transaction,
 } from '../../../src/durable/index.ts';
 import type { TransactionRow } from '../../../src/durable/store/letters.ts';
 import { sequence } from '../../../src/machine.ts';
-import { KindNode } from '../entities/kind-node.ts';
-
-const DAY_MS = 86_400_000;
-const SLOW = { tags: 'slow' };
-
-type Edit = { text: string; ms?: number; password?: string };
-
-function indexKind(calls: string[] = [], stepOptions = {}) {
-  const machine = sequence<Edit>()
-    .sleep('work', ({ ms = 0 }) => ms)
-    .step(
-      'index',
-      ({ input: { text } }) => {
-        calls.push(text);
-        if (text === 'broken') throw new Error('status 500');
-      },
-      { retries: 0, ...stepOptions },
-    )
-    .done();
-  return defineKind({ name: 'index', machine });
-}
-
-async function start(options: DebounceOptions = { quietMs: 1_000 }, stepOptions = {}) {
-  const calls: string[] = [];
-  const job = indexKind(calls, stepOptions);
-  const kind = debounced(job, options);
-  const site = await KindNode.start([job, kind]);
-  const { sim } = site;
-  const key = () => entities<typeof kind>(sim.node('n1').cluster, { name: kind.name }).get('home');
-  const post = async (input: Edit, thenMs = 0) => {
-    await sim.settle(key().post({ type: 'run', input }));
-    await sim.advance(thenMs);
-  };
-  const jobs = () => sim.settle<{ key: string; value: string }[]>(site.of(job).list());
-  return { site, sim, job, kind, calls, key, post, jobs };
-}
+import { DAY_MS, type Edit, indexKind, start } from './debounce-machine.fixtures.ts';
 
 describe('bursts', () => {
   test('a burst runs one job with its last input, after quietMs', async () => {
@@ -69,16 +32,6 @@ describe('bursts', () => {
       expect(calls).toEqual(expected);
     },
   );
-
-  test('300 events during a job cause one more job, despite a crash', SLOW, async () => {
-    const { site, sim, calls, post } = await start({});
-    await post({ text: 'first', ms: 60_000 }, 100);
-    for (let edit = 1; edit <= 300; edit += 1) await post({ text: `${edit}` });
-    await site.crash();
-    await sim.advance(70_000);
-    expect(calls).toEqual(['first', '300']);
-    expect(await site.letters()).toEqual([]);
-  });
 
   test('cancel drops the waiting input, and lets a running job finish', async () => {
     const { sim, calls, post, key } = await start();
@@ -280,42 +233,6 @@ describe('jobs that do not succeed', () => {
       cause: { message: expect.stringContaining('into its field input') },
     });
   });
-});
-
-describe('unused keys', () => {
-  test.for([{ text: 'a' }, 7])('a key is deleted a day after the input %j', SLOW, async (input) => {
-    const { site, sim, kind } = await start();
-    await site.ask(kind, 'home', 'run', { input });
-    await sim.skip(DAY_MS - 10_000);
-    expect(await site.run(site.of(kind).count())).toBe(1);
-    await sim.advance(80_000);
-    expect(await site.run(site.of(kind).count())).toBe(0);
-  });
-
-  test.for(['post', 'ask'] as const)(
-    '%s runs a job at any moment of the expiry and the deletion',
-    SLOW,
-    async (call) => {
-      const { site, sim, kind, calls } = await start({});
-      const offsets = [0, 30_000, 60_000].flatMap((ms) =>
-        Array.from({ length: 40 }, (_, index) => ms + index - 5),
-      );
-      const run = (offset: number) =>
-        site
-          .of(kind)
-          .get(`${offset}`)
-          [call]({ type: 'run', input: { text: `${offset}` } });
-      const expiresAt = sim.clock.wallNow() + DAY_MS;
-      await site.run(Promise.all(offsets.map(run)));
-      await sim.skip(DAY_MS - 20_000);
-      calls.length = 0;
-      for (const offset of offsets)
-        sim.clock.setTimeout(() => run(offset), expiresAt + offset - sim.clock.wallNow());
-      await sim.advance(90_000);
-      expect(calls.map(Number).sort((a, b) => a - b)).toEqual(offsets);
-      expect([...site.troubles, ...(await site.letters())]).toEqual([]);
-    },
-  );
 });
 
 describe('the definition', () => {

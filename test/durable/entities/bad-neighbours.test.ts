@@ -9,6 +9,7 @@ import { entities } from '../../../src/durable/index.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { StoreError, type StoreErrorReason } from '../../../src/errors/stores.ts';
+import { machine } from './bad-neighbours.fixtures.ts';
 import { Service } from './service.ts';
 
 /**
@@ -26,56 +27,6 @@ function refuseWrites(reasonFor: (request: WriteRequest) => StoreErrorReason | n
   });
   onTestFinished(() => spy.mockRestore());
 }
-
-const machine = setup({
-  types: {} as {
-    context: { readonly count: number; readonly extra: unknown };
-    events: {
-      readonly type: 'add' | 'spoil' | 'unknown' | 'keep' | 'answer';
-      readonly replyTo?: unknown;
-    };
-  },
-  actions: {
-    answer: sendTo(({ context }) => context.extra as never, { type: 'answered' } as never),
-  },
-}).createMachine({
-  context: { count: 0, extra: null },
-  on: {
-    add: {
-      actions: [
-        assign({ count: ({ context }) => context.count + 1 }),
-        reply(({ context }) => context.count),
-      ],
-    },
-    spoil: { actions: assign({ extra: () => () => {} }) },
-    keep: { actions: assign({ extra: ({ event }) => event.replyTo }) },
-    answer: { actions: 'answer' },
-  },
-  initial: 'young',
-  states: { young: { after: { 20000: 'no\0text' } }, 'no\0text': {} },
-});
-
-test('an event with `once` runs although the one before it cannot be stored', {
-  tags: 'slow',
-}, async () => {
-  const service = await Service.start({
-    kinds: () => [{ name: 'counters', machine }],
-    // The store looks for an earlier answer while the write of the other events fails.
-    fate: (statement) => ({ delayMs: statement === 'read' ? 100 : 50, replyMs: 1 }),
-  });
-  const { simulation } = service;
-  const counter = service.of<typeof machine>('counters').get('a');
-  expect(await simulation.settle(counter.ask({ type: 'add' }))).toBe(1);
-
-  const first = counter.ask({ type: 'add' });
-  await simulation.advance(10);
-  const bad = counter.ask({ type: 'spoil' }).catch((error) => error);
-  await simulation.advance(10);
-  const last = counter.ask({ type: 'add' }, { once: 'last' }).catch((error) => error);
-  expect(await simulation.settle(first)).toBe(2);
-  expect(await simulation.settle(bad)).toMatchObject({ reason: 'not_storable', delivered: 'no' });
-  expect(await simulation.settle(last)).toBe(3);
-});
 
 test.each([
   ['a slow write', 'add', 2],
@@ -124,27 +75,6 @@ test.each([
     expect(await simulation.settle(counter.ask({ type: 'add' }))).toBe(1);
     await simulation.settle(counter.ask({ type: 'answer' }));
     expect(await simulation.settle(question)).toEqual({ type: 'answered' });
-  },
-);
-
-test.each([
-  ['after a bad event', true],
-  ['at the first failure', false],
-])(
-  'a pending ask fails with `halted`, not `not_storable`, when a timer leads to an unstorable state (%s)',
-  { tags: 'slow' },
-  async (_, isSpoiled) => {
-    const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
-    const { simulation } = service;
-    const counter = service.of<typeof machine>('counters').get('a');
-    const question = counter.ask({ type: 'keep' }, { timeoutMs: 60_000 }).catch((error) => error);
-    await simulation.advance(100);
-    if (isSpoiled) await simulation.settle(counter.ask({ type: 'spoil' }).catch(() => {}));
-    await simulation.advance(25_000);
-    await expect(simulation.settle(counter.ask({ type: 'add' }))).rejects.toMatchObject({
-      reason: 'halted',
-    });
-    expect(await simulation.settle(question)).toMatchObject({ reason: 'halted' });
   },
 );
 

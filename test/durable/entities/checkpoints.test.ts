@@ -3,50 +3,8 @@
  * an entity and in plain XState.
  */
 import { describe, expect, test } from 'vitest';
-import { createActor, SimulatedClock } from 'xstate';
-import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
-import { tick } from '../executor/effect-recorder.ts';
-import { type Attempt, startJobs } from './jobs.ts';
-
-type Run = (args: StepArgs<string>) => void;
-
-/** Each function runs a step whose attempts all fail, and returns the times of the attempts. */
-const engines = {
-  'an entity': async (run: Run, options: StepOptions<string>) => {
-    const { sim, attempts, create, stateOf } = await startJobs((args) => {
-      run(args);
-      throw new Error('503');
-    }, options);
-    await create('a');
-    await sim.advance(15_000);
-    expect((await stateOf('a'))?.value).toBe('failed');
-    return attempts.map(({ at }) => at);
-  },
-  'plain XState': async (run: Run, options: StepOptions<string>) => {
-    const clock = new SimulatedClock();
-    const times: number[] = [];
-    const logic = step<void, string>(async (args) => {
-      times.push(clock.now());
-      run(args);
-      throw new Error('503');
-    }, options);
-    const actor = createActor(logic, { clock, input: 'a' });
-    actor.subscribe({ error: () => {} });
-    actor.start();
-    while (clock.now() < 15_000 && actor.getSnapshot().status === 'active') {
-      await tick();
-      clock.increment(1);
-    }
-    expect(actor.getSnapshot().status).toBe('error');
-    return times;
-  },
-};
-
-/** Gets one page further in each attempt, up to the page `last`. */
-const upTo =
-  (last: number): Run =>
-  ({ progress, report }) =>
-    report(Math.min(last, Number(progress ?? 0) + 1));
+import { engines, type Run, upTo } from './checkpoints.fixtures.ts';
+import { startJobs } from './jobs.ts';
 
 describe.for(Object.entries(engines))('a step with checkpoints in %s', ([, attemptsOf]) => {
   const quick = { minDelayMs: 1, maxDelayMs: 1 };
@@ -143,12 +101,6 @@ describe.for(Object.entries(engines))('a step with checkpoints in %s', ([, attem
     };
     expect(await attemptsOf(run, { ...quick, atMostOnce: true })).toHaveLength(11);
   });
-
-  test('after 1,000 attempts, every failed attempt counts, even if it advances the checkpoint', {
-    tags: 'slow',
-  }, async () => {
-    expect(await attemptsOf(upTo(5_000), quick)).toHaveLength(1_010);
-  });
 });
 
 test('an attempt that ends at the checkpoint where it began has not advanced', async () => {
@@ -180,36 +132,4 @@ test('a step whose attempts time out is retried as long as its checkpoint advanc
   await create('a');
   await sim.advance(10_000);
   expect([attempts.length, (await stateOf('a'))?.value]).toEqual([25, 'failed']);
-});
-
-describe('interrupted attempts', { tags: 'slow' }, () => {
-  test('crashes use up the retries of a step that streams its output from the beginning each time', async () => {
-    const streaming = ({ attempt, report, takes }: Attempt) => {
-      report(`answer ${attempt}`);
-      return takes(50_000);
-    };
-    const { attempts, create, crash, stateOf } = await startJobs(streaming);
-    await create('a');
-    for (let count = 0; count < 12; count += 1) await crash('n1', 5_000);
-    expect([attempts.length, (await stateOf('a'))?.value]).toEqual([11, 'failed']);
-  });
-
-  test.for(['crash', 'redeploy'] as const)(
-    'a %s after the checkpoint has advanced resets the count of failed attempts',
-    async (how) => {
-      const jobs = await startJobs(
-        ({ attempt, progress, report, takes }) => {
-          if (attempt !== 10) throw new Error('503');
-          report(Number(progress ?? 0) + 1);
-          return takes(50_000);
-        },
-        { minDelayMs: 1, maxDelayMs: 1 },
-      );
-      await jobs.create('a');
-      await jobs.sim.advance(3_000);
-      await jobs[how]();
-      await jobs.sim.advance(8_000);
-      expect(jobs.attempts).toHaveLength(21);
-    },
-  );
 });

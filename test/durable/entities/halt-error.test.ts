@@ -7,9 +7,7 @@ import { wholeError } from '../../../src/durable/record/halt-error.ts';
 import { step } from '../../../src/machine.ts';
 import { KindNode, machineWith } from './kind-node.ts';
 
-test('after a crash, the snapshot and the cause of a StepError have the whole error', {
-  tags: 'slow',
-}, async () => {
+test('after a crash, the snapshot and the cause of a StepError have the whole error', async () => {
   const pay = step(() => Promise.reject(new Error('DE8937 is closed')), { atMostOnce: true });
   const kindWith = (handling: object) => {
     const invoke = { id: 'pay', src: 'pay', ...handling };

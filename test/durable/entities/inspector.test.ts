@@ -61,9 +61,7 @@ async function payOrder(inspect: ClusterConfig['inspect']) {
   return { order, failures };
 }
 
-test('@statelyai/inspect gets the chart, its children and its states, without secrets', {
-  tags: 'slow',
-}, async () => {
+test('@statelyai/inspect gets the chart, its children and its states, without secrets', async () => {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => server.close());
   await once(server, 'listening');

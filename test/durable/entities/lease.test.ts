@@ -1,86 +1,6 @@
 /** How the lease of a node affects its running steps. */
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { setup } from 'xstate';
-import { defineKind, entities } from '../../../src/durable/index.ts';
-import { step } from '../../../src/machine.ts';
-import { createSimulation } from '../../../src/testing/index.ts';
-
-const HOUR_MS = 3_600_000;
-
-/**
- * Starts one export, which runs on n1 until the test finishes it. n1 has the option `leaseMs`. With
- * `hasRival`, a second node with the default lease also serves the kind.
- */
-async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
-  const log: { readonly what: string; readonly atMs: number }[] = [];
-  const reports: string[] = [];
-  let finish = () => {};
-  const note = (what: string) => log.push({ what, atMs: sim.clock.now() });
-  const kindOf = (node: string) => {
-    const render = step(
-      ({ signal }) =>
-        new Promise<void>((resolve) => {
-          if (log.length === 0 && node !== 'n1') return resolve();
-          note(`${node} starts`);
-          const abort = () => note(`${node} aborts`);
-          signal.addEventListener('abort', abort);
-          finish = () => {
-            signal.removeEventListener('abort', abort);
-            resolve();
-          };
-        }),
-      { timeoutMs: HOUR_MS },
-    );
-    const machine = setup({ actors: { render } }).createMachine({
-      initial: 'working',
-      states: { working: { invoke: { src: 'render', onDone: 'done' } }, done: {} },
-    });
-    return defineKind({ name: 'exports', machine });
-  };
-  const sim = createSimulation({
-    config: { clusterSecret: 'the secret of a simulated service' },
-    nodes: [{ name: 'n1', config: { leaseMs } }, ...(hasRival ? [{ name: 'n2' }] : [])],
-    onLife: ({ name, cluster }) => {
-      entities(cluster, kindOf(name));
-      cluster.events$.subscribe((event) => {
-        if (event.type.startsWith('store.')) reports.push(`${name} ${event.type}`);
-        if (event.type === 'entity.troubled')
-          reports.push(`${name} ${event.entity}: ${event.error}`);
-        if (event.type === 'warning') reports.push(`${name} ${event.code}: ${event.message}`);
-      });
-    },
-  });
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  await sim.advance(2_000);
-  const exports = entities<ReturnType<typeof kindOf>>(sim.node('n1').cluster, { name: 'exports' });
-  // Exports finish immediately on n2. Keep creating them until a key is assigned to n1.
-  let key = '';
-  while (log.length === 0 && key.length < 20) {
-    key += 'a';
-    await sim.settle(exports.create(key));
-    await sim.advance(100);
-  }
-  const events = () => log.map(({ what }) => what);
-  expect(events()).toEqual(['n1 starts']);
-  return {
-    sim,
-    key,
-    reports,
-    events,
-    finish: () => finish(),
-    state: async () => (await sim.settle(exports.get(key).snapshot()))?.value,
-    /** Runs the simulation until `what` is logged, and returns how many seconds that took. */
-    async secondsUntil(what: string) {
-      const sinceMs = sim.clock.now();
-      await sim.until(() => events().includes(what), { withinMs: 120_000 });
-      return ((log.find((each) => each.what === what)?.atMs ?? 0) - sinceMs) / 1_000;
-    },
-  };
-}
-
-const between = (least: number, most: number) =>
-  expect.toSatisfy((value: number) => value >= least && value <= most, `${least} to ${most}`);
+import { describe, expect, test } from 'vitest';
+import { between, startExport } from './lease.fixtures.ts';
 
 describe("other nodes respect the `leaseMs` of a shard's owner", () => {
   test.each([
@@ -96,27 +16,6 @@ describe("other nodes respect the `leaseMs` of a shard's owner", () => {
     },
   );
 
-  test('a killed process is taken over at once, however long its lease', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, secondsUntil } = await startExport({ leaseMs: 60_000 });
-    sim.kill('n1');
-    expect(await secondsUntil('n2 starts')).toBeLessThan(1);
-  });
-
-  test('a node that freezes for less than its lease keeps running its step, although its links time out', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, events, finish, state } = await startExport({ leaseMs: 40_000 });
-    sim.freeze('n1');
-    await sim.advance(25_000);
-    sim.thaw();
-    await sim.advance(5_000);
-    finish();
-    await sim.advance(100);
-    expect([events(), await state()]).toEqual([['n1 starts'], 'done']);
-  });
-
   test("a node that often freezes for two seconds still notices that another node's long lease has expired", async () => {
     const { sim, events } = await startExport({ leaseMs: 12_000 });
     sim.kill('n1', { power: false });
@@ -131,22 +30,6 @@ describe("other nodes respect the `leaseMs` of a shard's owner", () => {
 });
 
 describe('a node that cannot reach the store', () => {
-  test.each([
-    [2_000, 1.25, 1.75],
-    [4_000, 2.5, 3.5],
-    [20_000, 16.5, 17.5],
-  ])(
-    'with a lease of %i ms aborts its step after %d to %d s, before another node starts it',
-    { tags: 'slow' },
-    async (leaseMs, least, most) => {
-      const { sim, events, secondsUntil } = await startExport({ leaseMs });
-      sim.store.cut('n1');
-      expect(await secondsUntil('n1 aborts')).toEqual(between(least, most));
-      await secondsUntil('n2 starts');
-      expect(events()).toEqual(['n1 starts', 'n1 aborts', 'n2 starts']);
-    },
-  );
-
   test('reports the failure long before a long lease ends', async () => {
     const { sim, events, reports } = await startExport({ leaseMs: 60_000, hasRival: false });
     // By then the node is idle, so renewals are its only statements.
@@ -157,31 +40,6 @@ describe('a node that cannot reach the store', () => {
     sim.store.heal();
     await sim.advance(3_000);
     expect([events(), reports]).toEqual([['n1 starts'], ['n1 store.failed', 'n1 store.recovered']]);
-  });
-
-  // Each outage begins 200 ms later in the interval between two renewals of the lease.
-  test('keeps its step running if the store is silent for 1.9 s at a time', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, events } = await startExport();
-    for (let round = 0; round < 5; round += 1) {
-      sim.store.cut();
-      await sim.advance(1_900);
-      sim.store.heal();
-      await sim.advance(2_300);
-    }
-    expect(events()).toEqual(['n1 starts']);
-  });
-
-  test('keeps its step running if the store restarts for 2.2 s at a time', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, events } = await startExport();
-    for (let round = 0; round < 10; round += 1) {
-      sim.store.restart({ downMs: 2_200 });
-      await sim.advance(3_500 + round * 100);
-    }
-    expect(events()).toEqual(['n1 starts']);
   });
 });
 

@@ -48,9 +48,7 @@ test('a forgotten entity starts afresh with its next event', async () => {
   expect(await numbers()).toEqual([2]);
 });
 
-test('an event with `once` is deduplicated for `onceForMs`, by default for a day', {
-  tags: 'slow',
-}, async () => {
+test('an event with `once` is deduplicated for `onceForMs`, by default for a day', async () => {
   const { simulation, ref, numbers } = await countersWith({ onceForMs: MINUTE_MS });
   const pay = () => simulation.settle(ref.ask(add(1), { once: 'payment' }));
   await pay();

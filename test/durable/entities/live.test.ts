@@ -2,90 +2,11 @@
  * The interface of entities that the web handler uses: ordered states, and asks that run only if
  * the state that the handler has read is still current.
  */
-import * as v from 'valibot';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { assign, createMachine, raise, setup } from 'xstate';
-import { defineKind, entities } from '../../../src/durable/index.ts';
-import { type LiveKind, liveKindOf, type Seen } from '../../../src/durable/live.ts';
-import { reply } from '../../../src/machine.ts';
-import { createSimulation } from '../../../src/testing/index.ts';
-
-const order = setup({
-  actors: { helper: createMachine({}) },
-  delays: { 'pay.within': 60_000 },
-}).createMachine({
-  context: ({ spawn }) => ({
-    owner: 'ann',
-    notes: [] as unknown[],
-    odd: { at: new Date(5), bytes: Uint8Array.of(1), tags: new Set(['a']), error: new Error('x') },
-    child: spawn('helper', { id: 'child' }),
-  }),
-  initial: 'open',
-  states: {
-    open: {
-      after: { 'pay.within': 'closed' },
-      on: {
-        note: {
-          actions: [
-            assign({ notes: ({ context, event }) => [...context.notes, event.by] }),
-            reply(({ context }) => context.notes.length),
-          ],
-        },
-        give: { actions: assign({ owner: ({ event }) => event.to }) },
-        extend: { target: 'open', reenter: true },
-        close: 'closed',
-      },
-    },
-    closed: { type: 'final' },
-  },
-});
-const schema = v.strictObject({ type: v.string(), to: v.optional(v.string()) });
-const orderKind = defineKind({ name: 'orders', machine: order, schema });
-
-/** Only n2 serves the kind. */
-async function start() {
-  const sim = createSimulation({
-    seed: 1,
-    nodes: 2,
-    onLife: ({ cluster, name }) => {
-      if (name === 'n1') entities(cluster, { name: 'orders' });
-      else entities(cluster, orderKind);
-      if (name === 'n2') entities(cluster, { name: 'old', machine: order, store: sim.store });
-    },
-  });
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  await sim.advance(3_000);
-  const of = (name: string) =>
-    entities<typeof orderKind>(sim.node('n1').cluster, { name } as never);
-  const live = liveKindOf(of('orders')) as LiveKind;
-  const settle = <T>(promise: Promise<T>) => sim.settle(promise, { withinMs: 20_000 });
-  const reasonOf = (promise: Promise<unknown>) =>
-    promise.then(
-      () => 'ran',
-      (error) => `${error.reason} ${error.delivered}`,
-    );
-  const seen = (await settle(live.create('o-1', undefined, {}))) as Seen;
-  return { sim, of, live, settle, reasonOf, seen };
-}
+import { describe, expect, test } from 'vitest';
+import { type LiveKind, liveKindOf } from '../../../src/durable/live.ts';
+import { start } from './live.fixtures.ts';
 
 describe('an ask with the option `expect`', () => {
-  test('is refused when an event of the same write has changed a field that was read', {
-    tags: 'slow',
-  }, async () => {
-    const { live, settle, reasonOf } = await start();
-    const asAnn = () =>
-      live.ask('o-1', { type: 'note' }, { expect: { context: { owner: 'ann' } } });
-    const give = { type: 'give', to: 'bob' };
-    const calls = [asAnn(), asAnn(), live.ask('o-1', give, {}), asAnn()];
-    expect(await settle(Promise.all(calls.map(reasonOf)))).toEqual([
-      'ran',
-      'ran',
-      'ran',
-      'unexpected no',
-    ]);
-  });
-
   test('can expect the whole state as it was read, including actor references, dates, sets and errors', async () => {
     const { live, settle, reasonOf, seen } = await start();
     const { status, value, context } = seen.state;
@@ -172,35 +93,4 @@ test('a watcher is notified of a missing entity, its creation, a new deadline, i
     'none',
     '2.1 open pay.within 11',
   ]);
-});
-
-test('a `by` that is not a string is refused before the event is sent', {
-  tags: 'slow',
-}, async () => {
-  const { of } = await start();
-  const asked = of('orders')
-    .get('o-1')
-    .ask({ type: 'note' }, { by: 7 as never });
-  await expect(asked).rejects.toMatchObject({ code: 'INVALID_ENTITY_OPTION' });
-});
-
-test('a watcher gets every `after` delay, but only the 32 earliest of the other delayed events', {
-  tags: 'slow',
-}, async () => {
-  const ids = Array.from({ length: 40 }, (_, at) => `hold-${at}`);
-  const entry = ids.map((id, at) => raise({ type: 'end' }, { id, delay: 60_000 + at })).reverse();
-  const machine = createMachine({ entry, after: { 90000: {} }, on: { end: {} } });
-  const { sim, settle } = await start();
-  const holds = entities(sim.node('n2').cluster, defineKind({ name: 'holds', machine }));
-  await settle(holds.create('h'));
-  let names: readonly string[] | undefined;
-  const end = liveKindOf(holds)?.watch('h', {
-    next: (seen) => {
-      names = seen?.delays.map(({ name }) => name);
-    },
-    error: () => {},
-  });
-  await sim.advance(1_000);
-  end?.();
-  expect(names).toEqual([...ids.slice(0, 32), '90000']);
 });

@@ -1,8 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { createMachine } from 'xstate';
 import { entities, StoreError } from '../../../src/durable/index.ts';
 import { createSimulation, type Simulation } from '../../../src/testing/index.ts';
-import { EntityNodes, upTo } from './entity-nodes.ts';
 import { counter } from './machines.ts';
 
 test("an ask fails with `delivered: 'maybe'` if its owner stops before the store has confirmed the write", async () => {
@@ -62,26 +60,4 @@ test("an ask fails with `delivered: 'maybe'` if the only serving node crashes ri
   expect(await sim.settle(failed)).toMatchObject({
     ...{ reason: 'not_served', delivered: 'maybe', cause: refusal },
   });
-});
-
-test('none of 12,000 refused sends runs after a later event when their replies are lost', {
-  tags: 'slow',
-}, async () => {
-  const machine = createMachine({
-    initial: 'safe',
-    states: { safe: { on: { arm: 'armed' } }, armed: { on: { fire: 'fired' } }, fired: {} },
-  });
-  const site = await EntityNodes.start(
-    ({ name }) => (name === 'n2' ? [{ name: 'guns', machine }] : []),
-    2,
-  );
-  const gun = site.get('guns', 'a');
-  for (const _ of upTo(12_000)) gun.send({ type: 'fire' });
-  gun.send({ type: 'arm' });
-  site.sim.slowReceiver('n1', 2_000);
-  await site.sim.advance(1_000);
-  site.sim.resetLinks('n1', 'n2');
-  site.sim.restore();
-  await site.sim.advance(12_000);
-  expect(await site.sim.settle(gun.snapshot())).toMatchObject({ value: 'armed' });
 });

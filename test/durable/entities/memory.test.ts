@@ -56,9 +56,7 @@ test('a tiny `entityCacheBytes` does not hold back work, and an evicted entity s
   expect([attempts.length, await sim.settle(jobs().count({ in: 'done' }))]).toEqual([40, 20]);
 });
 
-test('the stored replies for callers that have crashed expire, so the record of a sleeping entity does not grow', {
-  tags: 'slow',
-}, async () => {
+test('the stored replies for callers that have crashed expire, so the record of a sleeping entity does not grow', async () => {
   const machine = createMachine({ on: { get: { actions: reply(() => 'x'.repeat(1_000)) } } });
   const carts = defineKind({ name: 'carts', machine, input: () => undefined, idleMs: 10 });
   const sim = createSimulation({

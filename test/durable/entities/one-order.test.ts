@@ -1,13 +1,10 @@
 /** Asks, sends, `retry` and `forget` share one queue, and a failure affects only one event. */
-import { afterEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
-import { bug, deprecated, EntityNodes, fail, list } from './entity-nodes.ts';
+import { deprecated, EntityNodes, fail, list } from './entity-nodes.ts';
+import './one-order.fixtures.ts';
 
 const lists = () => [{ name: 'lists', machine: list }];
-
-afterEach(() => {
-  bug.isThere = false;
-});
 
 test.each([true, false])(
   'after an event, a `forget` and a second event, the entity contains only the second event (awake at first: %s)',
@@ -248,26 +245,6 @@ test('a halt whose error has invalid characters is stored, is reported once acro
     halted: 'no \ufffd \ufffd',
   });
   expect([calls, site.told.length]).toEqual([1, 1]);
-});
-
-test('an unreadable entity is marked and reported once, and resumes by itself with a migration', {
-  tags: 'slow',
-}, async () => {
-  let rang = 0;
-  const machine = createMachine({ on: { hold: {} }, after: { 5000: { actions: () => rang++ } } });
-  const site = await EntityNodes.start(({ lives }) => {
-    const migrate = lives > 3 ? { 1: (old: { value: unknown; context: unknown }) => old } : {};
-    return [{ name: 'seats', machine, version: Math.min(lives, 2), migrate, idleMs: 100 }];
-  });
-  await site.outcome(site.get('seats', 's').ask({ type: 'hold' }));
-  await site.crash('n1', 200_000);
-  await site.crash('n1', 200_000);
-  expect(site.told).toEqual([
-    expect.stringMatching(/^entity.halted seats\/s: UnreadableRecordError/),
-  ]);
-  await site.crash();
-  expect(rang).toBe(1);
-  expect(await site.outcome(site.get('seats', 's').snapshot())).not.toHaveProperty('halted');
 });
 
 test.each([

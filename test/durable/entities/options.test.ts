@@ -46,9 +46,7 @@ test('a kind is refused if its `keepAwake` keys would take all slots of `maxAwak
   expect(() => entities(sim.node('n1').cluster, kind)).toThrow('maxAwake must be above');
 });
 
-test('an entity in `keepAwake` starts by itself, runs on one node only, and resumes on another node after a crash', {
-  tags: 'slow',
-}, async () => {
+test('an entity in `keepAwake` starts by itself, runs on one node only, and resumes on another node after a crash', async () => {
   const started: string[] = [];
   const service = await Service.start({
     kinds: ({ name }) => {

@@ -36,9 +36,7 @@ test('a node is not ready without its store, and is ready again when the store r
   expect(cluster.ready()).toEqual(READY);
 });
 
-test('a node is not ready once stop is called, while it still hands entities over', {
-  tags: 'slow',
-}, async () => {
+test('a node is not ready once stop is called, while it still hands entities over', async () => {
   const worker = (clock: Clock) =>
     setup({ actors: { work: fromPromise(() => pause(clock, 1_000)) } }).createMachine({
       initial: 'idle',

@@ -1,51 +1,7 @@
 /** Listing, resending and discarding dead letters from a program. */
 import { expect, test } from 'vitest';
-import { assign, createMachine } from 'xstate';
-import { EntityNodes, sender, upTo } from './entity-nodes.ts';
-
-/** Accepts `add` only while it is open. */
-const gate = createMachine({
-  context: { seen: [] as unknown[] },
-  initial: 'shut',
-  on: {
-    check: {
-      actions: assign(({ event }) => {
-        throw new Error(`${event.card.number} is no card`);
-      }),
-    },
-  },
-  states: {
-    shut: { on: { open: 'open' } },
-    open: {
-      on: { add: { actions: assign({ seen: ({ context, event }) => [...context.seen, event] }) } },
-    },
-  },
-});
-
-/** n1 serves, and n2 only asks. */
-async function start() {
-  const site = await EntityNodes.start(
-    (life) =>
-      life.name === 'n1'
-        ? [
-            { name: 'gates', machine: gate },
-            { name: 'senders', machine: sender(life, 'gates') },
-          ]
-        : [],
-    2,
-  );
-  const tell = async (to: string, events: readonly object[]) => {
-    await site.outcome(site.get('senders', 's').ask({ type: 'tell', to, events }));
-    await site.sim.advance(1_000);
-  };
-  const gates = site.of('gates', 'n2');
-  const numbers = async (page = {}) =>
-    (await site.sim.settle(gates.deadLetters(page))).map(({ event }) =>
-      Reflect.get(event ?? {}, 'n'),
-    );
-  const open = (key: string) => site.outcome(site.get('gates', key).ask({ type: 'open' }));
-  return { site, gates, tell, numbers, open };
-}
+import { upTo } from './entity-nodes.ts';
+import { start } from './resent-letters.fixtures.ts';
 
 const adds = (...numbers: readonly number[]) => numbers.map((n) => ({ type: 'add', n }));
 
@@ -74,21 +30,6 @@ test('dead letters are listed in pages, newest first, and by key', async () => {
   expect(await numbers({ limit: 2 })).toEqual([4, 3]);
   expect(await numbers({ after })).toEqual([2, 1]);
   expect(await numbers({ key: 'a' })).toEqual([4, 2, 1]);
-});
-
-test('resent dead letters run intact, once and in order, although replies are lost', {
-  tags: 'slow',
-}, async () => {
-  const { site, gates, tell, numbers, open } = await start();
-  const events = upTo(1_200).map((n) => ({ type: 'add', n, token: 't' }));
-  await tell('a', events);
-  await open('a');
-  site.sim.store.degrade({ lostReplies: 0.3 });
-  await site.outcome(Promise.all([gates.resend({ key: 'a' }), gates.resend({ all: true })]));
-  site.sim.store.restore();
-  await site.sim.advance(20_000);
-  expect(await site.context('gates', 'a')).toEqual({ seen: events });
-  expect(await numbers()).toEqual([]);
 });
 
 test('a dead letter that is refused again is resent only once per call', async () => {

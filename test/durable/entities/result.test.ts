@@ -1,94 +1,12 @@
 /** `result()` on simulated nodes, and from a guest of real ones. */
 import { expect, expectTypeOf, onTestFinished, test } from 'vitest';
-import { assign, setup } from 'xstate';
+import { setup } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import type { TransactionRow } from '../../../src/durable/store/letters.ts';
 import type { Transaction } from '../../../src/durable/store/transaction.ts';
 import { createCluster, createGuest } from '../../../src/index.ts';
-import { createSimulation } from '../../../src/testing/index.ts';
 import { freePort } from '../../support/free-port.ts';
-
-function fail(): never {
-  throw new Error('a bug');
-}
-
-const machine = setup({
-  types: {
-    context: {} as { count: number; ms: number },
-    events: {} as { type: 'add' | 'close' | 'break' },
-    input: {} as { ms?: number; isBad?: boolean },
-    output: {} as { total: number },
-  },
-  delays: { deadline: ({ context }) => context.ms },
-}).createMachine({
-  context: ({ input }) => (input.isBad ? fail() : { count: 0, ms: input.ms ?? 86_400_000 }),
-  initial: 'open',
-  states: {
-    open: {
-      on: {
-        add: { actions: assign({ count: ({ context }) => context.count + 1 }) },
-        close: 'closed',
-        break: 'breaking',
-      },
-      after: { deadline: 'closed' },
-    },
-    breaking: { after: { 10: { guard: fail } } },
-    closed: { type: 'final' },
-  },
-  output: ({ context }) => ({ total: context.count }),
-});
-
-const kind = defineKind({ name: 'tabs', machine });
-
-interface Options {
-  readonly nodes?: number;
-  readonly forgetAfterMs?: number;
-  readonly idleMs?: number;
-  readonly input?: () => object;
-}
-
-/** The last node only asks, so it outlives every owner. */
-async function start({ nodes = 1, ...options }: Options = {}) {
-  const asker = `n${nodes + 1}`;
-  const served = { kind: defineKind({ name: 'tabs', machine, ...options }) };
-  const sim = createSimulation({
-    seed: 1,
-    nodes: nodes + 1,
-    onLife: ({ name, cluster }) => {
-      if (name === asker) entities(cluster, { name: 'tabs' });
-      else entities(cluster, served.kind);
-    },
-  });
-  const reads = { count: 0 };
-  const open = sim.store.open.bind(sim.store);
-  sim.store.open = async (...given) => {
-    const session = await open(...given);
-    const read = session.read.bind(session);
-    session.read = (request) => {
-      reads.count += 1;
-      return read(request);
-    };
-    return session;
-  };
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  await sim.waitForConvergence();
-  await sim.advance(2_000);
-  const tabs = entities<typeof kind>(sim.node(asker).cluster, { name: 'tabs' });
-  const settle = <T>(promise: Promise<T>) => sim.settle(promise, { withinMs: 120_000 });
-  return { sim, tabs, settle, reads, served };
-}
-
-/** `now` holds the output, or the reason of the rejection. */
-function track(result: Promise<unknown>): { now: unknown } {
-  const outcome: { now: unknown } = { now: 'waits' };
-  result
-    .catch(({ reason }) => reason)
-    .then((value) => {
-      outcome.now = value;
-    });
-  return outcome;
-}
+import { kind, start, track } from './result.fixtures.ts';
 
 test('`result()` resolves to the typed output, whether it is called before or after the entity finishes', async () => {
   const { sim, tabs, settle } = await start();
@@ -254,49 +172,6 @@ test('`result()` waits for an entity whose first event is still in flight, inste
   const { tabs, settle } = await start({ input: () => ({}) });
   tabs.get('a').send({ type: 'close' });
   expect(await settle(tabs.get('a').result())).toEqual({ total: 0 });
-});
-
-test('`result()` gets the output even with `forgetAfterMs: 1`, whenever the entity finishes', {
-  tags: 'slow',
-}, async () => {
-  const { sim, tabs, settle } = await start({ forgetAfterMs: 1 });
-  // The first entity finishes before the call arrives. Others finish while the request of
-  // `result()` is being renewed.
-  const times = [0, 500, ...Array.from({ length: 20 }, (_, ms) => 47_998 + ms)];
-  const results = times.map(async (ms) => (await tabs.create(`t${ms}`, { ms })).result());
-  expect(await settle(Promise.all(results))).toEqual(times.map(() => ({ total: 0 })));
-  await sim.advance(1_000);
-  expect(await settle(tabs.get('t48000').snapshot())).toBeUndefined();
-  expect(await settle(tabs.get('t48000').result())).toEqual({ total: 0 });
-  await settle(tabs.forget('t48000'));
-  await expect(settle(tabs.get('t48000').result())).rejects.toMatchObject({ reason: 'not_found' });
-  await expect(settle(tabs.get('t500').result())).rejects.toMatchObject({ reason: 'not_found' });
-});
-
-test('`result()` keeps waiting across a hand-over, crashes, and a period in which no node serves the kind', {
-  tags: 'slow',
-}, async () => {
-  const { sim, tabs, settle } = await start({ nodes: 2 });
-  const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
-  const all = await settle(Promise.all(keys.map((key) => tabs.create(key, {}))));
-  const outcome = track(Promise.all(all.map((tab) => tab.result())));
-  const tell = (type: 'add' | 'close') => settle(Promise.all(all.map((tab) => tab.ask({ type }))));
-  await sim.advance(100);
-  await settle(sim.node('n1').cluster.stop());
-  await tell('add');
-  sim.kill('n2', { power: false });
-  await sim.advance(70_000);
-  sim.start('n2');
-  // The seed of n2 has stopped, and the caller's backoff may exceed the timeout of an ask.
-  await sim.waitForConvergence();
-  await tell('add');
-  sim.kill('n2', { power: true });
-  sim.start('n2');
-  await sim.advance(10_000);
-  expect(outcome.now).toBe('waits');
-  await tell('close');
-  await sim.advance(100);
-  expect(outcome.now).toEqual(keys.map(() => ({ total: 2 })));
 });
 
 test('`result()` works from a guest', async () => {

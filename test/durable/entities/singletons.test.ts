@@ -4,7 +4,7 @@ import { createMachine } from 'xstate';
 import type { EntityOptions } from '../../../src/durable/index.ts';
 import { Service } from './service.ts';
 
-test('a forgotten singleton is recreated automatically', { tags: 'slow' }, async () => {
+test('a forgotten singleton is recreated automatically', async () => {
   let starts = 0;
   const machine = createMachine({ context: () => ({ start: ++starts }) });
   const service = await Service.start({

@@ -1,16 +1,9 @@
 /** Progress, `retryAfterMs` and a step's own key, in entities of simulated nodes. */
 import { describe, expect, test } from 'vitest';
-import { type Attempt, startJobs } from './jobs.ts';
+import { startJobs } from './jobs.ts';
+import { importing } from './step-options.fixtures.ts';
 
 describe('the progress that a step reports', () => {
-  /** Imports a page each 100 ms, from its last checkpoint. */
-  const importing = (pages: number) => async (attempt: Attempt) => {
-    for (let page = Number(attempt.progress ?? 0); page < pages; page += 1) {
-      await attempt.takes(100);
-      attempt.report(page + 1);
-    }
-  };
-
   test('is stored at most once per reportMs, and shown in the snapshot', async () => {
     const { sim, statements, create, stateOf } = await startJobs(importing(100), {
       reportMs: 2_050,
@@ -33,33 +26,6 @@ describe('the progress that a step reports', () => {
     ]);
   });
 
-  test('keeps crashes from using up the attempts of a step, as long as it advances', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, attempts, create, crash, stateOf } = await startJobs(importing(700), {
-      retries: 0,
-    });
-    await create('a');
-    for (let count = 0; count < 12; count += 1) await crash('n1', 5_000);
-    await sim.advance(40_000);
-    expect([attempts.length, (await stateOf('a'))?.value]).toEqual([13, 'done']);
-  });
-
-  test('does not keep crashes from using up the attempts of a step if it stays the same', {
-    tags: 'slow',
-  }, async () => {
-    const { attempts, create, crash, stateOf } = await startJobs(
-      ({ progress, report, takes }) => {
-        report(progress ?? { page: 1 });
-        return takes(50_000);
-      },
-      { retries: 0 },
-    );
-    await create('a');
-    for (let count = 0; count < 12; count += 1) await crash('n1', 5_000);
-    expect([attempts.length, (await stateOf('a'))?.value]).toEqual([11, 'failed']);
-  });
-
   test('is kept if the attempt throws right after reporting it, and that attempt still counts against `retries`', async () => {
     const { sim, attempts, create, stateOf } = await startJobs(
       ({ report, attempt }) => {
@@ -72,21 +38,6 @@ describe('the progress that a step reports', () => {
     await sim.advance(5_000);
     expect(attempts.map(({ progress }) => progress)).toEqual([undefined, { page: 1 }, { page: 2 }]);
     expect((await stateOf('a'))?.value).toBe('failed');
-  });
-
-  test('survives a hand-over, also when the abort listener reports it', {
-    tags: 'slow',
-  }, async () => {
-    const { attempts, create, redeploy } = await startJobs(
-      ({ report, signal, takes }) => {
-        signal.addEventListener('abort', () => report('last'));
-        return takes(50_000);
-      },
-      { reportMs: 60_000 },
-    );
-    await create('a');
-    await redeploy();
-    expect(attempts[1]?.progress).toBe('last');
   });
 
   test('is ignored if it comes from an attempt that has timed out and been replaced', async () => {

@@ -7,7 +7,7 @@ import {
 } from '../../../src/durable/executor/transition-facts.ts';
 import { hasNothingToHide, isSecretName } from '../../../src/inventory/redaction.ts';
 import { HISTORY } from '../../../src/limits/transitions.ts';
-import { inGate } from '../../support/gate.ts';
+import { allOrFew } from '../../support/cases.ts';
 
 const name = fc.constantFrom(
   ...['n', 'output', 'items', '7', 'url', 'method', 'headers', 'status', 'config', 'request'],
@@ -28,7 +28,7 @@ const { fields } = fc.letrec((tie) => ({
 }));
 
 test('the history stores the same bytes for an event whether or not it takes the fast path that skips redaction', () => {
-  const numRuns = inGate(20_000, 2_000);
+  const numRuns = allOrFew(20_000, 2_000);
   let skipped = 0;
   const isSame = fc.property(fields, (given) => {
     const event = { type: 'pay', ...given };

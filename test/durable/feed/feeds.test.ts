@@ -1,83 +1,10 @@
 /** Feeds on simulated nodes. */
-import { describe, expect, onTestFinished, test } from 'vitest';
-import {
-  entities,
-  type Feed,
-  type FeedEntry,
-  FeedError,
-  type Transaction,
-} from '../../../src/durable/index.ts';
-import { createSimulation } from '../../../src/testing/index.ts';
-import { sell, type TillKind, tillKind } from './till.ts';
+import { describe, expect, test } from 'vitest';
+import { entities, type Transaction } from '../../../src/durable/index.ts';
+import { type Handle, record, shop, upTo } from './feeds.fixtures.ts';
+import { sell, tillKind } from './till.ts';
 
-type Handle = (entry: FeedEntry<TillKind>, tx: Transaction, node: string) => unknown;
-
-const record: Handle = ({ key, seq }, tx) => tx.query('insert', [`${key}${seq}`]);
 const never = () => new Promise<never>(() => {});
-const upTo = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
-
-async function shop(handle: Handle | null, { nodes = 1, seed = 1, on = /./, batch = 0 } = {}) {
-  const program = { feeds: ['sales'], handle };
-  /** The entries of each call of a batch handler. */
-  const batches: string[][] = [];
-  const consumers = new Map<string, Feed>();
-  const told: { entity: string; error: unknown }[] = [];
-  const written: string[] = [];
-  const consume = (node: string, cluster = sim.node(node).cluster) => {
-    const tills = entities(cluster, tillKind(program.feeds));
-    if (program.handle === null || !on.test(node)) return;
-    const handleAll = async (entries: FeedEntry<TillKind>[], tx: Transaction) => {
-      batches.push(entries.map(({ key, seq }) => `${key}${seq}`));
-      for (const entry of entries) await program.handle?.(entry, tx, node);
-    };
-    const feed = batch
-      ? tills.feed('sales', handleAll, { batch })
-      : tills.feed('sales', async (entry, tx) => program.handle?.(entry, tx, node));
-    consumers.set(node, feed);
-  };
-  const sim = createSimulation({
-    seed,
-    nodes,
-    onLife: ({ name, cluster }) => {
-      consume(name, cluster);
-      cluster.events$.subscribe((event) => {
-        if (event.type === 'entity.troubled') told.push(event);
-      });
-    },
-  });
-  onTestFinished(() => sim.dispose());
-  const unwatch = sim.store.onCommit(({ values }) => written.push(String(values[0])));
-  sim.start();
-  await sim.waitForConvergence();
-  await sim.advance(2_000);
-  const tills = () => entities<TillKind>(sim.node('n1').cluster, { name: 'tills' });
-  const session = await sim.store.open('default', sim.clock);
-  return {
-    sim,
-    program,
-    batches,
-    consumers,
-    consume,
-    written,
-    unwatch,
-    tills,
-    session,
-    /** The reported errors, each as `entity reason`. */
-    told: () => told.map(({ entity, error }) => `${entity} ${FeedError.is(error) && error.reason}`),
-    error: () => told[0]?.error,
-    lag: () => sim.settle(session.feedLag()),
-    /** Makes one sale for each of the keys. A string stands for its letters. */
-    sell: async (keys: Iterable<string>) => {
-      await sim.settle(Promise.all([...keys].map((key) => tills().get(key).ask(sell(5)))));
-    },
-    of: (key: string) => written.filter((step) => step.startsWith(key)),
-    restart: async () => {
-      sim.kill('n1', { power: false });
-      sim.start('n1');
-      await sim.advance(3_000);
-    },
-  };
-}
 
 test('a feed gets each transition promptly, with its context and nothing redacted', async () => {
   const entries: unknown[] = [];
@@ -94,48 +21,6 @@ test('a feed gets each transition promptly, with its context and nothing redacte
   ]);
   expect(await lag()).toEqual([]);
 });
-
-test('one node consumes the transitions of all nodes', { tags: 'slow' }, async () => {
-  const { sim, sell, written } = await shop(record, { nodes: 3, on: /n2/ });
-  await sell('abcdefghij');
-  await sim.advance(600);
-  expect(written).toHaveLength(20);
-});
-
-test.each([
-  [1, 0],
-  [2, 0],
-  [3, 4],
-])(
-  'competing consumers write each transition once and in order despite faults (seed %i, batch size %i)',
-  { tags: 'slow' },
-  async (seed, batch) => {
-    const site = await shop(
-      async (entry, tx, node) => {
-        await record(entry, tx, node);
-        await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 15));
-        if ((entry.seq + sim.clock.now()) % 9 < 1) throw new Error('now and then');
-      },
-      { nodes: 3, seed, batch },
-    );
-    const { sim, tills, of, lag } = site;
-    const keys = [...'abcde'];
-    sim.store.degrade({ lostReplies: 0.02, lostRequests: 0.02, lateRequests: 0.02 });
-    for (const n of upTo(12)) {
-      const options = { once: `${n}`, timeoutMs: 60_000 };
-      const asks = keys.map((key) => tills().get(key).ask(sell(n), options));
-      await sim.settle(Promise.all(asks), { withinMs: 60_000 });
-      await sim.advance(20);
-      if (n % 4 > 0) continue;
-      sim.kill(n === 8 ? 'n3' : 'n2', { power: false });
-      sim.start(n === 8 ? 'n3' : 'n2');
-    }
-    sim.store.restore();
-    await sim.advance(60_000);
-    expect(keys.map(of)).toEqual(keys.map((key) => upTo(13).map((seq) => key + seq)));
-    expect(await lag()).toEqual([]);
-  },
-);
 
 describe('a transition whose handler throws', () => {
   test('blocks only its entity, is reported, and is delivered once the cause is gone', async () => {
@@ -166,16 +51,6 @@ describe('a transition whose handler throws', () => {
     expect(of('b')).toEqual(['b1', 'b2', 'b3']);
     expect(await lag()).toEqual([]);
   });
-
-  test('is reported at most ten times a minute if all entities are affected, and each of them counts as held up', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, sell, told, lag } = await shop(() => Promise.reject(new Error('no table')));
-    await sell(upTo(120).map(String));
-    await sim.advance(20_000);
-    expect(told()).toHaveLength(10);
-    expect(await lag()).toMatchObject([{ waiting: 240, heldUp: 120 }]);
-  });
 });
 
 test('a handler that hangs times out, and its retries delay no other entity', async () => {
@@ -189,20 +64,6 @@ test('a handler that hangs times out, and its retries delay no other entity', as
   await sell('b');
   await sim.advance(50);
   expect([of('a'), of('b')]).toEqual([[], ['b1', 'b2']]);
-});
-
-test('an entity with many slow transitions does not starve the others', {
-  tags: 'slow',
-}, async () => {
-  const { sim, sell, of } = await shop(async (entry, tx, node) => {
-    await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 60));
-    await record(entry, tx, node);
-  });
-  await sell('a'.repeat(200));
-  await sell('b');
-  await sim.advance(600);
-  expect(of('b')).toEqual(['b1', 'b2']);
-  expect(of('a').length).toBeLessThan(10);
 });
 
 test('transitions written by a later release block their entity, and are reported', async () => {
@@ -314,32 +175,6 @@ describe('a feed consumer', () => {
     expect(written).toEqual(['a1', 'a2']);
   });
 
-  test('pauses while its kind is stopped on the node, and resumes when the kind is served again', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, sell, of } = await shop(record, { nodes: 2, on: /n2/ });
-    const serve = () => entities(sim.node('n2').cluster, tillKind());
-    await sim.settle(serve().stop());
-    await sell('a');
-    await sim.advance(2_000);
-    expect(of('a')).toEqual([]);
-    serve();
-    await sim.advance(2_000);
-    expect(of('a')).toEqual(['a1', 'a2']);
-  });
-
-  test('reports a lasting store outage once, and resumes afterwards', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, sell, of, told } = await shop(record, { nodes: 2, on: /n2/ });
-    sim.store.cut('n2');
-    await sim.advance(15_000);
-    await sell('a');
-    sim.store.heal();
-    await sim.advance(3_000);
-    expect([of('a'), told()]).toEqual([['a1', 'a2'], ['tills store']]);
-  });
-
   test('is refused for an unknown name, a second time, and with wrong arguments', async () => {
     const { sim, tills } = await shop(record);
     const served = entities(sim.node('n1').cluster, tillKind(['sales', 'other']));
@@ -368,48 +203,5 @@ describe('a feed', () => {
     expect(told()).toEqual([]);
     await sim.advance(180_000);
     expect(told()).toEqual(['tills unconsumed']);
-  });
-
-  test('cannot be dropped while any node still declares it, even through a node that does not', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, program, tills, sell, lag } = await shop(null, { nodes: 2 });
-    await sell('ab');
-    program.feeds = [];
-    sim.kill('n2', { power: false });
-    sim.start('n2');
-    await sim.advance(5_000);
-    const stale = entities<TillKind>(sim.node('n2').cluster, { name: 'tills' });
-    const before = await lag();
-    for (const handle of [stale, tills()]) {
-      const refusal = await sim.settle(handle.dropFeed('sales').catch(String));
-      expect(refusal).toContain(`'tills' still declares "sales" on n1@`);
-    }
-    expect(await lag()).toMatchObject([{ waiting: before[0]?.waiting }]);
-  });
-
-  test('that is no longer declared is reported, and gets no entries once it is dropped', {
-    tags: 'slow',
-  }, async () => {
-    const { sim, program, restart, tills, sell, told, lag } = await shop(null);
-    await sell('ab');
-    const drop = (name: string) => sim.settle(tills().dropFeed(name).catch(String));
-    expect(await drop('sales')).toContain("'tills' still declares");
-    expect(await drop('a/b')).toContain('needs the name of a feed');
-    program.feeds = [];
-    await restart();
-    await sell('a'.repeat(1_000));
-    await sim.advance(120_000);
-    expect(told()).toEqual(['tills undeclared']);
-    const cancelled = tills().dropFeed('sales', { signal: AbortSignal.abort() });
-    await expect(cancelled).rejects.toMatchObject({ reason: 'cancelled', delivered: 'no' });
-    // `a` is awake at the drop, and `b` sleeps.
-    await sell('a');
-    expect(await drop('sales')).toBe(1_005);
-    await sell('abc');
-    expect(await lag()).toEqual([]);
-    expect(await sim.settle(tills().get('a').snapshot())).toMatchObject({
-      context: { total: 5_015 },
-    });
   });
 });

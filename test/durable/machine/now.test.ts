@@ -38,9 +38,7 @@ test('`now()` without `self` returns the simulated time in a guard of an entity'
   expect(await site.ask(kind, 'a', 'return')).toBe(undefined);
 });
 
-test('`scheduledAt()` returns the time at which a timer was due, even if it fires late', {
-  tags: 'slow',
-}, async () => {
+test('`scheduledAt()` returns the time at which a timer was due, even if it fires late', async () => {
   const kind = defineKind({
     name: 'reports',
     machine: createMachine({

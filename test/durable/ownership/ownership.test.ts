@@ -1,22 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { inGate } from '../../support/gate.ts';
-import { call, campaign, Ledger } from './campaign.ts';
-import { type HolderOptions, KIND, type LeaseHolder, LeaseHolders } from './lease-holders.ts';
-
-/** Starts one node for each letter of `names`, and waits until the cluster is in a steady state. */
-async function started(names: string, options: HolderOptions = {}): Promise<LeaseHolders> {
-  const world = new LeaseHolders(options);
-  for (const name of names) await world.add(name);
-  expect(await world.run(5_000, () => world.isEven())).toBe(true);
-  await world.run(2_000 + 1_000 * world.random.float());
-  return world;
-}
-
-function nodeOf(world: LeaseHolders, name: string): LeaseHolder {
-  const node = world.nodes.get(name);
-  if (!node) throw new Error(`no node ${name}`);
-  return node;
-}
+import { KIND, LeaseHolders } from './lease-holders.ts';
+import { nodeOf, SEEDS, started } from './ownership.fixtures.ts';
 
 /** How many shards some node serves at this moment. */
 function servedIn({ shards, nodes }: LeaseHolders): number {
@@ -24,8 +8,6 @@ function servedIn({ shards, nodes }: LeaseHolders): number {
     [...nodes.values()].some(({ ownership }) => ownership.isMine(KIND, shard));
   return Array.from({ length: shards }, (_, shard) => shard).filter(isServed).length;
 }
-
-const SEEDS = inGate([1, 2, 3, 4, 5, 6, 7, 8], [1, 2]);
 
 describe('a cluster in a steady state', () => {
   it('assigns each shard to exactly one node, and spreads them evenly', async () => {
@@ -162,30 +144,6 @@ describe('when nodes join and leave', () => {
     const claims = world.statements.filter(({ name, node }) => name === 'claim' && node === 'b');
     expect(claims.filter(({ atMs }) => atMs > world.clock.now() - 3_000)).toEqual([]);
     expect(await world.run(100, () => nodeOf(world, 'b').mine().length === 256)).toBe(true);
-  });
-
-  it('every request is answered within 250 ms during a rolling restart', {
-    tags: 'slow',
-  }, async () => {
-    const world = await started('abcde');
-    const ledger = new Ledger();
-    const endMs = world.clock.now() + 12_000;
-    for (let caller = 0; caller < 24; caller += 1) void call(world, ledger, caller, endMs);
-    for (const name of 'abcde') {
-      let hasLeft = false;
-      void world.leave(nodeOf(world, name)).then(() => {
-        hasLeft = true;
-      });
-      expect(await world.run(1_000, () => hasLeft)).toBe(true);
-      await world.run(300);
-      await world.add(name);
-      await world.run(1_000);
-    }
-    await world.run(6_000);
-    expect(ledger.broken).toEqual([]);
-    expect(ledger.acknowledged).toBeGreaterThan(500);
-    expect(ledger.slowestMs).toBeLessThan(250);
-    expect(world.isEven()).toBe(true);
   });
 
   it('a hand-over waits for running promises, but only for a limited time', async () => {
@@ -378,16 +336,4 @@ it('a node that has left sends no more statements and keeps no timer', async () 
   await world.run(5_000);
   expect(world.statements.slice(before).filter(({ node }) => node === 'a')).toEqual([]);
   expect(a.ownership.ownerOf(KIND, 1).node).toBe('b');
-});
-
-describe('under a random mix of all faults', () => {
-  it.each(SEEDS.slice(0, 5))(
-    'shard ownership keeps every invariant (seed %i)',
-    { tags: 'slow' },
-    async (seed) => {
-      const { broken, acknowledged } = await campaign({ seed });
-      expect(broken).toEqual([]);
-      expect(acknowledged).toBeGreaterThan(200);
-    },
-  );
 });

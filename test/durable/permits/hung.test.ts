@@ -2,21 +2,14 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
 import { systemPorts } from '../../../src/api/config/cluster-ports.ts';
-import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
+import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
-import { limit, type StepOptions, sequence, step } from '../../../src/machine.ts';
-import { createSimulation, testEntities } from '../../../src/testing/index.ts';
+import { limit, type StepOptions, step } from '../../../src/machine.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
 import { openShop } from '../../cli/shop.ts';
+import { hanging } from './hung.fixtures.ts';
 
 const TIMES = { timeoutMs: 2_000, releaseAfterMs: 3_000, retries: 0 };
-
-/** Each attempt hangs until the test calls its entry of `calls`. */
-function hanging(options: StepOptions) {
-  const calls: (() => void)[] = [];
-  const run = () => new Promise<void>((resolve) => calls.push(resolve));
-  const machine = sequence().step('resize', run, options).done();
-  return { calls, run, kind: defineKind({ name: 'jobs', machine, handOverMs: 1 }) };
-}
 
 async function threeJobs(options: StepOptions) {
   const { calls, kind } = hanging(options);
@@ -33,7 +26,7 @@ async function threeJobs(options: StepOptions) {
 describe.each([
   ['its concurrency', { concurrency: 1 }],
   ['the limit images', { limit: limit('images', { concurrency: 1 }) }],
-])('a hung attempt under %s', (owner, limited) => {
+])('a hung attempt under %s', (_, limited) => {
   test('loses its permit releaseAfterMs after its timeout, and only once', async () => {
     const { calls, startedAfter } = await threeJobs({ ...limited, ...TIMES });
     expect([await startedAfter(4_500), await startedAfter(1_000)]).toEqual([1, 2]);
@@ -63,38 +56,6 @@ describe.each([
     actors[1]?.stop();
     expect([await startedAfter(4_999), await startedAfter(1)]).toEqual([2, 3]);
   });
-
-  test('is reported by doctor until it ends', { tags: 'slow' }, async () => {
-    const { calls, kind } = hanging({ ...limited, timeoutMs: 1 });
-    const { node, cli } = await openShop();
-    const jobs = entities(node.cluster, kind, { store: memoryStore() });
-    await jobs.create('a');
-    await expect.poll(() => calls).toHaveLength(1);
-    await jobs.forget('a');
-    const report = `step resize hold 1 of the permits of ${owner}\n.* jobs/a\n.*releaseAfterMs.*\nno problem in the nodes`;
-    await expect
-      .poll(() => cli('doctor'))
-      .toMatchObject({ code: 0, stdout: expect.stringMatching(report) });
-    calls[0]?.();
-    expect((await cli('doctor')).stdout).not.toContain('hung');
-  });
-});
-
-test.each([
-  ['within its timeout', { concurrency: 1 }],
-  [
-    'under a mere rate',
-    { limit: limit('rate', { rate: { count: 9, perMs: 1_000 } }), timeoutMs: 1 },
-  ],
-  ['that has lost its permit', { concurrency: 1, timeoutMs: 1, releaseAfterMs: 0 }],
-])('doctor does not report an attempt %s', { tags: 'slow' }, async (_, options) => {
-  const { calls, kind } = hanging({ ...options, retries: 0 });
-  const { node, cli } = await openShop();
-  const jobs = entities(node.cluster, kind, { store: memoryStore() });
-  await jobs.create('a');
-  await expect.poll(() => calls).toHaveLength(1);
-  await jobs.forget('a');
-  expect((await cli('doctor')).stdout).not.toContain('hung');
 });
 
 test('hung permits alone do not fail doctor --strict', async () => {
@@ -129,18 +90,6 @@ test('no timer of releaseAfterMs outlives its attempt or its node', async () => 
   await expect.poll(pending).toBe(1);
   await node.cluster.stop();
   expect(pending()).toBe(0);
-});
-
-test('`result()` in `testEntities` waits until `releaseAfterMs` has freed the permit of a hung attempt', {
-  tags: 'slow',
-}, async () => {
-  const { kind, run } = hanging({ concurrency: 1, timeoutMs: 1_000, releaseAfterMs: 300_000 });
-  const resize = ({ attempt }: { attempt: number }) => (attempt === 1 ? run() : undefined);
-  const { of, dispose } = await testEntities({ kinds: [kind], steps: { resize } });
-  onTestFinished(dispose);
-  const job = await of(kind).create('a');
-  await job.result();
-  expect(await job.snapshot()).toMatchObject({ status: 'done' });
 });
 
 test.each([

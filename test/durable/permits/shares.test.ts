@@ -16,7 +16,6 @@ import type { LimitSwap } from '../../../src/durable/store/limit-session.ts';
 import { type LimitOptions, limit } from '../../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../../src/testing/index.ts';
 import { upTo } from '../entities/entity-nodes.ts';
-import { keysOf, startProvider } from './provider.ts';
 
 /**
  * Simulates nodes without entities that share one ledger row. Notifications between them are
@@ -267,22 +266,3 @@ test("the waiting steps of one group reduce a node's free slots by at most what 
   for (const priority of [0, 1]) node.add(3, 10, 'big', priority);
   expect(node.permits.room).toBe(3);
 });
-
-test.each([{ concurrency: 3 }, { perNode: 1 }])(
-  'no job runs twice while workers join under %j',
-  { tags: 'slow' },
-  async (options) => {
-    const { sim, calls, send, untilCalled, mostAtOnce } = await startProvider(
-      () => ({ limit: limit('api', options) }),
-      { nodes: 3, callMs: 200 },
-    );
-    for (const name of ['n2', 'n3']) sim.kill(name);
-    await sim.advance(15_000);
-    await send('go', keysOf('a', 150));
-    for (const name of ['n2', 'n3']) sim.start(name);
-    await untilCalled(150);
-    await sim.advance(10_000);
-    const workers = new Set(calls.map(({ node }) => node));
-    expect([calls.length, workers.size, mostAtOnce()]).toEqual([150, 3, 3]);
-  },
-);

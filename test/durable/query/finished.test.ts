@@ -3,20 +3,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { check, migrateAll } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { IndexedOrders, kindWith, type OrderKind, orderWith } from './indexed-orders.ts';
-
-const OUTDATED = { reason: 'outdated' };
-const byFunction = kindWith(['customer'], { version: 2, migrate: { 1: (old) => old } });
-
-/** One order finishes under version 1, without the index. Then `next` is deployed. */
-async function aged(next: OrderKind, ...open: readonly string[]): Promise<IndexedOrders> {
-  const shop = await IndexedOrders.start(kindWith([]));
-  await shop.add('closed', { customer: 'ann' }, 'pay', 'close');
-  for (const key of open) await shop.add(key, { customer: 'ann' });
-  await shop.deploy(next);
-  await shop.add('new', { customer: 'ann' });
-  return shop;
-}
+import { aged, byFunction, OUTDATED } from './finished.fixtures.ts';
+import { IndexedOrders, kindWith, orderWith } from './indexed-orders.ts';
 
 test('an old finished record fails only the lists that could match it', async () => {
   const shop = await aged(byFunction);
@@ -28,23 +16,6 @@ test('an old finished record fails only the lists that could match it', async ()
   for (const filter of [{ in: 'closed' }, { in: ['open', 'closed'] }, { where }]) {
     expect(await shop.outcome(shop.orders().list(filter))).toMatchObject(OUTDATED);
   }
-});
-
-test('a list does not scan finished records again after a restart, but still notices records that a rollback has written', {
-  tags: 'slow',
-}, async () => {
-  const shop = await aged(byFunction);
-  await shop.keys({ in: 'open' });
-  await shop.deploy(byFunction);
-  const scans = vi.spyOn(MemorySession.prototype, 'scanShapes');
-  onTestFinished(() => scans.mockRestore());
-  expect(await shop.keys({ in: 'open' })).toBe('new');
-  expect(scans).not.toHaveBeenCalled();
-
-  await shop.deploy(kindWith([]));
-  await shop.add('rolled-back', {});
-  await shop.deploy(byFunction);
-  expect(await shop.outcome(shop.orders().list({ in: 'open' }))).toMatchObject(OUTDATED);
 });
 
 test('the first list by state scans no records if every migration is a table rather than a function', async () => {
@@ -117,28 +88,6 @@ test('an entity stays active in a state that became final without a new version'
   expect(await shop.keys({ status: 'active' })).toBe('old');
 });
 
-test('a list by a new index is outdated for entities that finished in a state that is no longer final, until `migrateAll` has run', {
-  tags: 'slow',
-}, async () => {
-  const machineWith = (paid: { type?: 'final' }) =>
-    createMachine({
-      context: { customer: 'ann' },
-      initial: 'open',
-      states: { open: { on: { pay: 'paid' } }, paid },
-    });
-  const shop = await IndexedOrders.start(kindWith([], { machine: machineWith({ type: 'final' }) }));
-  await shop.add('old', {}, 'pay');
-  const next = kindWith(['customer'], { machine: machineWith({}) });
-  await shop.deploy(next);
-  await shop.add('new', {}, 'pay');
-  const where = { customer: 'ann' };
-  expect(await shop.keys({ status: 'active', where })).toBe('new');
-  expect(await shop.keys({ in: 'open', where })).toBe('');
-  expect(await shop.outcome(shop.orders().list({ in: 'paid', where }))).toMatchObject(OUTDATED);
-  await shop.migrate(next);
-  expect(await shop.keys({ in: 'paid', where })).toBe('new old');
-});
-
 test('a list of active entities includes one from an intermediate version in which its state was not final', async () => {
   const machineWith = (paid: { type?: 'final' }) =>
     createMachine({
@@ -182,15 +131,4 @@ test('an entity in a state named "forgotten" is not mistaken for a deleted one',
   for (const key of ['gone', 'kept']) await shop.add(key, {});
   await shop.sim.settle(shop.orders().forget('gone'));
   expect([await shop.keys({ status: 'active' }), await shop.keys({})]).toEqual(['kept', 'kept']);
-});
-
-test('a list notices a running node that lacks the index, even if all earlier records of that node were finished', {
-  tags: 'slow',
-}, async () => {
-  const shop = await IndexedOrders.start(kindWith(['customer']), kindWith([]));
-  const filter = { status: 'active', where: { customer: 'ann' } } as const;
-  for (const key of 'abcdef') await shop.add(key, { customer: 'ann' }, 'pay', 'close');
-  expect(await shop.keys(filter)).toBe('');
-  for (const key of 'ghijkl') await shop.add(key, { customer: 'ann' });
-  expect(await shop.outcome(shop.orders().list(filter))).toMatchObject(OUTDATED);
 });

@@ -4,31 +4,8 @@ import { createMachine } from 'xstate';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { IndexedOrders, kindWith, type OrderKind, orderWith } from './indexed-orders.ts';
-
-const plain = kindWith([]);
-const indexed = kindWith(['customer']);
-const OF_ANN = { where: { customer: 'ann' } };
-
-async function filled(...kinds: readonly OrderKind[]): Promise<IndexedOrders> {
-  const shop = await IndexedOrders.start(...kinds);
-  await shop.add('a', { customer: 'ann' });
-  await shop.add('b', { customer: 'bob' }, 'remind');
-  await shop.add('c', { customer: 'ann' }, 'pay', 'close');
-  return shop;
-}
-
-async function expectOutdated(shop: IndexedOrders, filter: object, why: string): Promise<void> {
-  for (const call of ['list', 'count'] as const) {
-    expect(await shop.outcome(shop.orders()[call](filter))).toMatchObject({
-      reason: 'outdated',
-      retryable: false,
-      message: expect.stringContaining(why),
-      hint: expect.stringContaining('migrateAll()'),
-      cause: { message: expect.stringContaining(why) },
-    });
-  }
-}
+import { IndexedOrders, kindWith, orderWith } from './indexed-orders.ts';
+import { expectOutdated, filled, indexed, OF_ANN, plain } from './old-records.fixtures.ts';
 
 /** Returns a function that gives the number of scans since it was last called. */
 function countScans(): () => number {
@@ -54,27 +31,6 @@ async function rewrite(
   expect(await sim.settle(session.write(request))).toBe(true);
 }
 
-test('a list by a new index fails as outdated until `migrateAll` has filled the index', {
-  tags: 'slow',
-}, async () => {
-  const shop = await filled(plain);
-  await shop.add('d', { customer: 'ann' }, 'break');
-  await shop.sim.advance(5_000);
-  const before = await shop.sim.settle(shop.orders().list());
-  await shop.deploy(indexed);
-  await expectOutdated(shop, OF_ANN, 'the entity "a" was written without the index "customer"');
-  expect(await shop.keys({ in: 'open' })).toBe('a b');
-  await shop.ask('a', { type: 'remind' });
-  await expectOutdated(shop, OF_ANN, 'the entity "b"');
-
-  expect(await shop.check(indexed)).toMatchObject({ ok: true, total: 4, outdated: 3 });
-  expect(await shop.migrate(indexed)).toMatchObject({ ok: true, outdated: 3, migrated: 3 });
-  expect(await shop.check(indexed)).toMatchObject({ outdated: 0 });
-  expect(await shop.keys(OF_ANN)).toBe('a c d');
-  const [, ...others] = await shop.sim.settle(shop.orders().list());
-  expect(others).toEqual(before.slice(1).map((item) => ({ ...item, revision: item.revision + 1 })));
-});
-
 test('adding an index leaves the existing indexes usable', async () => {
   const shop = await filled(indexed);
   await shop.deploy(kindWith(['seats', 'customer']));
@@ -95,26 +51,6 @@ test('records are scanned once to check an index, and not again after a restart'
   await shop.add('d', { customer: 'ann' });
   expect([await shop.keys(OF_ANN), await shop.keys({ in: 'open' })]).toEqual(['a c d', 'a b d']);
   expect(scans()).toBe(0);
-});
-
-test('a list by index fails as outdated whenever a running node that lacks the index has written again', {
-  tags: 'slow',
-}, async () => {
-  const shop = await IndexedOrders.start(indexed, plain);
-  const keys = [...'abcdefghij'];
-  expect(await shop.keys(OF_ANN)).toBe('');
-  for (const key of keys) await shop.add(key, { customer: 'ann' });
-  await expectOutdated(shop, OF_ANN, 'without the index "customer"');
-  await shop.migrate(indexed);
-  expect(await shop.keys(OF_ANN)).toBe(keys.join(' '));
-
-  // That node cannot compute the new value, and must not leave the old one.
-  for (const key of keys) await shop.ask(key, { type: 'set', values: { customer: 'bob' } });
-  await expectOutdated(shop, { where: { customer: 'bob' } }, 'without the index "customer"');
-  await shop.deploy(indexed, 'n2');
-  await shop.migrate(indexed);
-  expect(await shop.keys(OF_ANN)).toBe('');
-  expect(await shop.keys({ where: { customer: 'bob' } })).toBe(keys.join(' '));
 });
 
 test('`in` follows the states of migrations, and items are migrated', async () => {

@@ -4,25 +4,9 @@ import { createMachine } from 'xstate';
 import { sortable } from '../../../src/durable/entity/kind/sorted-fields.ts';
 import { defineKind, type EntitiesOf } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { IndexedOrders, kindWith } from './indexed-orders.ts';
+import { type IndexedOrders, kindWith } from './indexed-orders.ts';
+import { by, filled, keys, page } from './sorted.fixtures.ts';
 
-const by = ({ context }: { context: Record<string, unknown> }) => context.total;
-const sorted = kindWith(['customer'], { sort: { total: { by }, own: { by, within: 'customer' } } });
-
-async function filled(kind = sorted): Promise<IndexedOrders> {
-  const shop = await IndexedOrders.start(kind, null);
-  await shop.add('a', { customer: 1, total: 10 });
-  await shop.add('b', { customer: 12, total: 9 }, 'pay');
-  await shop.add('c', { customer: 1, total: -2.5 }, 'pay');
-  await shop.add('d', { customer: 1, total: 9 });
-  await shop.add('e', { customer: 1, total: null });
-  return shop;
-}
-
-const page = (shop: IndexedOrders, query: object) =>
-  shop.sim.settle(shop.orders('n2').list({ sort: 'total', ...query }));
-const keys = async (shop: IndexedOrders, query: object = {}) =>
-  (await page(shop, query)).map(({ key }) => key).join(' ');
 const set = (shop: IndexedOrders, key: string, values: object) =>
   shop.ask(key, { type: 'set', values });
 
@@ -104,22 +88,6 @@ test('keys can be listed in descending order', async () => {
   expect(await descending({})).toBe('e d c b a');
   expect(await descending({ after: 'd', limit: 2 })).toBe('c b');
   expect(await descending({ in: 'open', where: { customer: 1 } })).toBe('e d a');
-});
-
-test('a sort that is new, or whose `within` has changed, fails as outdated until `migrateAll` has run', {
-  tags: 'slow',
-}, async () => {
-  const shop = await filled(kindWith(['customer'], { sort: { own: { by } } }));
-  await shop.deploy(sorted);
-  for (const sort of ['total', 'own']) {
-    expect(await shop.outcome(shop.orders().list({ sort, where: { customer: 1 } }))).toMatchObject({
-      reason: 'outdated',
-      message: expect.stringContaining(`the entity "a" was written without the sort "${sort}"`),
-    });
-  }
-  expect(await shop.migrate(sorted)).toMatchObject({ outdated: 5, migrated: 5 });
-  expect(await shop.check(sorted)).toMatchObject({ outdated: 0, warnings: [] });
-  expect(await keys(shop, { sort: 'own', where: { customer: 1 } })).toBe('c d a');
 });
 
 test('a non-numeric value is reported once, and only drops its entity from the sorted list', async () => {

@@ -38,9 +38,7 @@ export function testSample(
   );
 
   describeSqlite('with SQLite', () => {
-    test(`the stored sample of format ${format} resumes from a SQLite file`, {
-      tags: 'slow',
-    }, async () => {
+    test(`the stored sample of format ${format} resumes from a SQLite file`, async () => {
       const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
       onTestFinished(() => rmSync(folder, { recursive: true }));
       const file = join(folder, 'sample.db');

@@ -1,50 +1,9 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { unservedIn } from '../../../src/durable/admin/unserved.ts';
 import { check, defineKind, entities } from '../../../src/durable/index.ts';
-import { cron, sequence } from '../../../src/machine.ts';
-import { createSimulation } from '../../../src/testing/index.ts';
 import { KindNode } from '../entities/kind-node.ts';
-
-const HOUR_MS = 3_600_000;
-
-function reports() {
-  const runs: string[] = [];
-  const machine = sequence<{ scheduledAt: number }>()
-    .step(
-      'run',
-      ({ input }) => {
-        const time = new Date(input.scheduledAt).toISOString().slice(11, 16);
-        runs.push(time);
-        if (time === '02:00') throw new Error('broken');
-      },
-      { retries: 0 },
-    )
-    .done();
-  const kindOf = (pattern?: string, more = {}) =>
-    defineKind({
-      name: 'reports',
-      machine,
-      schedule: pattern === undefined ? undefined : cron(pattern, 'UTC'),
-      ...more,
-    });
-  return { runs, kindOf };
-}
-
-/** The simulation begins at midnight. */
-async function hourly(more = {}) {
-  const { runs, kindOf } = reports();
-  const kind = kindOf('0 * * * *', more);
-  const site = await KindNode.start([kind]);
-  await site.sim.advance(5_000);
-  const runsIn = async (hours: number) => {
-    await site.sim.skip(hours * HOUR_MS);
-    return runs.splice(0);
-  };
-  const tell = (type: string, fields = {}) =>
-    site.ask({ ...kind, name: 'reports.schedule' }, 'main', type, fields);
-  return { site, kind, kindOf, runsIn, tell };
-}
+import { HOUR_MS, hourly, reports } from './scheduler-machine.fixtures.ts';
 
 test('each scheduled time gets its own entity, and a halted run does not delay later ones', async () => {
   const { site, kind, runsIn } = await hourly();
@@ -61,19 +20,6 @@ test('after downtime, only the latest missed time runs, and the others are repor
   expect(site.troubles).toEqual([
     expect.stringContaining('from 2026-01-01T01:00:00.000Z until before 2026-01-01T05:00:00.000Z'),
   ]);
-});
-
-test('a deleted run is not repeated on a node whose clock is behind', {
-  tags: 'slow',
-}, async () => {
-  const { site, kind, runsIn, tell } = await hourly({ forgetAfterMs: 1_000 });
-  expect(await runsIn(1.1)).toEqual(['01:00']);
-  expect(await site.run(site.of(kind).count())).toBe(0);
-  site.sim.kill('n1', { power: false });
-  site.sim.start('n1', { wallOffsetMs: -HOUR_MS / 2 });
-  await site.sim.advance(5_000);
-  for (const type of ['pause', 'resume']) await tell(type);
-  expect(await runsIn(1.5)).toEqual(['02:00']);
 });
 
 test('the history of a kind also shows when its schedule was paused, for 90 days', async () => {
@@ -148,27 +94,6 @@ test('stopping the kind stops its schedule', async () => {
   await site.crash();
   expect(await runsIn(0.5)).toEqual(['03:00']);
 });
-
-test.for(['n1', 'n2', 'n3'])(
-  'the schedule of the highest version applies when %s is the node with that version',
-  { tags: 'slow' },
-  async (newest) => {
-    const { runs, kindOf } = reports();
-    const sim = createSimulation({
-      nodes: 3,
-      onStart: ({ cluster, name }) =>
-        void entities(
-          cluster,
-          name === newest ? kindOf('20 * * * *', { version: 2 }) : kindOf('10 * * * *'),
-        ),
-    });
-    onTestFinished(() => sim.dispose());
-    sim.start();
-    await sim.advance(30_000);
-    await sim.skip(HOUR_MS);
-    expect(runs).toEqual(['00:20']);
-  },
-);
 
 test('a `schedule` that is a plain string is refused, and `check` notes a schedule without `forgetAfterMs`', async () => {
   const { site, kind, kindOf } = await hourly();

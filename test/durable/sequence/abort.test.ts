@@ -2,28 +2,15 @@
 import * as v from 'valibot';
 import { expect, onTestFinished, test } from 'vitest';
 import { createActor } from 'xstate';
-import { defineKind, type EntitiesOf, entities } from '../../../src/durable/index.ts';
-import { type StepOptions, sequence } from '../../../src/machine.ts';
-import { createSimulation, type Scenario, testEntities } from '../../../src/testing/index.ts';
+import { type EntitiesOf, entities } from '../../../src/durable/index.ts';
+import type { StepOptions } from '../../../src/machine.ts';
+import { createSimulation, testEntities } from '../../../src/testing/index.ts';
 import { expose } from '../../../src/web/expose.ts';
 import type { Schemas } from '../../../src/web/rules.ts';
-import { outcomeOn } from '../../testing/explore/engines.ts';
 import { KindNode } from '../entities/kind-node.ts';
+import { ABORT, uploads } from './abort.fixtures.ts';
 
-const ABORT = { type: 'cancel', abort: true } as const;
 const REFUSED = Object.assign(new Error('429'), { delivered: 'no', retryable: true });
-
-function uploads(options: StepOptions = {}) {
-  const calls: { signal: AbortSignal; resolve(value: 1): void; reject(error: Error): void }[] = [];
-  const machine = sequence()
-    .step(
-      'upload',
-      ({ signal }) => new Promise((resolve, reject) => calls.push({ signal, resolve, reject })),
-      { minDelayMs: 20_000, maxDelayMs: 20_000, ...options },
-    )
-    .done();
-  return { calls, machine, kind: defineKind({ name: 'uploads', machine }) };
-}
 
 async function started(options?: StepOptions) {
   const { calls, kind } = uploads(options);
@@ -107,30 +94,6 @@ test.for([false, true])(
     for (const { resolve } of calls) resolve(1);
     const output = { outcome: atMostOnce ? 'done' : 'cancelled' };
     expect([await upload.result(), actor.getSnapshot().output]).toEqual([output, output]);
-  },
-);
-
-test.for([false, true])(
-  '`explore` finds an aborted job whose call took effect, unless the step has `atMostOnce` (atMostOnce: %s)',
-  { tags: 'slow' },
-  async (atMostOnce) => {
-    const { kind } = uploads({ atMostOnce });
-    const scenario: Scenario<typeof kind, { isUploaded: boolean }> = {
-      kinds: [kind],
-      world: () => ({ isUploaded: false }),
-      steps: { upload: (_, { world }) => void Object.assign(world, { isUploaded: true }) },
-      start: async ({ of, may }) => {
-        const upload = await of(kind).create('u');
-        may('abort', () => upload.ask(ABORT));
-      },
-      atEnd: {
-        honest: ({ world, state }) => !world.isUploaded || state(kind, 'u')?.value !== 'cancelled',
-      },
-    };
-    const quick = await outcomeOn('quick', scenario as never, ['uploads/u'], { faults: 1 });
-    const full = await outcomeOn('full', scenario as never, ['uploads/u'], { faults: 1 });
-    expect(quick).toEqual({ ...full, fallback: null });
-    expect(quick.verdict.invariant).toBe(atMostOnce ? undefined : 'honest');
   },
 );
 

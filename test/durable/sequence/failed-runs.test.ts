@@ -3,36 +3,15 @@
  * changes nothing.
  */
 
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { type AnyKind, defineKind, entities, migrateAll } from '../../../src/durable/index.ts';
+import { type AnyKind, defineKind, migrateAll } from '../../../src/durable/index.ts';
 import { runEntity, sequence, step } from '../../../src/machine.ts';
-import { createSimulation, explore } from '../../../src/testing/index.ts';
 import { KindNode } from '../entities/kind-node.ts';
+import { ALWAYS, Printer } from './failed-runs.fixtures.ts';
 
-const ALWAYS = { mayFail: 'always', retries: 0 } as const;
 const kindOf = (machine: AnyKind['machine'], more: object = {}): AnyKind =>
   defineKind({ name: 'jobs', machine, ...more });
-
-class Printer {
-  isDown = true;
-  /** The number at the end of each idempotency key, and the attempt. */
-  readonly calls: string[] = [];
-  readonly pass = async ({ key, attempt }: { key: string; attempt: number }) => {
-    this.calls.push(`${key.replace(/.*#/, '#')} ${attempt}`);
-  };
-  readonly print: Printer['pass'] = async (args) => {
-    await this.pass(args);
-    if (this.isDown) throw new Error('out of paper');
-  };
-  job(options: object = {}, name: 'print' | 'press' = 'print') {
-    return sequence()
-      .step('render', this.pass)
-      .step(name, this.print, { ...ALWAYS, ...options })
-      .step('ship', this.pass)
-      .done();
-  }
-}
 
 async function ran(kind: AnyKind, ...others: AnyKind[]) {
   const site = await KindNode.start([kind, ...others]);
@@ -211,68 +190,4 @@ test('`retry` with `failed: true` is refused for a failed child job, and for its
   const { site, expectRefusal } = await ran(parent, child);
   await expectRefusal('calls another entity');
   expect(String(await site.run(site.of(child).retry('c', { failed: true })))).toContain('parent');
-});
-
-test('`retry` with `failed: true` applies only once if the owner dies after storing it', {
-  tags: 'slow',
-}, async () => {
-  const printer = new Printer();
-  let owner = '';
-  const kindOn = (name: string) => {
-    const print: Printer['print'] = (args) => {
-      owner ||= name;
-      return printer.print(args);
-    };
-    return defineKind({ name: 'jobs', machine: sequence().step('print', print, ALWAYS).done() });
-  };
-  const onLife = ({ name, cluster }: { name: string; cluster: Parameters<typeof entities>[0] }) =>
-    void entities(cluster, kindOn(name));
-  const sim = createSimulation({ seed: 1, nodes: 2, onLife });
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  await sim.advance(5_000);
-  const jobsOn = (node: string) =>
-    entities<ReturnType<typeof kindOn>>(sim.node(node).cluster, { name: 'jobs' });
-  await sim.settle(jobsOn('n1').create('j'));
-  await sim.advance(1_000);
-  sim.store.loseReply(owner);
-  const retrying = jobsOn(owner === 'n1' ? 'n2' : 'n1').retry('j', {
-    failed: true,
-    timeoutMs: 60_000,
-  });
-  await sim.advance(50);
-  sim.kill(owner);
-  expect(await sim.settle(retrying)).toBe(true);
-  await sim.advance(30_000);
-  // The second attempt was stored, and never started.
-  expect(printer.calls).toEqual(['#1 1', '#1 3']);
-});
-
-test('under all explored faults, `retry` with `failed: true` never calls the step with a second idempotency key', {
-  tags: 'slow',
-}, async () => {
-  const machine = sequence().step('print', new Printer().print, ALWAYS).done();
-  const kind = defineKind({ name: 'jobs', machine });
-  let hasRetried = false;
-  await explore(
-    {
-      kinds: [kind],
-      world: () => ({ keys: [] as string[] }),
-      steps: {
-        print: ({ key }, { world }) => {
-          world.keys.push(key);
-          throw new Error('out of paper');
-        },
-      },
-      start: async ({ of, may }) => {
-        await of(kind).create('j');
-        may('an operator retries', async () => {
-          if (await of(kind).retry('j', { failed: true })) hasRetried = true;
-        });
-      },
-      always: { 'one key': ({ world }) => new Set(world.keys).size <= 1 },
-    },
-    { faults: 2 },
-  );
-  expect(hasRetried).toBe(true);
 });

@@ -1,25 +1,10 @@
 import { expect, test } from 'vitest';
-import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
+import { defineKind, entities } from '../../../src/durable/index.ts';
 import { limit, sequence, step } from '../../../src/machine.ts';
 import { explore } from '../../../src/testing/index.ts';
-import { KindNode } from '../entities/kind-node.ts';
+import { jobOf, ran } from './may-fail.fixtures.ts';
 
-const ALWAYS = { mayFail: 'always', retries: 1, maxDelayMs: 1_000, timeoutMs: 2_000 } as const;
 const corrupt = () => Promise.reject(new Error('bad header'));
-const jobOf = (run: () => unknown, options: object = {}) =>
-  sequence()
-    .sleep('rest', 100)
-    .step('resize', run, { ...ALWAYS, ...options })
-    .done();
-
-async function ran(machine: AnyKind['machine']) {
-  const kind = defineKind({ name: 'jobs', machine, feeds: ['ends'], forgetAfterMs: 120_000 });
-  const site = await KindNode.start([kind]);
-  const { lastErrors } = site;
-  await site.create(kind, 'j');
-  await site.sim.advance(10_000);
-  return { site, kind, lastErrors, state: () => site.snapshot(kind, 'j') };
-}
 
 test.for([
   ['an error', corrupt, 'bad header'],
@@ -77,19 +62,6 @@ test("an `atMostOnce` step that is added with `provide` halts on an unknown outc
   const resize = step<unknown, undefined>(corrupt, { atMostOnce: true });
   const { state } = await ran(jobOf(corrupt).provide({ actors: { resize } }));
   expect(await state()).toMatchObject({ status: 'active', halted: expect.any(String) });
-});
-
-test("with `mayFail: 'always'`, the tenth crash ends the job as failed, and is reported", {
-  tags: 'slow',
-}, async () => {
-  const { site, state, lastErrors } = await ran(
-    jobOf(() => new Promise(() => {}), { timeoutMs: 60_000 }),
-  );
-  for (let crashes = 0; crashes < 10; crashes += 1) {
-    await site.crash();
-    await site.sim.advance(10_000);
-  }
-  expect([(await state()).value, ...lastErrors]).toEqual(['failed', expect.stringContaining('10')]);
 });
 
 test("`explore` finds no halt in a job with `mayFail: 'always'`", async () => {

@@ -2,7 +2,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createActor, createMachine, fromPromise, toPromise, waitFor } from 'xstate';
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
 import { limit, runEntity, type StepArgs, sequence, step } from '../../../src/machine.ts';
-import { explore, testEntities } from '../../../src/testing/index.ts';
+import { testEntities } from '../../../src/testing/index.ts';
 import { KindNode } from '../entities/kind-node.ts';
 
 const nothing = () => {};
@@ -290,29 +290,4 @@ test('in `testEntities`, one fake replaces all steps of that name in several kin
   await (await of(mails).create('m', { to: 'ada' })).result();
   await (await of(pages).create('p', { page: 2 })).result();
   expect(seen).toEqual(['ada', 2]);
-});
-
-test('explore accepts the unknown outcome of an atMostOnce step, but no other lasting halt', {
-  tags: 'slow',
-}, async () => {
-  const search = (post: () => void, atMostOnce: boolean, output = nothing) => {
-    const kind = defineKind({
-      name: 'posts',
-      machine: sequence().step('post', nothing, { atMostOnce }).done(output),
-    });
-    return explore(
-      {
-        kinds: [kind],
-        steps: { post },
-        start: ({ of }) => of(kind).create('p'),
-        atEnd: { finished: ({ state }) => state(kind, 'p')?.value === 'done' },
-      },
-      { faults: 1 },
-    );
-  };
-  expect((await search(nothing, true)).halts).toEqual([expect.stringContaining('posts/p in post')]);
-  await expect(search(nothing, true, () => JSON.parse('{'))).rejects.toThrow(
-    'no entity stays halted',
-  );
-  await expect(search(refuse, false)).rejects.toThrow('no entity stays halted');
 });

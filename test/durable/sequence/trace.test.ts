@@ -11,7 +11,6 @@ import { type JobTrace, UNKNOWN_TRACE } from '../../../src/inventory/job-trace.t
 import { isSecretName } from '../../../src/inventory/redaction.ts';
 import { type StepArgs, sequence } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
-import { explore } from '../../../src/testing/index.ts';
 import { KindNode } from '../entities/kind-node.ts';
 
 const QUICK = { minDelayMs: 10, maxDelayMs: 10 };
@@ -155,24 +154,6 @@ test('no part of a secret is stored if a long message is cut within it', () => {
   expect(tracedError(`${secrets.join(' ')} are refused`, secrets)).toBe(
     'Error: [hidden] [hidden] [hidden] [hidden]...',
   );
-});
-
-test('explore treats jobs that differ only in their trace as equal', { tags: 'slow' }, async () => {
-  const machine = sequence()
-    .step('charge', () => {})
-    .step('ship', () => {})
-    .done();
-  const kind = defineKind({ name: 'jobs', machine });
-  const result = await explore(
-    {
-      kinds: [kind],
-      steps: { charge: () => {}, ship: () => {} },
-      start: ({ of }) => of(kind).create('j'),
-      atEnd: { 'it is done': ({ state }) => state(kind, 'j')?.value === 'done' },
-    },
-    { faults: 2 },
-  );
-  expect(result).toMatchObject({ runs: 732, fallback: null });
 });
 
 function tracedWith(error: unknown) {

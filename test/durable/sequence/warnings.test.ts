@@ -17,21 +17,6 @@ test('a step result with the name of an input field is reported once, and takes 
   expect((await site.snapshot(kind, 'b')).output.value).toBe('Ada');
 });
 
-test('a `start` part that creates over 10,000 entities causes a warning', {
-  tags: 'slow',
-}, async () => {
-  const machine = sequence<{ length: number }>()
-    .start('all', 'mails', ({ length }) => Array.from({ length }, () => ({ input: {} })))
-    .done();
-  const kind = defineKind({ name: 'newsletters', machine });
-  const site = await KindNode.start([kind]);
-  const warnings = () => site.troubles.filter((text) => text.includes('batch'));
-  await site.create(kind, 'a', { length: 10_000 });
-  expect(warnings()).toEqual([]);
-  await site.create(kind, 'b', { length: 10_001 });
-  expect(warnings()).toEqual([expect.stringContaining("starts 10,001 entities of 'mails'")]);
-});
-
 const MACHINES = {
   'the last step': (run: () => unknown) => sequence().step('post', run).done(),
   'an earlier step': (run: () => unknown) => sequence().step('post', run).sleep('rest', 1).done(),

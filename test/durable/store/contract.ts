@@ -86,8 +86,8 @@ function load(life: LeaseId, key: string, changes: Partial<ReadRequest> = {}): R
 
 export function storeContract(
   open: () => Promise<EntityStore>,
-  /** Further tags for the large cases, which can exceed a server's timeouts on a busy machine. */
-  sizeTags: string[] = [],
+  /** The large cases can exceed a server's timeouts on a busy computer. */
+  { withLargeCases = true } = {},
 ): void {
   let store: EntityStore;
   let cluster = '';
@@ -608,21 +608,25 @@ export function storeContract(
       },
     );
 
-    test('a record of 20 MiB is stored and read beside small ones', {
-      tags: sizeTags,
-    }, async () => {
-      const { on, life, read } = await post();
-      const body = systemRandom.bytes(20 * MIB);
-      const records = [
-        newRecord(life, 'a'),
-        newRecord(life, 'large', { body }),
-        newRecord(life, 'b'),
-      ];
-      expect(await Promise.all(records.map((each) => on.write(each)))).toEqual([true, true, true]);
-      const [large, small] = await Promise.all([read('large'), read('a')]);
-      expect(Buffer.compare(large.body ?? text('none'), body)).toBe(0);
-      expect(plain(small.body)).toBe('first');
-    });
+    if (withLargeCases) {
+      test('a record of 20 MiB is stored and read beside small ones', async () => {
+        const { on, life, read } = await post();
+        const body = systemRandom.bytes(20 * MIB);
+        const records = [
+          newRecord(life, 'a'),
+          newRecord(life, 'large', { body }),
+          newRecord(life, 'b'),
+        ];
+        expect(await Promise.all(records.map((each) => on.write(each)))).toEqual([
+          true,
+          true,
+          true,
+        ]);
+        const [large, small] = await Promise.all([read('large'), read('a')]);
+        expect(Buffer.compare(large.body ?? text('none'), body)).toBe(0);
+        expect(plain(small.body)).toBe('first');
+      });
+    }
 
     test('requests beyond the queue limit are refused at once', async () => {
       const { on, life } = await post();
@@ -779,21 +783,21 @@ export function storeContract(
       ]);
     });
 
-    test('10,000 messages of one write keep their order', {
-      tags: ['slow', ...sizeTags],
-    }, async () => {
-      const { read, write, send } = await post();
-      const numbers = Array.from({ length: 10_000 }, (_, index) => `${index}`);
-      await send(numbers.map((each) => newMessage('a', each)));
-      const found: (string | null)[] = [];
-      for (let page = 0; page < 20; page += 1) {
-        const { inbox } = await read('a');
-        found.push(...inbox.map(({ body }) => plain(body)));
-        await write('a', { ran: inbox.map(({ id }) => id) });
-      }
-      expect(found).toEqual(numbers);
-      expect((await read('a')).inbox).toEqual([]);
-    });
+    if (withLargeCases) {
+      test('10,000 messages of one write keep their order', async () => {
+        const { read, write, send } = await post();
+        const numbers = Array.from({ length: 10_000 }, (_, index) => `${index}`);
+        await send(numbers.map((each) => newMessage('a', each)));
+        const found: (string | null)[] = [];
+        for (let page = 0; page < 20; page += 1) {
+          const { inbox } = await read('a');
+          found.push(...inbox.map(({ body }) => plain(body)));
+          await write('a', { ran: inbox.map(({ id }) => id) });
+        }
+        expect(found).toEqual(numbers);
+        expect((await read('a')).inbox).toEqual([]);
+      });
+    }
 
     test('two clusters do not see the messages of each other', async () => {
       const [one, two] = [await post(), await post()];

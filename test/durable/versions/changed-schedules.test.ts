@@ -71,7 +71,7 @@ test.each([
   },
 );
 
-test('a migration reschedules even a sleeping entity', { tags: 'slow' }, async () => {
+test('a migration reschedules even a sleeping entity', async () => {
   const { deploy, sim, kindWith, runs } = await deployed(MONTHLY);
   await sim.settle(deploy.tell('reports', 'ann', ['look']));
   const next = kindWith(DAILY, ['sales'], RESCHEDULE);

@@ -4,52 +4,13 @@
  */
 
 import { describe, expect, onTestFinished, test } from 'vitest';
-import {
-  type AnyStateMachine,
-  assign,
-  createActor,
-  createMachine,
-  fromPromise,
-  raise,
-  sendTo,
-} from 'xstate';
+import { assign, createActor, raise, sendTo } from 'xstate';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { reconcileRecord } from '../../../src/durable/executor/migration/reconcile.ts';
-import type { Migrations } from '../../../src/durable/index.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { policiesOf } from '../../support/entity-form.ts';
 import { Deploy, kindOf, linesOf } from './deploy.ts';
-
-/** Builds a machine. With `isFirst`, as before the deploy, only the actor `quick` ever finishes. */
-function machineOf(config: object, isFirst = false): AnyStateMachine {
-  const mail = fromPromise(async ({ input }) => (isFirst ? new Promise(() => {}) : input));
-  const actors = { mail, quick: fromPromise(async () => {}), deaf: createMachine({}) };
-  const whole: object = { id: 'm', context: { log: [] }, on: { look: {} }, ...config };
-  return createMachine(whole, { actors });
-}
-
-/** Sends the events to an entity, and then loads it with the second machine. */
-async function changed(before: object, after: object, events: string[] = [], migrate?: Migrations) {
-  const deploy = new Deploy();
-  onTestFinished(() => deploy.sim.dispose());
-  const isWayDown = migrate?.[2] !== undefined;
-  await deploy.serve(kindOf('k', machineOf(before, true), undefined, isWayDown ? 2 : 1));
-  await deploy.sim.settle(deploy.tell('k', 'a', ['look', ...events]));
-  await deploy.sim.advance(500);
-  const kind = kindOf('k', machineOf(after), migrate, migrate && !isWayDown ? 2 : 1);
-  deploy.kill();
-  const says = linesOf(await deploy.check(kind));
-  await deploy.serve(kind);
-  const halts = await deploy.sim.settle(deploy.isUnreadable('k', 'a'));
-  const state = async (...types: string[]) => {
-    await deploy.sim.settle(deploy.tell('k', 'a', types));
-    await deploy.sim.advance(100);
-    return deploy.state('k', 'a');
-  };
-  return { says, halts, told: deploy.told, state };
-}
-
-const inState = (s: object) => ({ initial: 's', states: { s, z: {} } });
+import { changed, inState, machineOf } from './fitting.fixtures.ts';
 
 test.each([
   ['shop.order', 'shop.order', undefined],
@@ -201,13 +162,6 @@ describe('several invocations of one actor in one state', () => {
     expect(says).toEqual(['ambiguous mail: a', 'not_started quick: a']);
     expect((await state()).context).toEqual(RIGHT);
   });
-});
-
-test('a downgrade reports which completed work it drops', { tags: 'slow' }, async () => {
-  const newer = inState({ invoke: { src: 'quick' }, after: { 10: {} } });
-  const { says, told } = await changed(newer, inState({}), [], { 2: {} });
-  expect(says).toEqual(['dropped 10: a', 'dropped quick: a']);
-  expect(told.join()).toContain('so a later start would repeat it');
 });
 
 describe('`check` of an active entity whose state is final in the new machine', () => {

@@ -1,5 +1,5 @@
 /** `migrateAll` beside a running node, and the migrations that loading shares with it. */
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   assign,
   createActor,
@@ -11,94 +11,11 @@ import {
   spawnChild,
 } from 'xstate';
 import { check, entities, memoryStore, migrateAll } from '../../../src/durable/index.ts';
-import { fieldsOf } from '../../../src/fields.ts';
-import { askEntity, reply, step } from '../../../src/machine.ts';
-import { Deploy, kindOf, linesOf } from './deploy.ts';
-
-function deployed(): Deploy {
-  const deploy = new Deploy();
-  onTestFinished(() => deploy.sim.dispose());
-  return deploy;
-}
-
-const upTo = (count: number) => Array.from({ length: count }, (_, n) => `k${n}`);
-
-const counterOf = (field: string, open: object = {}, implementations: object = {}) =>
-  createMachine(
-    {
-      context: { [field]: 0 },
-      initial: 'open',
-      on: {
-        add: {
-          actions: assign(({ context }) => ({ [field]: Number(fieldsOf(context)[field]) + 1 })),
-        },
-        look: { actions: reply(({ context }) => context) },
-        break: '.breaking',
-      },
-      states: {
-        open,
-        late: {},
-        breaking: { after: { 10: { target: 'open', guard: () => JSON.parse('') } } },
-      },
-    },
-    implementations,
-  );
-
-const FIRST = kindOf('counters', counterOf('n'));
-const SECOND = kindOf('counters', counterOf('count'), {
-  1: { context: ({ n }: { n: number }) => ({ count: n }) },
-});
-
-/** Creates `count` counters of version 1, each with the value 1. */
-async function counters(count: number): Promise<Deploy> {
-  const deploy = deployed();
-  await deploy.serve(FIRST);
-  await deploy.sim.settle(Promise.all(upTo(count).map((k) => deploy.tell('counters', k, ['add']))));
-  await deploy.sim.advance(2_000);
-  return deploy;
-}
-
-async function rowsOf({ sim }: Deploy) {
-  const session = await sim.store.open('default', sim.clock);
-  return sim.settle(session.list({ kind: 'counters', limit: 1_000 }));
-}
+import { askEntity, reply } from '../../../src/machine.ts';
+import { kindOf, linesOf } from './deploy.ts';
+import { counterOf, counters, deployed, FIRST, rowsOf, SECOND } from './migrate-all.fixtures.ts';
 
 describe('migrateAll', () => {
-  test('loses no event of a node that writes the same entities', { tags: 'slow' }, async () => {
-    const deploy = await counters(30);
-    await deploy.serve(SECOND);
-    const { sim } = deploy;
-    sim.store.degrade({ latencyMs: { min: 1, max: 20 } });
-    // Some events come before the read of the migration, some before its write, and some after.
-    const adding = upTo(30).map(async (key, at) => {
-      await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, at / 3));
-      await deploy.tell('counters', key, ['add', 'add']);
-    });
-    const report = await deploy.migrate(SECOND);
-    await sim.settle(Promise.all(adding));
-    expect(report).toMatchObject({ ok: true, total: 30, outdated: 30 });
-    expect(report.migrated).toBeGreaterThan(0);
-    for (const key of upTo(30)) {
-      expect((await deploy.state('counters', key)).context).toEqual({ count: 3 });
-    }
-    expect(await deploy.check(SECOND)).toMatchObject({ outdated: 0 });
-  });
-
-  test('may be aborted, and resumes when it is run again', { tags: 'slow' }, async () => {
-    const deploy = await counters(250);
-    const before = await rowsOf(deploy);
-    deploy.kill();
-    const stop = new AbortController();
-    const stopped = deploy.migrate(SECOND, { signal: stop.signal, onProgress: () => stop.abort() });
-    await expect(stopped).rejects.toMatchObject({ reason: 'cancelled' });
-    expect(await deploy.migrate(SECOND)).toMatchObject({ total: 250, outdated: 50, migrated: 50 });
-    expect(await deploy.migrate(SECOND)).toMatchObject({ total: 250, outdated: 0, migrated: 0 });
-    expect(await rowsOf(deploy)).toEqual(before.map((row) => ({ ...row, version: 2 })));
-    // No migration is needed any more.
-    await deploy.serve(kindOf('counters', counterOf('count'), {}));
-    expect((await deploy.state('counters', 'k249')).context).toEqual({ count: 1 });
-  });
-
   test.each([
     ['an older', FIRST, SECOND, 'serves version 1, not 2'],
     ['a newer', SECOND, FIRST, 'serves version 2, not 1'],
@@ -122,25 +39,6 @@ describe('migrateAll', () => {
     sim.freeze('n1');
     sim.clock.setTimeout(() => sim.thaw(), 8_000);
     await expect(deploy.migrate(SECOND)).rejects.toMatchObject({ reason: 'outdated' });
-  });
-
-  test('starts new delays and steps of sleeping entities, without a call to them', {
-    tags: 'slow',
-  }, async () => {
-    const deploy = await counters(2);
-    const attempts: number[] = [];
-    const audit = step(async ({ attempt }) => void attempts.push(attempt));
-    const open = { after: { patience: 'late' }, invoke: { src: 'audit' } };
-    const machine = counterOf('n', open, { delays: { patience: 20_000 }, actors: { audit } });
-    const start = { delays: ['patience'], actors: ['audit'] };
-    const kind = kindOf('counters', machine, { 1: { start } });
-    await deploy.serve(kind);
-    await deploy.migrate(kind);
-    await deploy.sim.advance(19_900);
-    expect(attempts).toEqual([1, 1]);
-    expect(await rowsOf(deploy)).toMatchObject([{ state: 'open' }, { state: 'open' }]);
-    await deploy.sim.advance(200);
-    expect(await rowsOf(deploy)).toMatchObject([{ state: 'late' }, { state: 'late' }]);
   });
 
   test('starts a new child machine and a new `askEntity`, whose work a node later runs once', async () => {
@@ -231,30 +129,6 @@ describe('migrateAll', () => {
 describe('migrations', () => {
   const never = fromPromise(() => new Promise(() => {}));
 
-  test('upgrade through several versions, and downgrade', { tags: 'slow' }, async () => {
-    const inputs: unknown[] = [];
-    const machineOf = (state: string, src: string) =>
-      createMachine(
-        { initial: state, on: { look: {} }, states: { [state]: { invoke: { src, input: 1 } } } },
-        { actors: { [src]: fromPromise(({ input }) => new Promise(() => inputs.push(input))) } },
-      );
-    const deploy = deployed();
-    await deploy.serve(kindOf('jobs', machineOf('a', 'x')));
-    await deploy.sim.settle(deploy.tell('jobs', 'j', ['look']));
-    const up = {
-      1: { states: { a: 'b' }, actors: { x: 'y' }, inputs: { y: (n: number) => n + 10 } },
-      2: { states: { b: 'c' }, actors: { y: 'z' }, inputs: { z: (n: number) => n * 2 } },
-    };
-    await deploy.serve(kindOf('jobs', machineOf('c', 'z'), up, 3));
-    expect(linesOf(await deploy.check(kindOf('jobs', machineOf('b', 'y'), {}, 2)))).toEqual([
-      'no_migration 3: j',
-    ]);
-    const down = { 3: { states: { c: 'b' }, actors: { z: 'y' } } };
-    await deploy.serve(kindOf('jobs', machineOf('b', 'y'), down, 2));
-    expect(inputs).toEqual([1, 22, 22]);
-    expect(await deploy.state('jobs', 'j')).toMatchObject({ value: 'b' });
-  });
-
   test('a spawned child is not mistaken for a new invocation of its actor', async () => {
     const machineOf = (invoke: { src: string }[]) =>
       createMachine(
@@ -268,29 +142,6 @@ describe('migrations', () => {
     expect(linesOf(await deploy.check(kindOf('jobs', machineOf([{ src: 'job' }]))))).toEqual([
       'not_started job: j',
     ]);
-  });
-
-  test('without `defineKind`, a removed delay is dropped and reported once', {
-    tags: 'slow',
-  }, async () => {
-    const name = 'counters';
-    const deploy = deployed();
-    const waiting = counterOf(
-      'n',
-      { after: { patience: 'late' } },
-      { delays: { patience: 60_000 } },
-    );
-    await deploy.serve({ name, machine: waiting });
-    await deploy.sim.settle(deploy.tell(name, 'k', ['add']));
-    for (let loads = 0; loads < 2; loads += 1) {
-      await deploy.serve({ name, machine: counterOf('n') });
-      // This loads the entity, and has no reason of its own for a write.
-      await deploy.outcome(deploy.of(name).retry('k'));
-    }
-    expect(deploy.told).toEqual([
-      expect.stringMatching(/^entity.troubled counters\/k: .*no delay 'patience'.* is dropped/),
-    ]);
-    expect(await rowsOf(deploy)).toMatchObject([{ state: 'open', due: null }]);
   });
 
   test('without `defineKind`, a migration may be an object, too', async () => {

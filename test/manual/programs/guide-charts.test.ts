@@ -33,8 +33,6 @@ test('a drawing has the states, the steps and the transitions of its machine', (
   );
 });
 
-test('the stored drawings equal freshly generated ones, including their layout and style', {
-  tags: 'full',
-}, async () => {
+test('the stored drawings equal freshly generated ones, including their layout and style', async () => {
   for (const [name, text] of await drawings()) expect(stored(name), ADVICE).toBe(text);
 });

@@ -359,50 +359,32 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
 };
 
 describe.each(Object.keys(SCENARIOS))('the machine of %s', { timeout: 900_000 }, (name) => {
-  test('keeps its invariants when `explore` injects two faults and makes two choices', {
-    tags: name === 'the fixed tutorial' ? 'slow' : 'full',
-  }, async () => {
+  test('keeps its invariants when `explore` injects two faults and makes two choices', async () => {
     expect(await SCENARIOS[name]?.({ faults: 2, choices: 2 })).toMatchObject({ fallback: null });
   });
 
-  test(
-    'keeps its invariants under one fault in the full simulation, without pruning',
-    { tags: 'full' },
-    () => expect(SCENARIOS[name]?.({ prune: false })).resolves.toHaveProperty('runs'),
-  );
+  test('keeps its invariants under one fault in the full simulation, without pruning', () =>
+    expect(SCENARIOS[name]?.({ prune: false })).resolves.toHaveProperty('runs'));
 });
 
 describe.each([true, false])('with `prune: %s`, `explore` finds the bug in', (prune) => {
-  const oneFault = { tags: 'full' };
-  const twoFaults = { tags: 'full', timeout: 900_000 };
+  const twoFaults = { timeout: 900_000 };
 
-  test(
-    'an order that is cancelled after any error of its charge, even if the money was taken',
-    oneFault,
-    async () => {
-      await expect(payment(await machineIn(tutorial()), { prune })).rejects.toMatchObject(
-        WRONG_PAYMENT,
-      );
-    },
-  );
+  test('an order that is cancelled after any error of its charge, even if the money was taken', async () => {
+    await expect(payment(await machineIn(tutorial()), { prune })).rejects.toMatchObject(
+      WRONG_PAYMENT,
+    );
+  });
 
-  test(
-    'an order that is reopened after any error of its charge, even if the money was taken',
-    oneFault,
-    async () => {
-      const machine = await nextOrder((text) => replaced(text, GUARDED, '$1'));
-      await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
-    },
-  );
+  test('an order that is reopened after any error of its charge, even if the money was taken', async () => {
+    const machine = await nextOrder((text) => replaced(text, GUARDED, '$1'));
+    await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
+  });
 
-  test(
-    'an order that is declined after any error of its charge, even if the money was taken',
-    oneFault,
-    async () => {
-      const machine = await machineIn(replaced(stepsPage(), GUARDED, '$1'));
-      await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
-    },
-  );
+  test('an order that is declined after any error of its charge, even if the money was taken', async () => {
+    const machine = await machineIn(replaced(stepsPage(), GUARDED, '$1'));
+    await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
+  });
 
   test('a guard that mistakes an interrupted attempt for a declined card', twoFaults, async () => {
     const guard = 'guard: ({ event }) => event.error.retryable === false';

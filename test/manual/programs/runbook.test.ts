@@ -45,7 +45,6 @@ async function expectAsShown(node: LocalNode, shown: string) {
 
 test('after an outage has halted 522 orders, the five commands of the runbook get every order paid exactly once', {
   timeout: 400_000,
-  tags: 'full',
 }, async () => {
   let isDown = true;
   const [refused, charged] = [new Set<unknown>(), [] as unknown[]];

@@ -113,9 +113,7 @@ describe('feature flags', () => {
     expect(valuesOf('search')).toEqual([true, true, true]);
   });
 
-  test('if the full set of flags is too large to send to a new node, the error is logged instead of thrown', {
-    tags: 'slow',
-  }, async () => {
+  test('if the full set of flags is too large to send to a new node, the error is logged instead of thrown', async () => {
     const { flags, advance, start } = await startFlags('n1');
     const logged = vi.spyOn(console, 'error').mockImplementation(() => {});
     onTestFinished(() => logged.mockRestore());

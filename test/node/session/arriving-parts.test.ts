@@ -1,5 +1,4 @@
 /** Parts of a large message are copied into place on arrival, and count only once verified. */
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { piecesOf } from '../../../src/codec/bytes.ts';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
@@ -44,55 +43,6 @@ describe.each(SEALED_SUITES)('with %s records', (_, suite) => {
     }
     return { bodies, ends: b.ends, pings: b.messages.length };
   }
-
-  const STREAM = Buffer.concat(frames());
-  const borders = frames().map((_, at, all) => Buffer.concat(all.slice(0, at + 1)).length);
-  /** Offsets in and around headers, tags and the length of the byte string. */
-  const place = fc
-    .tuple(fc.constantFrom(...borders), fc.integer({ min: -40, max: 20 }))
-    .map(([border, by]) => Math.min(Math.max(0, border + by), STREAM.length - 1));
-  const cuts = fc.array(fc.oneof(place, fc.nat(STREAM.length)), { maxLength: 12 });
-
-  test('a large message arrives intact, with its long byte string in a buffer of its own, wherever the stream is split', {
-    tags: 'slow',
-  }, () => {
-    fc.assert(
-      fc.property(cuts, (places) => {
-        const { bodies, ends, pings } = heard(STREAM, places);
-        expect([ends, pings, bodies.map((body) => body.map(({ length }) => length))]).toEqual([
-          [],
-          2,
-          [[8, 140_000, 2]],
-        ]);
-        expect(Buffer.concat(bodies.flat()).equals(MESSAGE)).toBe(true);
-      }),
-      { numRuns: 150 },
-    );
-  });
-
-  test('one flipped bit in a large message ends the session as `tampered` and delivers nothing, wherever the stream is split', {
-    tags: 'slow',
-  }, () => {
-    fc.assert(
-      fc.property(cuts, fc.oneof(place, fc.nat(STREAM.length - 1)), (places, at) => {
-        const changed = Buffer.concat([STREAM, Buffer.alloc(70_000)]);
-        changed[at] = (changed[at] ?? 0) ^ 1;
-        expect(heard(changed, places)).toMatchObject({ bodies: [], ends: ['tampered'] });
-      }),
-      { numRuns: 150 },
-    );
-  });
-
-  test('a message beyond the limit ends the session, wherever the stream is cut', {
-    tags: 'slow',
-  }, () => {
-    fc.assert(
-      fc.property(cuts, (places) => {
-        expect(heard(STREAM, places, 100_000)).toMatchObject({ bodies: [], ends: ['too_large'] });
-      }),
-      { numRuns: 50 },
-    );
-  });
 
   test('a part of a large message that arrives before the first control message ends the session as `tampered`', () => {
     const part = outwardSealer(suite).seal(FRAME.last, MESSAGE.subarray(0, 100));

@@ -1,6 +1,3 @@
-import { setImmediate as turn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { Fifo } from '../../../src/node/session/fifo.ts';
 
@@ -16,15 +13,4 @@ test('`Fifo` returns items in order when adding and removing are interleaved', (
   given.push(...fifo.take());
   expect(given).toEqual([...new Array(500).keys()]);
   expect([fifo.length, fifo.first, fifo.shift()]).toEqual([0, undefined, undefined]);
-});
-
-test('`Fifo` keeps no reference to a removed item', { tags: 'slow' }, async () => {
-  const fifo = new Fifo<object>();
-  fifo.push({ name: 'left' });
-  fifo.push({ name: 'waits' });
-  const left = new WeakRef(fifo.shift() ?? {});
-  await turn();
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc')();
-  expect([left.deref(), fifo.take()]).toEqual([undefined, [{ name: 'waits' }]]);
 });

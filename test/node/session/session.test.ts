@@ -27,9 +27,7 @@ describe.each(SEALED_SUITES)('a session with %s records', (_name, suite) => {
     expect(a.log).toEqual(['ping']);
   });
 
-  it('splits many messages into several records, and passes them to the link in one write', {
-    tags: 'slow',
-  }, () => {
+  it('splits many messages into several records, and passes them to the link in one write', () => {
     const { clock, a, b } = sessionPair({}, suite);
     const write = vi.spyOn(a.link, 'write');
     const nonces = Array.from({ length: 20_000 }, (_, index) => index);

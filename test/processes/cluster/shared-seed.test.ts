@@ -1,4 +1,3 @@
-// @module-tag full
 import { expect, it } from 'vitest';
 import { startsMs } from '../../api/balanced-nodes.ts';
 

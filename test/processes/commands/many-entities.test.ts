@@ -1,4 +1,3 @@
-// @module-tag full
 /** How many rows PostgreSQL has to read to answer the commands of `chartmesh`. */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';

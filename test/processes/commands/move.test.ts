@@ -295,9 +295,7 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
     expect(await from.rows('select kind from chartmesh_inbox')).toEqual([['bills/audit']]);
   });
 
-  test('a command that stalls inside a transaction loses its table lock, so it does not block other kinds', {
-    tags: ['full'],
-  }, async () => {
+  test('a command that stalls inside a transaction loses its table lock, so it does not block other kinds', async () => {
     const { pool, rows } = await newDatabase();
     const client = (await pool.connect()).on('error', () => {});
     onTestFinished(() => client.release(true));

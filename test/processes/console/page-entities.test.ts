@@ -165,9 +165,7 @@ describeBrowser('the console with 100,000 entities', () => {
     await leave(page, 'found');
   });
 
-  test('draws 70 states with their counts, beside a page of entities', {
-    tags: 'full',
-  }, async () => {
+  test('draws 70 states with their counts, beside a page of entities', async () => {
     const page = await open(ORDERS);
     await isDrawn(page);
     await expect
@@ -179,9 +177,7 @@ describeBrowser('the console with 100,000 entities', () => {
     await leave(page, 'kind');
   });
 
-  test('highlights the stored history of an entity in the chart of 70 states', {
-    tags: 'full',
-  }, async () => {
+  test('highlights the stored history of an entity in the chart of 70 states', async () => {
     const page = await open(`${ORDERS}/far`);
     // The chart is taller than the window, and has scrolled to the active state.
     const scrolled = "document.querySelector('.chart .scroller').scrollTop";

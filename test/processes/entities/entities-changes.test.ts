@@ -15,7 +15,6 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
   });
 
   test('no event is lost in deploys that introduce a new event type, and a rollback reports the events that it cannot run', {
-    tags: 'full',
     timeout: 300_000,
   }, async () => {
     await expectGoals('entities/new-events.mjs', [], 280_000);
@@ -26,7 +25,6 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
   });
 
   test('no `atMostOnce` call is made twice, despite a kill, a long freeze and a deploy', {
-    tags: 'full',
     timeout: 300_000,
   }, async () => {
     await expectGoals('entities/at-most-once.mjs', ['--calls', '400'], 280_000);
@@ -34,9 +32,7 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
 });
 
 describeSqlite('entities of real processes, on SQLite', () => {
-  test('every event and delay comes once and in order while nodes die and freeze, and the file is locked', {
-    tags: 'full',
-  }, async () => {
+  test('every event and delay comes once and in order while nodes die and freeze, and the file is locked', async () => {
     const faults = 'kill,freeze,store';
     await expectGoals('entities/run.mjs', [
       ...['--seconds', '5', '--busy', '--faults', faults],

@@ -1,4 +1,3 @@
-// @module-tag full
 import { expect, test } from 'vitest';
 import type { DeadLetter, NodeBusy } from '../../../src/index.ts';
 import { LIMITS } from '../../../src/limits.ts';

@@ -1,4 +1,3 @@
-// @module-tag full
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { Program } from '../../support/program.ts';

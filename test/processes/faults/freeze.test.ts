@@ -1,4 +1,3 @@
-// @module-tag full
 import { describe, expect, test } from 'vitest';
 import { ChildNode } from '../../support/child-node.ts';
 import type { Entry } from '../../support/journal.ts';

@@ -1,4 +1,3 @@
-// @module-tag full
 /** Short forms of the hostile campaigns that measure time. `npm run campaign` runs them in full. */
 import { test } from 'vitest';
 import { expectGoals } from '../../support/campaign.ts';

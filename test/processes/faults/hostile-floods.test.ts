@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * A member that knows the secret and floods a node: time and memory stay bounded, and no node goes
  * down.

@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * Many unauthenticated clients at the same time. Their number, their memory and their time are
  * bounded, and real nodes can still join.

@@ -1,4 +1,3 @@
-// @module-tag full
 /**
  * A node that knows the secret and misbehaves: it loses its session, and no other node is affected.
  */

@@ -1,4 +1,3 @@
-// @module-tag full
 /** A man in the middle without the secret can cut a link, and do nothing else. */
 import { expect, onTestFinished, test } from 'vitest';
 import { FRAME } from '../../../src/wire/framing/frame.ts';

@@ -1,4 +1,3 @@
-// @module-tag full
 /** Bytes from clients that are not nodes: each costs only its own socket and one log line. */
 import { randomBytes } from 'node:crypto';
 import { connect as connectTls } from 'node:tls';

@@ -1,4 +1,3 @@
-// @module-tag full
 import { test } from 'vitest';
 import { expectGoals } from '../../support/campaign.ts';
 

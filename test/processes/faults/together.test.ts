@@ -1,4 +1,3 @@
-// @module-tag full
 import { describe, expect, test } from 'vitest';
 import { freePort } from '../../support/free-port.ts';
 import { timeNow } from '../../support/journal.ts';

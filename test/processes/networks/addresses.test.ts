@@ -1,4 +1,3 @@
-// @module-tag full
 import { expect, test } from 'vitest';
 import { timeNow } from '../../support/journal.ts';
 import { waitForMesh } from '../../support/mesh.ts';

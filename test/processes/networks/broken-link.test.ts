@@ -1,4 +1,3 @@
-// @module-tag full
 import { expect, test } from 'vitest';
 import type { ChildNode } from '../../support/child-node.ts';
 import { timeNow } from '../../support/journal.ts';

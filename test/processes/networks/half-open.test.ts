@@ -1,4 +1,3 @@
-// @module-tag full
 import { expect, test } from 'vitest';
 import { Lab } from '../../support/network-lab.ts';
 import { expectVerdicts } from './contract.ts';

@@ -18,9 +18,7 @@ const PROBE = `
 
 describeNetworks('the example program in docs/production/hosting.md', () => {
   describePostgres('on instances that share only the database', () => {
-    test('becomes ready with a peer on every instance, and exits with 0 on SIGTERM', {
-      tags: 'full',
-    }, async () => {
+    test('becomes ready with a peer on every instance, and exits with 0 on SIGTERM', async () => {
       const [server, lab] = await Promise.all([PostgresServer.start(), Lab.open(2)]);
       onTestFinished(() => server.stop());
       const block = blockOf('docs/production/hosting.md', 'healthHandler');

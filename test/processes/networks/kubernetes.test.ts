@@ -1,4 +1,3 @@
-// @module-tag full
 /** Simulates `examples/kubernetes`: each pod is a host of its own. */
 import type { ChildProcess, Serializable } from 'node:child_process';
 import { once } from 'node:events';

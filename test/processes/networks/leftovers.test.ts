@@ -1,4 +1,3 @@
-// @module-tag full
 import { spawnSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { Lab } from '../../support/network-lab.ts';

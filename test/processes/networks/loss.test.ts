@@ -1,4 +1,3 @@
-// @module-tag full
 import { describe, expect, test } from 'vitest';
 import type { Entry, Journal } from '../../support/journal.ts';
 import { waitForMesh } from '../../support/mesh.ts';

@@ -1,4 +1,3 @@
-// @module-tag full
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished, test } from 'vitest';

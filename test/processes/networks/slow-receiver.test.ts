@@ -1,4 +1,3 @@
-// @module-tag full
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { LIMITS } from '../../../src/limits.ts';
 import { ChildNode } from '../../support/child-node.ts';

@@ -1,4 +1,3 @@
-// @module-tag full
 /** The recipes of docs/guides/web-servers.md, as the programs of examples/frameworks. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

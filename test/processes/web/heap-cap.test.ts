@@ -1,5 +1,3 @@
-// @module-tag full
-
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';

@@ -7,9 +7,9 @@ import { Envelope } from '../../../src/sharding/envelope/envelope.ts';
 import type { TransportOptions } from '../../../src/sharding/transport/carried-transport.ts';
 import type { HandlerContext } from '../../../src/sharding/transport/transport.ts';
 import { systemClock } from '../../../src/system/clock.ts';
-import { inGate } from '../../support/gate.ts';
+import { allOrFew } from '../../support/cases.ts';
 import { type MakeWorld, transportContract } from '../contract.ts';
-import { failureOf, thrownBy } from '../failure-of.ts';
+import { failureOf } from '../failure-of.ts';
 import { PatientClock } from '../patient-clock.ts';
 import { shardingPrograms } from '../programs.ts';
 import { shardingStorm } from '../storm.ts';
@@ -31,7 +31,7 @@ const makeWorld: MakeWorld = async (options) => {
 
 transportContract('memory', makeWorld);
 shardingPrograms('memory', makeWorld);
-shardingStorm('memory', makeWorld, inGate(60, 15));
+shardingStorm('memory', makeWorld, allOrFew(60, 15));
 
 test('a request can be cancelled before it is sent, or from within its handler', async () => {
   const transport = memoryTransport();
@@ -97,20 +97,6 @@ test('a request that has expired behind a blocking handler is not handled', asyn
     ['long', 5_000],
     ['patient', 700],
   ]);
-});
-
-test('the memory transport accepts 20,000 messages in one tick, and refuses the next with `SHARD_OVERLOADED`', {
-  tags: 'slow',
-}, async () => {
-  const transport = memoryTransport();
-  const notify = () => transport.notify(new Envelope({ shard: 7, type: 'news' }));
-  for (let count = 0; count < 20_000; count += 1) notify();
-  expect(thrownBy(notify)).toMatchObject({
-    ...{ code: 'SHARD_OVERLOADED', full: 'carrier', delivered: 'no', retryable: true },
-  });
-  await setImmediate();
-  notify();
-  await transport.close();
 });
 
 test('closing takes 5 s when a handler never ends', async () => {

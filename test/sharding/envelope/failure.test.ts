@@ -1,92 +1,13 @@
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Delivered } from '../../../src/errors/actors.ts';
 import * as handlerErrors from '../../../src/errors/handlers.ts';
-import {
-  ActorEndedError,
-  HandlerClosedError,
-  HandlerError,
-  HandlerTimeoutError,
-  InvalidPayloadError,
-  KeyRequiredError,
-  MessageTypeError,
-  MissingKeyHeaderError,
-  SelfRequestError,
-  UnknownMessageError,
-} from '../../../src/errors/handlers.ts';
+import { HandlerError } from '../../../src/errors/handlers.ts';
 import * as carrierErrors from '../../../src/errors/sharding.ts';
 import * as errors from '../../../src/errors/sharding.ts';
-import {
-  EnvelopeExpiredError,
-  InvalidEnvelopeError,
-  InvalidShardCountError,
-  InvalidShardError,
-  InvalidShardingOptionError,
-  MissingPackageError,
-  NodeStoppedError,
-  NoShardSubscriberError,
-  PayloadTooLargeError,
-  RequestCancelledError,
-  RequestTimeoutError,
-  ReservedHeaderError,
-  ShardingError,
-  ShardOverloadedError,
-  ShardOwnerLostError,
-  ShardsDifferError,
-  SubscribeError,
-  TransportClosedError,
-  TransportDownError,
-  UnhashableTextError,
-  UnknownFailureError,
-} from '../../../src/errors/sharding.ts';
+import { ShardingError, UnknownFailureError } from '../../../src/errors/sharding.ts';
 import { thrownText } from '../../../src/errors/short-text.ts';
 import { ClusterError } from '../../../src/errors.ts';
 import { readFailure, writeFailure } from '../../../src/sharding/envelope/failure.ts';
-
-const cause = new RangeError('below');
-
-const ALL: readonly (readonly [error: ShardingError, delivered: Delivered, retryable: boolean])[] =
-  [
-    [new UnhashableTextError('node id', 'a\0', 'holds a NUL'), 'no', false],
-    [new UnhashableTextError('key', '\ud800', 'is broken'), 'no', false],
-    [new InvalidShardCountError(-1, 16), 'no', false],
-    [new InvalidShardError(16, 16), 'no', false],
-    [new InvalidShardingOptionError('x must be y'), 'no', false],
-    [new ReservedHeaderError('x-clstr-a'), 'no', false],
-    [new InvalidEnvelopeError('its type is 5'), 'no', false],
-    [new PayloadTooLargeError('request', 5, 4), 'no', false],
-    [new PayloadTooLargeError('answer', 5, 4), 'yes', false],
-    [new EnvelopeExpiredError(3), 'no', true],
-    [new TransportClosedError(), 'no', false],
-    [new TransportClosedError('maybe'), 'maybe', false],
-    [new TransportDownError('NATS', 'maybe', { cause }), 'maybe', true],
-    [new MissingPackageError('nats'), 'no', false],
-    [new NoShardSubscriberError(3), 'no', true],
-    [new ShardOwnerLostError(3, 'node-1'), 'maybe', true],
-    [new ShardsDifferError('a has 4 shards'), 'no', false],
-    [new TransportDownError('the cluster', 'no'), 'no', true],
-    [new ShardOverloadedError(3, 'requests'), 'no', true],
-    [new ShardOverloadedError(3, 'carrier'), 'no', true],
-    [new ShardOverloadedError(3, 'key'), 'no', true],
-    [new RequestTimeoutError(3, 100), 'maybe', true],
-    [new RequestCancelledError(3, 'no', { cause }), 'no', false],
-    [new RequestCancelledError(3, 'maybe'), 'maybe', false],
-    [new HandlerTimeoutError(3, 100), 'yes', true],
-    [new HandlerError(3, 'boom', { cause }), 'yes', false],
-    [new HandlerError(3, 'boom', { cause }, 'no'), 'no', true],
-    [new KeyRequiredError(), 'no', false],
-    [new MissingKeyHeaderError(), 'no', false],
-    [new MessageTypeError({}), 'no', false],
-    [new UnknownMessageError('add'), 'no', false],
-    [new InvalidPayloadError('input', 'add', 'by is missing'), 'no', false],
-    [new InvalidPayloadError('output', 'add', 'sum is missing', { cause }), 'yes', false],
-    [new HandlerClosedError(), 'no', true],
-    [new ActorEndedError('failed', 'yes', { cause }), 'yes', false],
-    [new ActorEndedError('stopped', 'no'), 'no', true],
-    [new SelfRequestError(), 'no', false],
-    [new NodeStoppedError('node-1'), 'no', false],
-    [new SubscribeError(3, { cause }), 'no', false],
-  ];
+import { ALL } from './failure.fixtures.ts';
 
 describe('the errors of keyed requests:', () => {
   test.each(ALL)(
@@ -191,28 +112,6 @@ describe('when an error is sent to another node, its cause', () => {
     expect(failure.message.isWellFormed()).toBe(true);
     expect(failure.cause?.message).toBe(`${'ž'.repeat(1_000)}...`);
   });
-});
-
-test('any value from the wire is decoded as a ShardingError', { tags: 'slow' }, () => {
-  const codes = ALL.map(([{ code }]) => code);
-  const failure = fc.record(
-    {
-      code: fc.oneof(fc.constantFrom(...codes, 'constructor', '__proto__'), fc.anything()),
-      message: fc.anything(),
-      delivered: fc.anything(),
-      fields: fc.anything(),
-      cause: fc.anything(),
-    },
-    { requiredKeys: [] },
-  );
-  fc.assert(
-    fc.property(fc.oneof(failure, fc.anything()), (wire) => {
-      const error = readFailure(wire);
-      expect(error).toBeInstanceOf(ShardingError);
-      expect(['no', 'maybe', 'yes']).toContain(error.delivered);
-    }),
-    { numRuns: 1_000 },
-  );
 });
 
 /** The fields that must arrive. */

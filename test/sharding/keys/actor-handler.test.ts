@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { assign, createActor, fromPromise, sendTo, setup } from 'xstate';
 import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import type { Server } from '../../../src/actors/refs/behavior.ts';
@@ -9,12 +9,7 @@ import {
   HandlerError,
   InvalidPayloadError,
 } from '../../../src/errors/handlers.ts';
-import {
-  InvalidShardingOptionError,
-  RequestTimeoutError,
-  ShardOverloadedError,
-} from '../../../src/errors/sharding.ts';
-import { Client } from '../../../src/sharding/client/client.ts';
+import { InvalidShardingOptionError, RequestTimeoutError } from '../../../src/errors/sharding.ts';
 import { message } from '../../../src/sharding/client/message.ts';
 import {
   type ActorHandlerOptions,
@@ -23,72 +18,10 @@ import {
 } from '../../../src/sharding/keys/actor-handler.ts';
 import type { KeyFailure } from '../../../src/sharding/keys/key-options.ts';
 import type { HandlerContext, NotifyFailure } from '../../../src/sharding/transport/transport.ts';
-import { createMemoryTransport, createTestCluster } from '../../../src/testing/sharding.ts';
 import { failureOf, thrownBy } from '../failure-of.ts';
-import { PatientClock } from '../patient-clock.ts';
-
-type Event =
-  | { readonly type: 'add'; readonly by: number }
-  | { readonly type: 'read' | 'who' | 'finish' | 'never' | 'odd' | 'break' | 'wait' };
-
-/** Answers, ends and fails on command. */
-const counter = setup({
-  types: {
-    context: {} as { readonly count: number; readonly key: string },
-    input: {} as { readonly key: string },
-    events: {} as Event,
-  },
-  actions: {
-    add: assign({
-      count: ({ context, event }) => context.count + (event.type === 'add' ? event.by : 0),
-    }),
-    tell: reply(({ context }) => context.count),
-    tellKey: reply(({ context }) => context.key),
-    tellOdd: reply(() => 5n),
-    fail: () => {
-      throw new RangeError('broken');
-    },
-  },
-  delays: { aWhile: 1_000 },
-}).createMachine({
-  context: ({ input }) => ({ count: 0, key: input.key }),
-  initial: 'working',
-  states: {
-    working: {
-      on: {
-        add: { actions: 'add' },
-        read: { actions: 'tell' },
-        who: { actions: 'tellKey' },
-        odd: { actions: 'tellOdd' },
-        never: { actions: () => {} },
-        break: { actions: 'fail' },
-        finish: 'done',
-        wait: 'waiting',
-      },
-    },
-    waiting: { after: { aWhile: { target: 'working', actions: 'fail' } } },
-    done: { type: 'final' },
-  },
-});
+import { counter, type Event, setUp } from './actor-handler.fixtures.ts';
 
 const read = message<undefined, number>('read');
-
-async function setUp(
-  behaviorOf: (key: string) => KeyBehavior | PromiseLike<KeyBehavior>,
-  options: ActorHandlerOptions = {},
-) {
-  const clock = new PatientClock();
-  const transport = createMemoryTransport(onTestFinished, { clock });
-  const handler = actorHandler(behaviorOf, { clock, ...options });
-  await createTestCluster(transport, 3, 64, '', handler);
-  const client = new Client({ transport, numShards: 64, clock });
-  const ask = async (key: string, type: string, data?: unknown) => {
-    const payload = data === undefined ? '' : JSON.stringify(data);
-    const answer = await client.requestKey(key, type, payload);
-    return answer.length === 0 ? undefined : JSON.parse(Buffer.from(answer).toString());
-  };
-  return { clock, handler, client, ask };
-}
 
 describe('with `actorHandler`, the machine of a key', () => {
   test('has its own state, separate from those of other keys', async () => {
@@ -339,39 +272,6 @@ describe('`actorHandler` with behaviors other than machines:', () => {
     expect(failure).toBeInstanceOf(HandlerError);
     expect(failure).toMatchObject({ cause: { message: 'broken' }, delivered: 'yes' });
     expect(await ask('a', 'read')).toBe(10);
-  });
-
-  test('a server with a full mailbox refuses more messages, and other keys still work', {
-    tags: 'slow',
-  }, async () => {
-    const begun: string[] = [];
-    const server: Server<number> = {
-      init: () => 0,
-      handleCall: (_message, state) => [state, state],
-      handleCast: async (_message, state) => {
-        begun.push('cast');
-        if (begun.length === 1) await wait(100);
-        return state + 1;
-      },
-    };
-    const made = await setUp((key) => (key === 'a' ? (server as Server) : () => key));
-    const { clock, client, ask } = made;
-    const wait = (ms: number) => new Promise<void>((resolve) => clock.setTimeout(resolve, ms));
-    for (let cast = 0; cast < 10_001; cast += 1) client.notifyKey('a', 'add');
-    await clock.quiet();
-    const failure = await failureOf(ask('a', 'read'));
-    expect(failure).toBeInstanceOf(ShardOverloadedError);
-    expect(failure).toMatchObject({ full: 'key', delivered: 'no', retryable: true });
-    const failures: NotifyFailure[] = [];
-    client.failures$.subscribe((told) => failures.push(told));
-    client.notifyKey('a', 'add');
-    await clock.quiet();
-    expect(failures).toMatchObject([
-      { type: 'add', error: { code: 'SHARD_OVERLOADED', full: 'key', delivered: 'no' } },
-    ]);
-    expect([await ask('b', 'read'), begun]).toEqual(['b', ['cast']]);
-    await clock.pass(100);
-    expect(await ask('a', 'read')).toBe(10_001);
   });
 
   test('a server that fails to start rejects the pending request', async () => {
@@ -647,23 +547,4 @@ test('a notify that crashes a machine is emitted on `failures$`, and a failed `h
   await servers.clock.quiet();
   expect(failed).toMatchObject([{ key: 'a', error: { message: 'lost' } }]);
   expect(await servers.ask('a', 'read')).toBe(0);
-});
-
-test('after requests to 1,100 keys, only 1,024 actors run, which is the default `cacheSize`', {
-  tags: 'slow',
-}, async () => {
-  let running = 0;
-  const { ask, handler, clock } = await setUp((key) => {
-    const actor = createActor(counter, { input: { key } });
-    running += 1;
-    actor.subscribe({
-      complete: () => {
-        running -= 1;
-      },
-    });
-    return actor;
-  });
-  for (let key = 0; key < 1_100; key += 1) await ask(`key-${key}`, 'read');
-  await clock.quiet();
-  expect([running, handler.size, handler.ending]).toEqual([1_024, 1_024, 0]);
 });

@@ -1,6 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   HandlerClosedError,
@@ -8,36 +5,19 @@ import {
   KeyRequiredError,
   MissingKeyHeaderError,
 } from '../../../src/errors/handlers.ts';
-import { InvalidShardingOptionError, ShardOverloadedError } from '../../../src/errors/sharding.ts';
+import { InvalidShardingOptionError } from '../../../src/errors/sharding.ts';
 import { Client } from '../../../src/sharding/client/client.ts';
 import { Envelope } from '../../../src/sharding/envelope/envelope.ts';
-import { type KeyHandler, keyHandler } from '../../../src/sharding/keys/key-handler.ts';
+import { keyHandler } from '../../../src/sharding/keys/key-handler.ts';
 import type {
   CreateForKey,
   KeyFailure,
   KeyHandlerOptions,
 } from '../../../src/sharding/keys/key-options.ts';
-import type { HandlerContext } from '../../../src/sharding/transport/transport.ts';
 import { createMemoryTransport, createTestCluster } from '../../../src/testing/sharding.ts';
 import { failureOf, thrownBy } from '../failure-of.ts';
 import { PatientClock } from '../patient-clock.ts';
-
-/** Each message has its own signal. */
-const contextOf = (): HandlerContext => ({
-  signal: new AbortController().signal,
-  isNotify: false,
-  remainingMs: () => 1_000,
-});
-
-async function ask(
-  handler: KeyHandler,
-  key: string,
-  type = 'ask',
-  context = contextOf(),
-): Promise<string> {
-  const envelope = new Envelope({ shard: 1, type, headers: { 'x-clstr-key': key } });
-  return String(await handler(envelope, context));
-}
+import { ask, contextOf, Gate, settled, turns } from './key-handler.fixtures.ts';
 
 /** Records the creation and the end of handlers. `a1` is the first handler of the key `a`. */
 function recording(options: KeyHandlerOptions = {}) {
@@ -50,13 +30,6 @@ function recording(options: KeyHandlerOptions = {}) {
     return { handle: () => name, close: () => void log.push(`-${name}`) };
   };
   return { log, handler: keyHandler(create, options) };
-}
-
-class Gate {
-  open: () => void = () => {};
-  readonly opened = new Promise<void>((resolve) => {
-    this.open = resolve;
-  });
 }
 
 describe('a key handler', () => {
@@ -472,19 +445,6 @@ describe('a serial key handler', () => {
     expect(log).toEqual(['a one', 'a two', 'a three', '-a']);
   });
 
-  test('lets 10,000 messages of a key wait, and refuses more', { tags: 'slow' }, async () => {
-    const gate = new Gate();
-    const handler = keyHandler(() => () => gate.opened.then(() => 'done'), { serial: true });
-    const kept = Array.from({ length: 10_001 }, () => ask(handler, 'a'));
-    await turns();
-    const failure = await failureOf(ask(handler, 'a'));
-    expect(failure).toBeInstanceOf(ShardOverloadedError);
-    expect(failure).toMatchObject({ full: 'key', delivered: 'no', retryable: true });
-    gate.open();
-    expect(new Set(await Promise.all(kept))).toEqual(new Set(['done']));
-    expect(await ask(handler, 'a')).toBe('done');
-  });
-
   test('refuses a request of a handler to its own key, which would wait for itself', async () => {
     const transport = createMemoryTransport(onTestFinished);
     const client = new Client({ transport, numShards: 64 });
@@ -503,111 +463,6 @@ describe('a serial key handler', () => {
   });
 });
 
-/** Used memory after a garbage collection. */
-function heapUsed(): number {
-  setFlagsFromString('--expose-gc');
-  const collect: () => void = runInNewContext('gc');
-  collect();
-  return process.memoryUsage().heapUsed;
-}
-
-test('after 30,000 keys with a `cacheSize` of 1,000, only 1,000 handlers remain and no memory has leaked', {
-  tags: 'slow',
-}, async () => {
-  let [alive, most, created] = [0, 0, 0];
-  const handler = keyHandler(
-    () => {
-      created += 1;
-      alive += 1;
-      most = Math.max(most, alive);
-      return {
-        handle: () => 'x',
-        close: () => {
-          alive -= 1;
-        },
-      };
-    },
-    { cacheSize: 1_000 },
-  );
-  for (let key = 0; key < 10_000; key += 1) await ask(handler, `key-${key}`);
-  await settled(handler);
-  const before = heapUsed();
-  for (let key = 10_000; key < 30_000; key += 1) await ask(handler, `key-${key}`);
-  await settled(handler);
-  // Less than 25 bytes for each of 20,000 keys.
-  expect(heapUsed() - before).toBeLessThan(20_000 * 25);
-  expect([created, alive, handler.size, handler.ending]).toEqual([30_000, 1_000, 1_000, 0]);
-  expect(most).toBeLessThan(1_100);
-  await handler.close();
-  expect(alive).toBe(0);
-});
-
-test('for any order of requests, a key never has two handlers, and all handlers end', {
-  tags: 'slow',
-}, async () => {
-  const step = fc.record({
-    key: fc.constantFrom('a', 'b', 'c', 'd'),
-    createMs: fc.nat({ max: 5 }),
-    workMs: fc.nat({ max: 8 }),
-    closeMs: fc.nat({ max: 5 }),
-    waitMs: fc.constantFrom(0, 0, 0, 3, 20),
-    fate: fc.constantFrom('lives', 'lives', 'lives', 'leaves', 'fails'),
-  });
-  const steps = fc.array(step, { minLength: 1, maxLength: 50, size: 'max' });
-  await fc.assert(
-    fc.asyncProperty(steps, fc.boolean(), async (planned, closesEarly) => {
-      const clock = new PatientClock();
-      const alive = new Map<string, number>();
-      const wait = (ms: number) => new Promise<void>((resolve) => clock.setTimeout(resolve, ms));
-      let next = planned[0];
-      const count = (key: string, by: number) => {
-        alive.set(key, (alive.get(key) ?? 0) + by);
-        expect(alive.get(key)).toBeLessThanOrEqual(1);
-      };
-      const handler = keyHandler(
-        async (key, lease) => {
-          const plan = next;
-          await wait(plan?.createMs ?? 0);
-          if (plan?.fate === 'fails') throw new Error('as planned');
-          count(key, 1);
-          let hasLeft = false;
-          return {
-            handle: async () => {
-              await wait(plan?.workMs ?? 0);
-              if (plan?.fate !== 'leaves' || hasLeft) return;
-              hasLeft = true;
-              count(key, -1);
-              lease.leave();
-            },
-            close: async () => {
-              await wait(plan?.closeMs ?? 0);
-              count(key, -1);
-            },
-          };
-        },
-        { cacheSize: 2, idleMs: 15, clock },
-      );
-      let settledCount = 0;
-      for (const plan of planned) {
-        next = plan;
-        ask(handler, plan.key).then(
-          () => (settledCount += 1),
-          () => (settledCount += 1),
-        );
-        if (plan.waitMs > 0) await clock.pass(plan.waitMs);
-      }
-      if (!closesEarly) await clock.pass(500);
-      const closed = handler.close();
-      await clock.pass(500);
-      await closed;
-      expect(settledCount).toBe(planned.length);
-      expect([...alive.values()].every((number) => number === 0)).toBe(true);
-      expect([handler.size, handler.ending, clock.pending]).toEqual([0, 0, 0]);
-    }),
-    { numRuns: 60 },
-  );
-});
-
 test.each<readonly [KeyHandlerOptions | object, string]>([
   [{ cacheSize: 0 }, 'cacheSize must be a whole number of 1 or more, 1000000 at most, got 0'],
   [{ idleMs: 0 }, 'idleMs must be more than 0 ms, got 0'],
@@ -616,11 +471,3 @@ test.each<readonly [KeyHandlerOptions | object, string]>([
   expect(() => keyHandler(() => () => 'x', options)).toThrow(InvalidShardingOptionError);
   expect(() => keyHandler(() => () => 'x', options)).toThrow(text);
 });
-
-async function turns(): Promise<void> {
-  for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
-}
-
-async function settled(handler: KeyHandler): Promise<void> {
-  while (handler.ending > 0) await new Promise((resolve) => setImmediate(resolve));
-}

@@ -1,52 +1,5 @@
-import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Slots } from '../../../src/sharding/transport/slots.ts';
-
-interface Like {
-  readonly endsAtOnce?: boolean;
-  readonly shard?: number;
-  readonly bytes?: number;
-}
-
-/** Works until the test ends the work. */
-class Task {
-  readonly #slots: Slots<Task>;
-  readonly #begun: string[];
-  readonly #name: string;
-  readonly #endsAtOnce: boolean;
-  readonly shard: number;
-  readonly bytes: number;
-
-  constructor(slots: Slots<Task>, begun: string[], name: string, like: Like = {}) {
-    this.#slots = slots;
-    this.#begun = begun;
-    this.#name = name;
-    this.#endsAtOnce = like.endsAtOnce ?? false;
-    this.shard = like.shard ?? 0;
-    this.bytes = like.bytes ?? 1;
-  }
-
-  resumed(): void {
-    this.#begun.push(`${this.#name} again`);
-  }
-
-  start(): void {
-    this.#begun.push(this.#name);
-    if (this.#endsAtOnce) this.#slots.release(this);
-  }
-}
-
-function setUp(
-  maxConcurrentHandlers: number,
-  maxWaitingRequests: number,
-  maxConcurrentPerShard = Number.POSITIVE_INFINITY,
-) {
-  const limits = { maxConcurrentHandlers, maxConcurrentPerShard, maxWaitingRequests };
-  const slots = new Slots<Task>({ ...limits, maxWaitingBytes: 1_000_000 }, () => {});
-  const begun: string[] = [];
-  const task = (name: string, like: Like = {}) => new Task(slots, begun, name, like);
-  return { slots, begun, task };
-}
+import { setUp } from './slots.fixtures.ts';
 
 test('tasks start in arrival order up to the concurrency limit, and are refused when the queue is full', () => {
   const { slots, begun, task } = setUp(2, 2);
@@ -60,19 +13,6 @@ test('tasks start in arrival order up to the concurrency limit, and are refused 
   slots.release(b);
   slots.release(d);
   expect(slots.working).toBe(0);
-});
-
-test('100,000 queued tasks that finish synchronously all run in one slot, without a stack overflow', {
-  tags: 'slow',
-}, () => {
-  const { slots, begun, task } = setUp(1, 100_000);
-  const first = task('first');
-  slots.admit(first);
-  for (let number = 0; number < 100_000; number += 1) {
-    slots.admit(task('next', { endsAtOnce: true }));
-  }
-  slots.release(first);
-  expect([begun.length, slots.working, slots.waiting.size]).toEqual([100_001, 0, 0]);
 });
 
 test('with an infinite concurrency limit, every task starts immediately', () => {
@@ -191,85 +131,4 @@ test('a parked task gets the slot of one that finishes synchronously, before new
   slots.release(b);
   slots.release(y);
   expect([begun.slice(5), slots.working]).toEqual([['y'], 0]);
-});
-
-/**
- * A task that makes one valid call to `Slots` (admit, lend, park, resume or release) on each
- * `step`.
- */
-class Wanderer {
-  readonly #slots: Slots<Wanderer>;
-  readonly #endsAtOnce: boolean;
-  readonly shard: number;
-  readonly bytes = 1;
-  state: 'new' | 'waits' | 'works' | 'lends' | 'is aside' | 'comes back' | 'is over' = 'new';
-
-  constructor(slots: Slots<Wanderer>, shard: number, endsAtOnce: boolean) {
-    this.#slots = slots;
-    this.shard = shard;
-    this.#endsAtOnce = endsAtOnce;
-  }
-
-  start(): void {
-    this.state = 'works';
-    if (this.#endsAtOnce) this.#end();
-  }
-
-  resumed(): void {
-    this.start();
-  }
-
-  step(way: 'end' | 'lend' | 'step aside'): void {
-    const slots = this.#slots;
-    if (this.state === 'new') {
-      this.state = 'waits';
-      slots.admit(this);
-    } else if (this.state === 'lends') {
-      this.state = 'works';
-      slots.reclaim(this);
-    } else if (this.state === 'is aside') {
-      this.state = 'comes back';
-      slots.resume(this);
-    } else if (this.state === 'works') this.#work(way);
-  }
-
-  #work(way: 'end' | 'lend' | 'step aside'): void {
-    if (way === 'end') return this.#end();
-    this.state = way === 'lend' ? 'lends' : 'is aside';
-    if (way === 'lend') this.#slots.lend(this);
-    else this.#slots.park(this);
-    this.#slots.startWaiting();
-  }
-
-  #end(): void {
-    this.state = 'is over';
-    this.#slots.release(this);
-  }
-}
-
-test('no task waits forever, in any order of lending, parking and finishing', {
-  tags: 'slow',
-}, () => {
-  const worker = fc.record({ shard: fc.nat({ max: 2 }), endsAtOnce: fc.boolean() });
-  const way = fc.constantFrom('end', 'lend', 'step aside');
-  const plan = fc.record({
-    maxConcurrentHandlers: fc.integer({ min: 1, max: 3 }),
-    maxConcurrentPerShard: fc.integer({ min: 1, max: 2 }),
-    workers: fc.array(worker, { minLength: 8, maxLength: 8 }),
-    steps: fc.array(fc.record({ who: fc.nat({ max: 7 }), way }), { maxLength: 60, size: 'max' }),
-  });
-  fc.assert(
-    fc.property(plan, ({ workers, steps, ...limits }) => {
-      const slots = new Slots<Wanderer>(
-        { ...limits, maxWaitingRequests: 8, maxWaitingBytes: 8 },
-        () => {},
-      );
-      const all = workers.map((it) => new Wanderer(slots, it.shard, it.endsAtOnce));
-      for (const { who, way } of steps) all[who]?.step(way);
-      for (let round = 0; round < 30; round += 1) for (const it of all) it.step('end');
-      expect(all.map(({ state }) => state)).toEqual(Array(8).fill('is over'));
-      expect([slots.working, slots.waiting.size, slots.parked.size]).toEqual([0, 0, 0]);
-    }),
-    { numRuns: 2_000 },
-  );
 });

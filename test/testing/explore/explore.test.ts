@@ -2,8 +2,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { entity, step } from '../../../src/machine.ts';
-import { ExploreError, explore, type Scenario } from '../../../src/testing/index.ts';
-import { order } from './scenarios.ts';
+import { explore, type Scenario } from '../../../src/testing/index.ts';
 
 const quote = step<number, { item: string }>(async () => Promise.reject(new Error('real')));
 const machine = setup({
@@ -36,22 +35,6 @@ const NONE = { faults: 0 };
 test('`explore` lists the states that no run has entered as `unreached`, but not transient states that a run has passed through', async () => {
   expect(await explore(cart, NONE)).toMatchObject({ runs: 1, unreached: ['carts.free'] });
   expect(machine.root.states.free?.entry).toEqual([]);
-});
-
-test('a violation has a trace, and a token that reproduces it', { tags: 'slow' }, async () => {
-  const error = await order('cancels after any error').catch((reason) => reason);
-  expect(error).toBeInstanceOf(ExploreError);
-  expect(error.trace).toEqual([
-    '    orders/o: created -> open',
-    '  Ann pays',
-    '    orders/o: pay -> charging',
-    '! charge is called with the key orders/o#1: it takes effect, but no attempt gets a response',
-    '  1 s later',
-    '    orders/o: onError of charge -> cancelled',
-  ]);
-  const { replay, message } = error;
-  await expect(order('cancels after any error', { replay })).rejects.toMatchObject({ message });
-  await expect(order('', { replay })).resolves.toMatchObject({ runs: 1 });
 });
 
 test.each(['r-0.000000', 'r-999.000000'])(
@@ -96,25 +79,6 @@ test('a search that reaches `maxRuns` fails as `incomplete`', async () => {
     reason: 'incomplete',
     message:
       'The search is incomplete: it needs more than `maxRuns`, 2. It was complete for { faults: 0 }.',
-  });
-});
-
-test('the search of a machine whose delays never end fails as `incomplete` unless `forMs` bounds it', {
-  tags: 'slow',
-}, async () => {
-  const states = { tick: { after: { 1000: 'tock' } }, tock: { after: { 1000: 'tick' } } };
-  const clocks = defineKind({
-    name: 'clocks',
-    machine: createMachine({ initial: 'tick', states }),
-  });
-  const scenario: Scenario<typeof clocks> = {
-    kinds: [clocks],
-    start: ({ of }) => of(clocks).create('c'),
-  };
-  await expect(explore(scenario, NONE)).rejects.toMatchObject({ reason: 'incomplete' });
-  const atEnd = { 'ends early': () => false };
-  await expect(explore({ ...scenario, forMs: 5_500, atEnd }, NONE)).rejects.toMatchObject({
-    message: expect.stringMatching(/^(?:[^>]*-> t.ck){6}\n\nAt the end/),
   });
 });
 
@@ -170,20 +134,6 @@ test('in `explore`, a post to a halted entity waits until the entity is retried'
     NONE,
   );
   expect(await search).toMatchObject({ runs: 1, unreached: [] });
-});
-
-test('the invariants see the writes of both entities even if a simulated crash falls between two concurrent writes', {
-  tags: 'slow',
-}, async () => {
-  const states = { waiting: { after: { 600000: 'done' } }, done: {} };
-  const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'waiting', states }) });
-  const keys = ['a', 'b'];
-  const search = explore({
-    kinds: [kind],
-    start: ({ of }) => Promise.all(keys.map((key) => of(kind).create(key))),
-    atEnd: { done: ({ state }) => keys.every((key) => state(kind, key)?.value === 'done') },
-  });
-  expect(await search).toMatchObject({ unreached: [] });
 });
 
 test('`explore` fails if a machine sends a message to a kind that is not in `kinds`', async () => {

@@ -1,54 +1,14 @@
-import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-import { buildSync } from 'esbuild';
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   type Clock,
   createSimulation,
   type Random,
-  type Simulation,
   SimulationError,
-  type SimulationOptions,
   type Timer,
 } from '../../../src/testing/index.ts';
-import { hashOf } from '../scenario.ts';
-
-const root = fileURLToPath(new URL('../../..', import.meta.url));
-
-/** A simulation for one test, checked for leftovers at the end. */
-function simulation(options: SimulationOptions = {}) {
-  const sim = createSimulation({ config: { heartbeatIntervalMs: 1_000 }, ...options });
-  onTestFinished(() => sim.dispose());
-  return sim;
-}
-
-async function converged(options: SimulationOptions = {}) {
-  const sim = simulation(options);
-  sim.start();
-  await sim.waitForConvergence();
-  return sim;
-}
-
-/** The names of the connected nodes, for each node. */
-function picture({ nodes }: Simulation): Record<string, string> {
-  const seen = nodes.map((node) => {
-    const others = node.status === 'running' ? node.cluster.getConnectedNodes() : [];
-    return [node.name, others.map(({ id }) => id.slice(0, id.indexOf('@'))).join()] as const;
-  });
-  return Object.fromEntries(seen);
-}
+import { converged, picture, simulation } from './simulation.fixtures.ts';
 
 describe('a simulation', () => {
-  it('starts three nodes that find each other through the first', { tags: 'slow' }, async () => {
-    const sim = await converged();
-    expect(picture(sim)).toEqual({ n1: 'n2,n3', n2: 'n1,n3', n3: 'n1,n2' });
-    expect(sim.nodes.map(({ id }) => id)).toEqual([
-      'n1@10.0.0.1:4369',
-      'n2@10.0.0.2:4369',
-      'n3@10.0.0.3:4369',
-    ]);
-  });
-
   it('has nodes with names, addresses, seeds and options of their own', async () => {
     const sim = await converged({
       nodes: [
@@ -92,25 +52,6 @@ describe('a simulation', () => {
     expect(clock.now()).toBe(startedAt);
   });
 
-  it('loses all nodes of a machine that loses power, while those of other machines keep running', {
-    tags: 'slow',
-  }, async () => {
-    const sim = await converged({
-      nodes: [
-        { name: 'a', address: '10.0.0.1' },
-        { name: 'b', address: '10.0.0.1', config: { port: 5_000 } },
-        { name: 'c' },
-        { name: 'd' },
-      ],
-    });
-    sim.kill('b', { power: false });
-    await sim.waitForConvergence();
-    expect(picture(sim)).toEqual({ a: '', b: '', c: 'd', d: 'c' });
-    sim.start(['a', 'b']);
-    await sim.waitForConvergence();
-    expect(picture(sim)).toEqual({ a: 'b,c,d', b: 'a,c,d', c: 'a,b,d', d: 'a,b,c' });
-  });
-
   it('refuses a node without a port, which no peer could find', () => {
     const sim = simulation({ nodes: [{ name: 'a' }, { name: 'b', config: { port: 0 } }] });
     expect(() => sim.start()).toThrow(/port/);
@@ -135,31 +76,6 @@ describe('a simulation', () => {
     expect(sim.clock.now()).toBe(1_000);
     const never = sim.until(() => sim.clock.now() > 2_000, { withinMs: 1_000 });
     await expect(never).rejects.toMatchObject({ reason: 'not_in_time' });
-  });
-
-  it('derives the default timeout of `until` from the configuration with which each node was last started', {
-    tags: 'slow',
-  }, async () => {
-    const patience = async (sim: Simulation) => {
-      const before = sim.clock.now();
-      await expect(sim.until(() => false)).rejects.toMatchObject({ reason: 'not_in_time' });
-      return sim.clock.now() - before;
-    };
-    const config = {
-      heartbeatIntervalMs: 1_000,
-      heartbeatMissThreshold: 3,
-      reconnectMaxDelayMs: 5_000,
-    };
-    const sim = simulation({ nodes: 2, config });
-    sim.start();
-    expect(await patience(sim)).toBe(21_000);
-    sim.kill('n2');
-    sim.start('n2', { config: { reconnectMaxDelayMs: 60_000 } });
-    expect(await patience(sim)).toBe(76_000);
-    sim.stop('n2');
-    // Starts as soon as the node has stopped.
-    sim.start('n2', { config: { heartbeatIntervalMs: 2_000 } });
-    expect(await patience(sim)).toBe(27_000);
   });
 
   it('waits on disposal for nodes that were started with a longer `leaveTimeoutMs`', async () => {
@@ -215,49 +131,6 @@ describe('a promise passed to `settle`', () => {
 });
 
 describe('a simulation with the same seed', () => {
-  let expected = '';
-  beforeAll(() => {
-    expected = hashOf(7);
-  });
-
-  it('gives the same trace, and another seed gives a different one', { tags: 'slow' }, () => {
-    expect(hashOf(7)).toBe(expected);
-    expect(hashOf(8)).not.toBe(expected);
-  });
-
-  it('gives the same trace in another process', { tags: 'slow' }, () => {
-    const { outputFiles } = buildSync({
-      stdin: {
-        contents: "import { hashOf } from './test/testing/scenario.ts'; console.log(hashOf(7));",
-        resolveDir: root,
-      },
-      bundle: true,
-      platform: 'node',
-      format: 'esm',
-      packages: 'external',
-      write: false,
-    });
-    const { stdout } = spawnSync(process.execPath, ['--input-type=module'], {
-      cwd: root,
-      encoding: 'utf8',
-      input: outputFiles[0]?.text,
-    });
-    expect(stdout.trim()).toBe(expected);
-  });
-
-  it("gives the same trace regardless of the machine's clock and randomness", {
-    tags: 'slow',
-  }, () => {
-    for (const mock of [
-      vi.spyOn(Date, 'now').mockReturnValue(0),
-      vi.spyOn(performance, 'now').mockReturnValue(1),
-      vi.spyOn(Math, 'random').mockReturnValue(0.5),
-    ]) {
-      onTestFinished(() => mock.mockRestore());
-    }
-    expect(hashOf(7)).toBe(expected);
-  });
-
   it('gives a hash that also covers events without a trace line', () => {
     const hash = (delayMs: number) => {
       const sim = createSimulation({
@@ -270,18 +143,6 @@ describe('a simulation with the same seed', () => {
     };
     expect(hash(100)).toBe(hash(100));
     expect(hash(100)).not.toBe(hash(200));
-  });
-
-  it('gives the same trace with the synchronous `run` as with `advance`', {
-    tags: 'slow',
-  }, async () => {
-    const fast = simulation({ seed: 3 });
-    fast.start();
-    fast.run(10_000);
-    const slow = simulation({ seed: 3 });
-    slow.start();
-    await slow.advance(10_000);
-    expect(slow.traceHash).toBe(fast.traceHash);
   });
 });
 
@@ -461,18 +322,6 @@ describe('a simulated process', () => {
 });
 
 describe('the network of a simulation', () => {
-  it('partitions and heals by node name', { tags: 'slow' }, async () => {
-    const sim = await converged({ nodes: 4 });
-    sim.cut(['n1', 'n2'], ['n3', 'n4']);
-    await sim.waitForConvergence({ among: ['n1', 'n2'] });
-    await sim.waitForConvergence({ among: ['n3', 'n4'] });
-    expect(picture(sim)).toEqual({ n1: 'n2', n2: 'n1', n3: 'n4', n4: 'n3' });
-    await expect(sim.waitForConvergence({ withinMs: 10 })).rejects.toThrow('n1 does not see');
-    await sim.waitForConvergence({ among: ['n3', 'n4'], withinMs: 10 });
-    sim.heal();
-    await sim.waitForConvergence();
-  });
-
   it('partitions two nodes that a third one still sees', async () => {
     const sim = await converged();
     sim.cut('n1', 'n2');
@@ -490,16 +339,6 @@ describe('the network of a simulation', () => {
       /^after 1000 ms n1 does not see n3; n3 does not see n1 \(at \d+\.\d+ ms, seed 42\); the trace/,
     );
     expect(sim.disagreement()).toBe('n1 does not see n3; n3 does not see n1');
-  });
-
-  it('loses and delays packets, and nodes stay connected', { tags: 'slow' }, async () => {
-    const sim = simulation();
-    sim.degrade({ latencyMs: { min: 40, max: 60 }, loss: 0.05, duplicate: 0.02, reorder: 0.1 });
-    sim.start();
-    await sim.waitForConvergence();
-    await sim.advance(60_000);
-    expect(picture(sim)).toEqual({ n1: 'n2,n3', n2: 'n1,n3', n3: 'n1,n2' });
-    expect(sim.trace.filter((line) => line.includes('nodeDown'))).toEqual([]);
   });
 
   it('can add latency in one direction only', async () => {

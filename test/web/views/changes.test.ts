@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
-import { patched } from '../../../src/codec/patch.ts';
 import { changeOf } from '../../../src/web/views/changes.ts';
 import { serialized, treeOf } from '../../../src/web/views/json-tree.ts';
-import { RandomJson } from '../random-json.ts';
 
 const lines = Array.from({ length: 200 }, (_, at) => `line ${at}`);
 const named = (names: string[]) => Object.fromEntries(names.map((name) => [name, 1]));
@@ -17,28 +15,6 @@ test.each([
   ['a patch longer than its value', [1, 2, 3], [4, 5, 6], '[[4,5,6]]'],
 ])('`changeOf` produces a short patch for %s', (_, before, after, patch) => {
   expect(changeOf(treeOf({ v: before }), treeOf({ v: after }))).toBe(`{"v":${patch}}`);
-});
-
-test('applying a patch yields the next view, even if its tree shares parts with the views of other viewers', {
-  tags: 'slow',
-}, () => {
-  for (let seed = 1; seed <= 100; seed += 1) {
-    const random = new RandomJson(seed);
-    let view = { v: random.value(2) };
-    let tree = treeOf(view);
-    for (let round = 0; round < 20; round += 1) {
-      const next = { v: random.edited(view.v) };
-      const peer = treeOf({ v: random.edited(next.v) }, tree);
-      const nextTree = treeOf(next, peer, tree);
-      // Fills the cache with changes from another base.
-      changeOf(treeOf({ v: random.edited(view.v) }), nextTree);
-      const change = changeOf(tree, nextTree);
-      const page = patched(view, JSON.parse(change || '{}'));
-      expect(JSON.stringify(page), `seed ${seed}`).toBe(JSON.stringify(next));
-      expect(change, `seed ${seed}`).toBe(changeOf(treeOf(view), treeOf(next)));
-      [view, tree] = [next, nextTree];
-    }
-  }
 });
 
 test('the tree of a view serializes exactly as `JSON.stringify` does', () => {

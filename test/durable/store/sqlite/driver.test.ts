@@ -2,22 +2,11 @@
 import { copyFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import {
-  fieldOf,
-  openDatabase,
-  type SqliteDatabase,
-} from '../../../../src/durable/store/sqlite/driver.ts';
+import { fieldOf, type SqliteDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
-import {
-  describeSqlite,
-  keysIn,
-  LIFE,
-  newFile,
-  ownerOf,
-  sessionOf,
-} from '../../../support/sqlite.ts';
-import { newMessage, newRecord, storeContract } from '../contract.ts';
+import { keysIn, LIFE, newFile, ownerOf, sessionOf } from '../../../support/sqlite.ts';
+import { newMessage, newRecord } from '../contract.ts';
 
 const require = createRequire(import.meta.url);
 const READ = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
@@ -70,12 +59,6 @@ function patientClock() {
   };
   return { clock, waiting, pass };
 }
-
-describeSqlite('the store on a database in memory', () => {
-  describe('passes the store contract:', { tags: 'slow' }, () => {
-    storeContract(async () => sqliteStore(await openDatabase(':memory:')));
-  });
-});
 
 describe.each(PRESENT)('the store on a database of %s', (_, open) => {
   function application(file = newFile()) {

@@ -1,19 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open as openFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import {
-  afterAll,
-  afterEach,
-  beforeEach,
-  describe,
-  expect,
-  onTestFinished,
-  test,
-  vi,
-} from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoreSession } from '../../../../src/durable/store/entity-store.ts';
 import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
 import { loadDriver, openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
@@ -24,10 +14,7 @@ import { systemClock } from '../../../../src/system/clock.ts';
 import { describeSqlite } from '../../../support/sqlite.ts';
 import { newRecord, storeContract } from '../contract.ts';
 import { LATE_POSTS, STRAY_POSTS } from '../stray-posts.ts';
-
-const LIFE = 7;
-const folder = mkdtempSync(join(tmpdir(), 'chartmesh-sqlite-'));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+import { folder, LIFE } from './sqlite-store.fixtures.ts';
 
 const setupProblem = (reason: string, hint: string) => ({
   code: 'STORE_SETUP',
@@ -129,36 +116,6 @@ describeSqlite('the store in a file of SQLite', () => {
     database.close();
     const problem = { reason: 'format', message: expect.stringContaining('format 3') };
     await expect(open('newer.db')).rejects.toMatchObject(problem);
-  });
-
-  test('a write waits while another process writes, without blocking this process', {
-    tags: 'slow',
-  }, async () => {
-    let isWritten = false;
-    // The first write never times out, however busy the machine is.
-    const now = () => (isWritten ? systemClock.now() : 0);
-    const session = await owned('busy.db', { ...systemClock, now });
-    const database = await openDatabase(join(folder, 'busy.db'));
-    database.exec('begin immediate');
-    const written = session.write(newRecord(LIFE, 'a')).then((value) => {
-      isWritten = value;
-    });
-    // Reads and timers of this process run meanwhile.
-    for (let round = 0; round < 5; round += 1) {
-      await new Promise((resolve) => setTimeout(resolve, 5));
-      const request = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
-      expect(await session.read(request)).toMatchObject({ isMine: true, tag: null });
-    }
-    expect(isWritten).toBe(false);
-    database.exec('commit');
-    await written;
-    expect(isWritten).toBe(true);
-
-    database.exec('begin immediate');
-    const late = { reason: 'timeout', outcome: 'undone' };
-    await expect(session.write(newRecord(LIFE, 'b'))).rejects.toMatchObject(late);
-    database.exec('rollback');
-    database.close();
   });
 
   test('a value that the driver cannot bind fails only its own write', async () => {
@@ -281,37 +238,6 @@ describeSqlite('the store in a file of SQLite', () => {
       expect(connection.pragma('checkpoint_fullfsync')).toBe(1);
       await wal?.close();
       connection.close();
-    });
-
-    test('gets a longer timeout for a large record, and so do the writes behind it', {
-      tags: 'slow',
-    }, async () => {
-      const delays: number[] = [];
-      const setTimeout: Clock['setTimeout'] = (fire, delayMs) => {
-        delays.push(delayMs);
-        return systemClock.setTimeout(fire, delayMs);
-      };
-      const session = await owned('large.db', { ...systemClock, now: () => 0, setTimeout });
-      await session.write(newRecord(LIFE, 'a', { body: new Uint8Array(4 * 1_048_576) }));
-      await session.renew(LIFE);
-      expect(delays.slice(-3)).toEqual([1_000, 2_000, 2_000]);
-    });
-
-    test('that hangs makes the write time out with an unknown outcome', {
-      tags: 'slow',
-    }, async () => {
-      const session = await owned('still.db');
-      let finish = () => {};
-      vi.spyOn(disk, 'datasync').mockImplementationOnce(
-        () =>
-          new Promise((resolve) => {
-            finish = resolve;
-          }),
-      );
-      const late = { reason: 'timeout', outcome: 'unknown' };
-      await expect(session.write(newRecord(LIFE, 'a'))).rejects.toMatchObject(late);
-      finish();
-      expect(await session.write(newRecord(LIFE, 'b'))).toBe(true);
     });
 
     test('that has failed once makes all later operations fail', async () => {

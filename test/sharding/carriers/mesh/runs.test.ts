@@ -9,15 +9,10 @@ import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
 import { Node } from '../../../../src/sharding/node/node.ts';
 import { LocalNode } from '../../../support/local-node.ts';
 import { failureOf, thrownBy } from '../../failure-of.ts';
+import { pair } from './runs.fixtures.ts';
 
 const envelope = () => new Envelope({ shard: 7, type: 'ask' });
 const never = () => new Promise<undefined>(() => {});
-
-async function pair(config = {}) {
-  const far = await LocalNode.start({ nodeName: 'far', ...config });
-  const near = await LocalNode.start({ nodeName: 'near', seeds: [far.id], ...config });
-  return { near, far };
-}
 
 test('the first request of a node that has just joined finds the owner', async () => {
   const far = await LocalNode.start({ nodeName: 'far' });
@@ -173,20 +168,6 @@ test('requests and answers of up to 1 MB arrive intact although the cluster’s 
     const answer = await transport.request(new Envelope({ shard: 7, type: 'ask', data }));
     expect(Buffer.from(answer).equals(data)).toBe(true);
   }
-});
-
-test('a node can subscribe to 4,096 shards without using any of the cluster’s registered names', {
-  tags: 'slow',
-}, async () => {
-  const { near, far } = await pair({ limits: { maxNames: 1 } });
-  const shards = Array.from({ length: 4_096 }, (_, shard) => shard);
-  const node = new Node({ transport: meshTransport(far.cluster), shards, handler: () => 'x' });
-  void node.run();
-  await node.started;
-  const client = new Client({ transport: meshTransport(near.cluster), numShards: 4_096 });
-  for (const shard of [0, 17, 4_095]) await client.requestShard(shard, 'ask');
-  expect(near.cluster.actors.names().size).toBe(0);
-  await node.stop();
 });
 
 test.each([

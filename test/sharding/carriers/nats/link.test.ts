@@ -1,68 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type {
-  NatsConnection,
-  NatsMessage,
-} from '../../../../src/sharding/carriers/nats/connection.ts';
 import { KIND, readAnswer, writeRequest } from '../../../../src/sharding/carriers/nats/frame.ts';
 import { natsTransport } from '../../../../src/sharding/carriers/nats.ts';
 import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
 import { failureOf, thrownBy } from '../../failure-of.ts';
-
-type Callback = (error: Error | null, message: NatsMessage) => void;
-
-/** A server controlled by the test. */
-class StagedConnection implements NatsConnection {
-  info = { max_payload: 1_048_576 };
-  reads = true;
-  readonly published: string[] = [];
-  readonly payloads: Uint8Array[] = [];
-  readonly callbacks = new Map<string, Callback>();
-  #tell: (status: { readonly type: string }) => void = () => {};
-  readonly #never = new Promise<void>(() => {});
-  #isClosed = false;
-  #close: () => void = () => {};
-  readonly #closed = new Promise<void>((resolve) => {
-    this.#close = resolve;
-  });
-
-  publish(subject: string, payload: Uint8Array): void {
-    this.published.push(subject);
-    this.payloads.push(payload);
-  }
-
-  subscribe(subject: string, { callback }: { callback: Callback }) {
-    this.callbacks.set(subject, callback);
-    return { unsubscribe: () => {}, drain: async () => {} };
-  }
-
-  flush(): Promise<void> {
-    return this.reads ? Promise.resolve() : this.#never;
-  }
-
-  async *status() {
-    for (;;) {
-      yield await new Promise<{ readonly type: string }>((resolve) => {
-        this.#tell = resolve;
-      });
-    }
-  }
-
-  async tell(type: string): Promise<void> {
-    this.#tell({ type });
-    await setImmediate();
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#close();
-  }
-
-  closed = () => this.#closed;
-  isClosed = () => this.#isClosed;
-  getServer = () => 'staged';
-}
+import { StagedConnection } from './link.fixtures.ts';
 
 test('an answer that is given while disconnected is sent after reconnecting', async () => {
   const connection = new StagedConnection();
@@ -128,29 +71,6 @@ test('at most 64 MiB of messages are buffered for a server that does not read, a
   });
   await connection.tell('reconnect');
   notify();
-  await transport.close();
-});
-
-test('at most 64 MiB of answers are buffered for a server that does not read, and further answers are dropped', {
-  tags: 'slow',
-}, async () => {
-  const connection = new StagedConnection();
-  const transport = await natsTransport({ connection });
-  await transport.subscribeShard(7, () => Buffer.alloc(1_000_000));
-  const common = { exchange: 1, shard: 7, type: 'x', data: Buffer.alloc(0), headers: {} };
-  const data = writeRequest({ ...common, ttlMs: 0, timeoutMs: 5_000 });
-  const ask = () => {
-    const message = { subject: 'chartmesh.shard.7', reply: 'somebody', data };
-    connection.callbacks.get('chartmesh.shard.7')?.(null, message);
-  };
-  connection.reads = false;
-  for (let count = 0; count < 100; count += 1) ask();
-  expect(connection.published).toHaveLength(68);
-  connection.reads = true;
-  await connection.tell('disconnect');
-  await connection.tell('reconnect');
-  ask();
-  expect(connection.published).toHaveLength(69);
   await transport.close();
 });
 

@@ -1,0 +1,3 @@
+export function keysIn(stdout: string): readonly string[] {
+  return [...stdout.matchAll(/^\w+\/(\w+)/gm)].map(([, key]) => key ?? '').sort();
+}

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import { setup } from 'xstate';
+import { entities, memoryStore } from '../../src/durable/index.ts';
+import { LocalNode } from '../support/local-node.ts';
+
+const machine = setup({}).createMachine({ on: { add: {} } });
+
+test('nodes that share a store but are not connected fail asks with an error that suggests common seeds', async () => {
+  const shared = { name: 'orders', machine, store: memoryStore() };
+  const [first, second] = await Promise.all(
+    ['a', 'b'].map(async (nodeName) => {
+      const { cluster } = await LocalNode.start({ nodeName });
+      const orders = entities(cluster, shared);
+      await orders.started;
+      return orders;
+    }),
+  );
+  const keys = Array.from({ length: 16 }, (_, at) => `o-${at}`);
+  const ask = async (key: string) => {
+    const asked = [first, second].map((node) =>
+      node?.get(key).ask({ type: 'add' }, { timeoutMs: 500 }),
+    );
+    return Promise.allSettled(asked);
+  };
+  const answers = (await Promise.all(keys.map(ask))).flat();
+  const causes = answers.map((answer) => Object(Object(answer).reason).cause?.message);
+  expect(causes).toContainEqual(
+    expect.stringMatching(
+      /^[ab]@127.* has the entity, and this node has no connection to it: start both with common/,
+    ),
+  );
+});

@@ -132,10 +132,12 @@ function reusingItems(last: unknown, next: readonly unknown[]): unknown[] {
   let searches = 0;
   return [...next].map((item, at) => {
     if (item === before[at + shift] || typeof item !== 'object' || item === null) return item;
-    const mayHaveMoved = Object.isFrozen(item) && searches++ < CLIENT.maxSearches;
-    const from = mayHaveMoved ? before.indexOf(item) : -1;
-    if (from >= 0) shift = from - at;
-    return reusing(before[at + shift], item);
+    const part = reusing(before[at + shift], item);
+    if (part === before[at + shift] || !Object.isFrozen(item)) return part;
+    const from = searches++ < CLIENT.maxSearches ? before.indexOf(item) : -1;
+    if (from < 0) return part;
+    shift = from - at;
+    return item;
   });
 }
 

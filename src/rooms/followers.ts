@@ -196,7 +196,11 @@ class Follower implements StateSink {
     if (state === undefined || (this.#last && revision <= this.#last.revision)) return;
     const sinks = [...this.#sinks];
     if (!needsCopy) this.#update = undefined;
-    const snapshot = () => withMatches(needsCopy ? copyOfDecoded(state) : state);
+    let kept: unknown;
+    const snapshot = () => {
+      kept ??= withMatches(needsCopy ? copyOfDecoded(state) : state);
+      return kept;
+    };
     this.#last = { id, revision, snapshot };
     const emitted = sinks.some((sink) => sink.next) && snapshot();
     for (const sink of sinks) sink.next?.(emitted);

@@ -131,7 +131,7 @@ export class RoomChecks {
     const { path, whole } = largestPartOf(data, inBytes);
     const problem =
       `holds about ${text(whole)}, with the largest part in ${preview(path)}. ` +
-      `Its subscribers fail once its context exceeds ${text(2 * this.#large[exceeded])}, and a move loses it beyond ${text(inBytes ? MOVES.maxStateBytes : MOVES.maxStateValues)}. ` +
+      `Its subscribers and the events of its pages fail once its context exceeds ${text(2 * this.#large[exceeded])}, and a move loses it beyond ${text(inBytes ? MOVES.maxStateBytes : MOVES.maxStateValues)}. ` +
       'Keep only recent data in a room. Further rooms of this kind are not reported';
     room.carrier.warn(room.key, 'CHARTMESH_LARGE_STATE', problem);
   }

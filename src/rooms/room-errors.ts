@@ -26,7 +26,7 @@ const WORDINGS: {
   forgotten: ['the room can no longer reply', 'Read its state, or follow it with `snapshots$`.'],
   not_storable: [
     'a value cannot be sent to other nodes',
-    'Keep only data in a room, and at most 65,000 values in a snapshot.',
+    'Keep only data in a room, within 65,000 values and `limits.maxMessageBytes`. To shrink a room that is too large, send it an event from the server.',
   ],
   too_large: [
     'a value is too large',

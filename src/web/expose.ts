@@ -191,9 +191,10 @@ function eventOf([type, schema]: [string, unknown]): [string, StandardSchema | n
 function sharedNamesOf(given: unknown = []): readonly string[] {
   const names: unknown[] | null = Array.isArray(given) ? [...given] : null;
   if (names?.every((name) => typeof name === 'string')) return names;
-  throw wrong(
-    `\`shared\` must be an array with names of fields of the context, got ${preview(given)}`,
-  );
+  const got = names
+    ? `the item ${preview(names.find((name) => typeof name !== 'string'))}`
+    : preview(given);
+  throw wrong(`\`shared\` must be an array with names of fields of the context, got ${got}`);
 }
 
 function progressRulesOf(rules: unknown = {}, machine: AnyStateMachine): Exposure['progress'] {

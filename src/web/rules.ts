@@ -190,7 +190,8 @@ export interface Rules<
    * does not hide it, and neither does modifying the context that `view` gets. So never list a
    * field that contains secrets.
    *
-   * A listed field that the context lacks is absent from the page's context too.
+   * A listed field that the context lacks is absent from the page's context too, and the handler
+   * warns once with `CHARTMESH_WEB_MISSING_FIELD`.
    */
   readonly shared?: readonly TShared[] | undefined;
   /**

@@ -118,6 +118,7 @@ export class Views {
    */
   readonly #reportedAt = { overload: Number.NEGATIVE_INFINITY, other: Number.NEGATIVE_INFINITY };
   #isExplaining = false;
+  #hasWarnedOfField = false;
   #delivery: Delivery | undefined;
 
   constructor(exposure: Exposure, report: Report) {
@@ -256,7 +257,7 @@ export class Views {
     }
     this.#delivery = {
       seen,
-      shared: shared.length > 0 ? sharedFieldsOf(seen.state.context, shared) : null,
+      shared: shared.length > 0 ? this.#sharedOf(seen.state.context) : null,
       tags: [...tags],
       // Of two delays with one name, the later entry stays: the one that ends first.
       delays: Object.fromEntries(
@@ -265,6 +266,20 @@ export class Views {
       takes: new Map(),
     };
     return this.#delivery;
+  }
+
+  /** A missing field may be misspelt. It is only a warning, since a machine may add it later. */
+  #sharedOf(context: unknown): SharedFields {
+    const { shared, live } = this.exposure;
+    const fields = sharedFieldsOf(context, shared);
+    const missing = shared.find((name) => !Object.hasOwn(fields, name));
+    if (missing === undefined || this.#hasWarnedOfField) return fields;
+    this.#hasWarnedOfField = true;
+    process.emitWarning(
+      `The rule \`shared\` of ${preview(live.name)} lists ${preview(missing)}, but the context has no such field, so pages do not get it. Correct the name, or give the field an initial value.`,
+      { code: 'CHARTMESH_WEB_MISSING_FIELD' },
+    );
+    return fields;
   }
 
   /** Whether the machine may take this caller's event. Throws if a guard does. */

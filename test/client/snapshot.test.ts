@@ -24,7 +24,7 @@ test('the rows of a sliding window stay the same frozen objects, whether answers
   expect(rows()).toBe(before);
 });
 
-test('rows that have only shifted are not read again', () => {
+test('of the rows that have only shifted, just the first is compared with the row at its new index', () => {
   let reads = 0;
   const last = seats().map(({ id }) =>
     Object.freeze({
@@ -34,10 +34,16 @@ test('rows that have only shifted are not read again', () => {
       },
     }),
   );
-  expect([reusing(last, last.slice(3)).length, reads]).toEqual([97, 0]);
+  expect([reusing(last, last.slice(3)).length, reads]).toEqual([97, 4]);
 });
 
 test('a first state that is frozen only at its top is copied and frozen throughout', () => {
   const given = Object.freeze({ list: [1] });
   expect([reusing(null, given).list, given.list].map(Object.isFrozen)).toEqual([true, false]);
+});
+
+test('a list with equal content keeps its identity, even if its items have shifted', () => {
+  const three = reusing(null, [{ a: 1 }, { a: 1 }, { a: 1 }]);
+  const two = reusing(three, [{ a: 1 }, { a: 1 }]);
+  expect(reusing(two, three.slice(1))).toBe(two);
 });

@@ -38,7 +38,10 @@ test('`snapshot` on the server has the complete progress of every step, whatever
 });
 
 test.each([
-  [{ wirte: () => 1 }, `there are ${Object.keys(machine.implementations.actors).join(', ')}`],
+  [
+    { wirte: () => 1 },
+    `it must be one of ${Object.keys(machine.implementations.actors).join(', ')}`,
+  ],
   [{ write: true }, '`progress.write` must be a function'],
   [() => 1, '`progress` must be an object'],
 ])('`expose` refuses the invalid `progress` option %o', async (progress, message) => {

@@ -28,7 +28,8 @@ test('fifty events that make a room throw cause only two warnings, and no respon
     await sim.advance(10);
   }
   await sim.advance(2_000);
-  const warning = /"tables\/t" has refused.*no score \(on "play", at .*thrown\.test\.ts:\d+/;
+  const warning =
+    /"tables\/t" has refused.*no score \(on "play", at .*thrown\.integration\.test\.ts:\d+/;
   expect(messages).toEqual([expect.stringMatching(warning), expect.stringMatching(warning)]);
 });
 

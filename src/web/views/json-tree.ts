@@ -76,6 +76,8 @@ function sharedOf(value: unknown, name: string | number, peer: Like, own: Like, 
     isTree(like) && like.source
       ? derived(value, name, like.source, like, depth)
       : partOf(value, name, peer, own, depth);
+  // Older trees may be kept for a long time, and their budget does not count a source.
+  if (isTree(like)) like.source = undefined;
   if (isTree(part)) part.source = value;
   return part;
 }

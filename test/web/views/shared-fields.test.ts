@@ -1,7 +1,11 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { InvalidWebOptionError } from '../../../src/errors/web.ts';
 import { jsonOf, serialized, treeOf } from '../../../src/web/views/json-tree.ts';
-import { CombinedContext, sharedFieldsOf } from '../../../src/web/views/shared-fields.ts';
+import {
+  CombinedContext,
+  SharedField,
+  sharedFieldsOf,
+} from '../../../src/web/views/shared-fields.ts';
 import { ENGINES } from '../engines.ts';
 import { openHall, seats, ticking } from '../hall.ts';
 
@@ -136,4 +140,31 @@ describe('a view of a large room without `shared`', () => {
       { run: 10, rows: 98 },
     ]);
   });
+});
+
+test('a name in `shared` that the context lacks causes one warning, which names it', async () => {
+  const warned = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => warned.mockRestore());
+  const { page, tick } = await openHall(
+    ticking(() => ({})),
+    { shared: ['ticks', 'storkes'] },
+  );
+  await page('ann');
+  await tick(2);
+  expect(warned.mock.calls).toEqual([
+    [
+      expect.stringContaining('of "halls" lists "storkes"'),
+      { code: 'CHARTMESH_WEB_MISSING_FIELD' },
+    ],
+  ]);
+});
+
+test('an older view does not keep the value of its shared field in memory', () => {
+  const viewOf = (length: number) => ({ rows: new SharedField(seats(length)) });
+  const older = treeOf(viewOf(100));
+  const newer = treeOf(viewOf(101), older);
+  expect([...older.parts, ...newer.parts]).toMatchObject([
+    { source: undefined },
+    { source: { length: 101 } },
+  ]);
 });

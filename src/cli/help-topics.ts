@@ -558,7 +558,7 @@ A node keeps the latest five different NOT_DURABLE warnings for as long as it se
 their leases. That does not change its exit code either.
 
 \`ls\` counts at most 10,000 entities in each final state. Above that it prints 10000+, and --json
-adds \`isCapped\`. If the store of a kind does not answer, both commands say so, and fail.
+adds \`isCapped\`. If the store of a kind does not answer, \`ls\` and \`doctor\` say so, and fail.
 
 The counts are cached and bounded in the same way as the gauges of \`telemetry\`. A failed attempt
 is reported until two minutes after its last retry was due, or until the node restarts.

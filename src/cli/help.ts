@@ -114,8 +114,8 @@ Options of \`console\`:
 
 General options:
   --yes                  skips the confirmation of bulk actions, resolutions, repairs and removals
-  --reveal               \`watch\`, \`history\`, plans and errors show the secrets that they hide,
-                         and --where may select by them
+  --reveal               shows secret values in \`watch\`, \`history\`, plans and errors, which
+                         normally hide them, and lets --where filter by such values
   --strict               exits with 1 on a warning, such as that nothing was done
   --json                 one line of JSON for each result, and for an error
   --help                 this summary; after a command, the exact rules of that command

@@ -4,6 +4,8 @@
  * this list after a release.
  */
 const REWORDED: readonly (readonly [string, string])[] = [
+  ['`there are $', '`it must be one of $'],
+  ['work as a \\`step\\` of', 'work as a \\`step\\` from'],
   ['the options are null', 'the options must be an object, got null'],
   ['be an object, and is 5', 'be an object, got 5'],
   ['a behavior is XState logic,', 'a behavior must be XState logic,'],

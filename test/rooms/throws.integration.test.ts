@@ -8,7 +8,7 @@ import { liveRooms } from '../../src/rooms/live-rooms.ts';
 import { add, counter, follow, type Kind, site } from './site.ts';
 
 const HOUR = 3_600_000;
-const HERE = String.raw`at .*throws\.test\.ts:\d+:\d+`;
+const HERE = String.raw`at .*throws\.integration\.test\.ts:\d+:\d+`;
 
 const bug = assign(() => {
   throw new Error('no score');

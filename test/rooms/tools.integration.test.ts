@@ -137,7 +137,9 @@ test("ask shows a room's error with its event and line, but without the room's s
   await lots.create('vase', { password: 'swordfish-42' });
   const { code, stderr } = await callProgram(['ask', 'lots/vase', 'sit', '--seed', id]);
   expect(code).toBe(1);
-  expect(stderr).toMatch(/lots\/vase.*no seat for.*thrown on "sit", at .*tools\.test\.ts:\d+/s);
+  expect(stderr).toMatch(
+    /lots\/vase.*no seat for.*thrown on "sit", at .*tools\.integration\.test\.ts:\d+/s,
+  );
   expect(stderr).not.toContain('swordfish');
 });
 

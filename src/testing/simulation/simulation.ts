@@ -207,7 +207,7 @@ export class Simulation extends SimulatedWorld {
   }
 
   /**
-   * A hash of all lines and events so far. The same random seed and calls give the same hash
+   * A hash of the trace and all events so far. The same seed and calls give the same hash
    * anywhere.
    */
   get traceHash(): string {

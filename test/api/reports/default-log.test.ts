@@ -15,8 +15,8 @@ describe('a node without a `logger` prints one line with the cause and the remed
   });
 
   test.for([
-    ['book', /ENTITY_HALTED.* Thrown at readReceipt \(.*default-log\.test\.ts:\d+:\d+\)$/],
-    ['parse', /ATTEMPT_FAILED.* Thrown at \S*parsePage .*default-log\.test\.ts:\d+:\d+\)$/],
+    ['book', /ENTITY_HALTED.* Thrown at readReceipt \(.*default-log\.fixtures\.ts:\d+:\d+\)$/],
+    ['parse', /ATTEMPT_FAILED.* Thrown at \S*parsePage .*default-log\.fixtures\.ts:\d+:\d+\)$/],
   ] as const)(
     'when the event `%s` runs into a programming error, and includes where the error was thrown',
     async ([type, line]) => {
@@ -100,7 +100,7 @@ describe('a node without a `logger` prints one line with the cause and the remed
     await send(['orders/o-3'], { type: 'mail' });
     await send(['orders/o-4'], { type: 'text' });
     const line = (entity: string, action: string) =>
-      `chartmesh [NOT_DURABLE] entity ${entity}: NotDurableError: The action '${action}' returns a promise that nothing awaits, so its work is lost if it fails or the process ends. Invoke the work as a \`step\` of 'chartmesh/machine', which is stored and retried.`;
+      `chartmesh [NOT_DURABLE] entity ${entity}: NotDurableError: The action '${action}' returns a promise that nothing awaits, so its work is lost if it fails or the process ends. Invoke the work as a \`step\` from 'chartmesh/machine', which is stored and retried.`;
     expect(lines).toEqual([
       line('orders/o-1', 'orders:mail'),
       line('refunds/r-1', 'refunds:mail'),

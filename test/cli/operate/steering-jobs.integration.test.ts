@@ -65,7 +65,7 @@ test('`show` prints the trace of a finished job, without its secrets', async () 
   await mails.retry('m1', { now: true });
   await mails.get('m1').result();
   expect((await cli('show', 'mails/m1')).stdout).toMatch(
-    /^trace: created .+ ago\n {2}send: 2 attempts; idempotency key: mails\/m1\/.{8}#1\n {4}attempt 1 failed .+ ago: Error: 503 for \[hidden\]\n {4}at send \(.*steering-jobs\.test\.ts:\d+:\d+\)$/m,
+    /^trace: created .+ ago\n {2}send: 2 attempts; idempotency key: mails\/m1\/.{8}#1\n {4}attempt 1 failed .+ ago: Error: 503 for \[hidden\]\n {4}at send \(.*steering-jobs\.integration\.test\.ts:\d+:\d+\)$/m,
   );
   expect(JSON.parse((await cli('show', 'mails/m3', '--json')).stdout).trace).toMatchObject({
     steps: [{ name: 'send', attempts: 1, error: 'Error: 503 for [hidden]' }],

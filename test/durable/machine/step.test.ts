@@ -110,7 +110,7 @@ test.each([
 
 test('`step`, `entity` and `askEntity` refuse invalid arguments immediately', () => {
   expect(() => step('charge' as never)).toThrow('step() takes a function');
-  expect(() => at('shows', undefined)).toThrow('must be a string, got undefined');
+  expect(() => at('shows', undefined)).toThrow('must be a non-empty string, got undefined');
   expect(() => at('shows/gig', 'a')).toThrow('without a slash');
   expect(() => ask('shows', 'xstate.init')).toThrow('one of your own event types');
 });

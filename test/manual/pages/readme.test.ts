@@ -79,12 +79,10 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
   const figures = text
     .split('\n\n')
     .flatMap(tableRows)
-    .flatMap(([, name = '', ...claims]) => claims.map((claim) => ratioIn(claim, name)));
-  expect(figures).toHaveLength(10);
-  for (const name of ['BullMQ on PostgreSQL', 'BullMQ on Redis', 'Graphile Worker']) {
-    const claim = new RegExp(`${name} is [\\d.]+ times as fast(?=[,.])`).exec(text)?.[0] ?? '';
-    figures.push(ratioIn(claim, name));
-  }
+    .flatMap(([, name = '', ...claims]) =>
+      claims.filter(Boolean).map((claim) => ratioIn(claim, name)),
+    );
+  expect(figures).toHaveLength(13);
   const calls = /(\d+) times as fast as calls in the framework moleculer/.exec(text)?.[1];
   figures.push({ name: 'moleculer', ratio: Number(calls) });
   // Both pages round their figures.

@@ -106,7 +106,8 @@ export class SimulationRecord {
   }
 
   #noteEvent(name: string, event: ClusterEvent): void {
-    this.note(name, JSON.stringify({ ...event, error: undefined }));
+    // Release 1.0.0 has no field `isEncrypted`, and a user's test may pin the hash of its trace.
+    this.note(name, JSON.stringify({ ...event, error: undefined, isEncrypted: undefined }));
     if (event.type !== 'observer.failed') return;
     this.#keepFailure(`a callback of ${name} (${event.observer})`, event.error);
   }

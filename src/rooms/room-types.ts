@@ -73,8 +73,10 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * run, the room stays as it was, and the node warns with `CHARTMESH_ROOM_THREW`. Default `'end'`.
    *
    * A refused `after` fires again every ten seconds until its state is left, also after a move, so
-   * the room continues once a fix is deployed. After an hour of failures, the room ends. Retries
-   * run on a copy of the context, but any mutation of the context by the first attempt remains.
+   * the room continues once a fix is deployed. After an hour of failures, the room ends. If the
+   * first attempt mutates the context before it throws, that mutation is not rolled back. Each
+   * retry runs on a copy of the context's plain data, so failed retries do not apply the mutation
+   * again.
    *
    * With `'keep'`, each `viewer.left` is a transition of its own. If it throws, it is dropped, and
    * the caller has still left `online`. If an `always` transition throws once the caller is removed

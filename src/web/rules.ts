@@ -153,9 +153,9 @@ type ProgressRules<TRules> = Readonly<Record<string, ProgressRule | CallableFunc
  *
  * At each transition, the rules run for every page (browser tab) that watches the entity. `send`
  * then runs once for each type in `events`, to compute the page's `can`. Each run gets its own copy
- * of the fields that it reads, which is slow for large fields. List those in `shared` instead of
- * returning them from `view`. An `Error` in the context has only its name, message, code and
- * causes.
+ * of the fields that it reads, which is slow for large fields. If every caller who passes `read`
+ * may see all of a large field, list it in `shared` instead of returning it from `view`. An `Error`
+ * in the context has only its name, message, code and causes.
  *
  * See `docs/reference/web.md` for permissions that change during a request, and for deploys.
  */

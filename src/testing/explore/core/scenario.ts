@@ -239,7 +239,9 @@ export interface ExploreResult {
    *
    * A kind whose machine has actions does not need the full simulation, but its transitions cannot
    * be cached, so each run computes them again. To allow caching, use `kind.provide({ actions })`
-   * to replace each of the machine's actions with `() => {}`.
+   * to replace each of the machine's action functions with `() => {}`. That requires named actions,
+   * because `provide` cannot replace an inline function. Keep `reply` and XState's own actions,
+   * such as `assign`.
    */
   readonly fallback: string | null;
 }

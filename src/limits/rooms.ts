@@ -32,6 +32,11 @@ export const ROOMS = {
   pageOverheadBytes: 512,
   /** A room's size is checked after this many events, and whenever their number has doubled. */
   firstSizeCheck: 8,
+  /**
+   * A watched room's size is also checked once in this many updates. Each update already reads the
+   * whole context, so these checks add little.
+   */
+  updatesPerSizeCheck: 32,
   /** With `ifThrows: 'keep'`, a delay whose transition has thrown fires again after this time. */
   retryDelayMs: 10_000,
   /**

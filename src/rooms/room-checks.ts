@@ -63,6 +63,10 @@ export class RoomChecks {
     this.#large = { maxValues: FIXED.maxPayloadValues / 2, maxBytes: Math.floor(maxBytes / 2) };
   }
 
+  get hasWarnedOfSize(): boolean {
+    return this.#hasWarnedOfSize;
+  }
+
   /**
    * Checks the size of the room's data, which is cheap. If that check fails, or with `isEarly`, it
    * also encodes the room as a move would, and warns if that fails.

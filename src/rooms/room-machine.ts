@@ -76,6 +76,7 @@ export class RoomMachine implements Guard, ActorHost {
   #isReviewPlanned = false;
   #hasStrayReference = false;
   #events = 0;
+  #updates = 0;
   #isPresence = false;
   /**
    * The actors to check for having been displaced by another child with the same id. They are
@@ -232,6 +233,13 @@ export class RoomMachine implements Guard, ActorHost {
       if (!held.has(replyTo)) replyTo.send(undefined);
       else if (status === 'done') replyTo.send(output);
     }
+  }
+
+  /** Counts an update for subscribers, who are the first to fail if the room grows too large. */
+  countUpdate(): void {
+    this.#updates += 1;
+    const isDue = this.#updates % ROOMS.updatesPerSizeCheck === 0;
+    if (isDue && !this.#owner.host.checks.hasWarnedOfSize) this.#planCheck(false);
   }
 
   // ---- called by the actors -------------------------------------------------------------------

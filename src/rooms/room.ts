@@ -348,6 +348,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
   // ---- called by the node ---------------------------------------------------------------------
 
   snapshot(has?: number): ActorState {
+    this.#machine?.countUpdate();
     return { state: this.#updateFor(has) };
   }
 

@@ -75,4 +75,16 @@ describe('a large room', () => {
       expect.stringMatching(/LARGE_STATE.*about 40,0.*context.lines.*65,000 values/),
     ]);
   });
+
+  test('that is watched, and begins to grow after many events, causes that warning before its subscribers fail', async () => {
+    const go = {
+      actions: assign({ lines: ({ context }) => zeros((context.lines?.length ?? 0) + 800) }),
+    };
+    const { lots, ask, context, warned } = await created({ on: { go } });
+    follow(lots.get('vase'));
+    for (const _ of zeros(170)) await ask('add');
+    for (const _ of zeros(80)) await ask('go');
+    expect((await context()).lines).toHaveLength(64_000);
+    expect(await warned()).toEqual([expect.stringMatching(/LARGE_STATE.*context.lines/)]);
+  });
 });

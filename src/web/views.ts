@@ -276,7 +276,7 @@ export class Views {
     if (missing === undefined || this.#hasWarnedOfField) return fields;
     this.#hasWarnedOfField = true;
     process.emitWarning(
-      `The rule \`shared\` of ${preview(live.name)} lists ${preview(missing)}, but the context has no such field, so pages do not get it. Correct the name, or give the field an initial value.`,
+      `The rule \`shared\` of ${preview(live.name)} lists ${preview(missing)}, but the context has no such field, so pages do not get it. List only top-level fields, and give each an initial value. During a deploy that adds the field, this warning is harmless.`,
       { code: 'CHARTMESH_WEB_MISSING_FIELD' },
     );
     return fields;

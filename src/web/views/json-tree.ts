@@ -277,7 +277,8 @@ export function jsonOf(shown: object): string {
     const emptied = emptiedByJson(value);
     if (emptied === undefined) return value;
     const fault = `${preview(name)} is ${emptied}, which JSON cannot hold`;
-    const remedy = 'use an array, a string or a plain object in the view or the answer';
+    const remedy =
+      'use an array, a string or a plain object in the view, the answer or the shared field';
     throw new InvalidWebOptionError(`${fault}: ${remedy}`);
   });
 }

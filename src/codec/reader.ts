@@ -121,7 +121,7 @@ export class Reader {
     }
     const value = this.value();
     if (typeof value !== 'number' || value < 0 || !Number.isSafeInteger(value)) {
-      throw new MalformedError('a message has no code or number');
+      throw new MalformedError('a code or number in a message is not a non-negative integer');
     }
     return value;
   }
@@ -194,7 +194,7 @@ export class Reader {
       case 0xd4:
         return this.#extension(1, depth);
       default:
-        throw new MalformedError('a type is not allowed');
+        throw new MalformedError('a value has an unsupported MessagePack type');
     }
   }
 
@@ -229,7 +229,8 @@ export class Reader {
 
   /** Each value takes at least one byte, so a claimed length cannot exceed the remaining bytes. */
   #enter(values: number, depth: number): void {
-    if (values > this.#unreadBytes()) throw new MalformedError('a length exceeds the bytes');
+    if (values > this.#unreadBytes())
+      throw new MalformedError('a declared length exceeds the remaining bytes');
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     this.#claim(values);
   }
@@ -274,9 +275,10 @@ export class Reader {
   #extension(length: number, depth: number): unknown {
     const code = this.#byte();
     const behind = this.#unreadBytes() - length;
-    if (behind < 0) throw new MalformedError('a length exceeds the bytes');
+    if (behind < 0) throw new MalformedError('a declared length exceeds the remaining bytes');
     const value = this.#extended(code, length, behind, depth);
-    if (this.#unreadBytes() !== behind) throw new MalformedError('an extension has another length');
+    if (this.#unreadBytes() !== behind)
+      throw new MalformedError('a MessagePack extension does not have its declared length');
     return value;
   }
 
@@ -286,7 +288,8 @@ export class Reader {
       this.#skip(1);
       return undefined;
     }
-    if (this.#foreign === null) throw new MalformedError('an extension is not allowed');
+    if (this.#foreign === null)
+      throw new MalformedError('a value has an unsupported MessagePack extension');
     switch (code) {
       case EXT.noDate:
         this.#skip(1);
@@ -311,7 +314,7 @@ export class Reader {
         return value;
       }
       default:
-        throw new MalformedError('an extension is not allowed');
+        throw new MalformedError('a value has an unsupported MessagePack extension');
     }
   }
 
@@ -326,7 +329,7 @@ export class Reader {
   }
 
   #timestamp(length: number): Date {
-    if (length !== 12) throw new MalformedError('an extension is not allowed');
+    if (length !== 12) throw new MalformedError('a value has an unsupported MessagePack extension');
     const at = this.#skip(12);
     const nanoseconds = this.#bytes.readUInt32BE(at);
     const seconds = Number(this.#bytes.readBigInt64BE(at + 4));
@@ -347,7 +350,8 @@ export class Reader {
   #skip(length: number): number {
     if (this.#at + length > this.#end && this.#restBytes > 0) this.#join();
     const from = this.#at;
-    if (from + length > this.#end) throw new MalformedError('a length exceeds the bytes');
+    if (from + length > this.#end)
+      throw new MalformedError('a declared length exceeds the remaining bytes');
     this.#at = from + length;
     return from;
   }

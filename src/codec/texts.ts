@@ -73,7 +73,7 @@ export function keyAt(bytes: Buffer, view: DataView, from: number, length: numbe
 }
 
 export function checkKey(key: string): string {
-  if (key === '__proto__') throw new MalformedError('a key is not allowed');
+  if (key === '__proto__') throw new MalformedError('the key __proto__ is not allowed');
   return key;
 }
 

@@ -39,7 +39,8 @@ const TEXTS: Record<StoreErrorReason, string> = {
   full: 'has no space left',
   overloaded: 'has too many requests waiting',
   closed: 'is closed',
-  file_changed: 'has stopped until a restart, as a program or a second SQLite changed its files',
+  file_changed:
+    'has stopped until a restart, because another program or a second SQLite library changed its files',
   failed: 'reports an error',
 };
 

@@ -14,7 +14,7 @@ export function longLeaseLines({ leaseMs, blockedMs, steps }: LongLease): readon
   return [
     `the event loop was blocked for ${seconds} s while ${namedSteps(steps)} ran.`,
     `Leases last ${leaseMs / 1_000} s until an hour after the last such block, so the takeover ` +
-      'from a failed machine takes that long.',
+      'from a failed node takes that long.',
     'Move synchronous work to a worker thread, or set leaseMs. The permits of a cluster-wide ' +
       'limit still expire after its graceMs, so set graceMs to more than the longest block.',
   ];

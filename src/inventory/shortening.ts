@@ -43,8 +43,8 @@ export function describeShortening({ data, keepMs, formerMs, since, until }: Pen
   const option = data === 'entities' ? 'forgetAfterMs' : 'history.keepMs';
   const effect =
     data === 'entities'
-      ? `It deletes finished entities that are older, with their history: the most recent from ${start} on, and all from ${end} on.`
-      : `It deletes all history entries that are older from ${end} on.`;
+      ? `Finished entities that are older than the new value are deleted with their history. Deletion begins at ${start} with those that finished last, and reaches all of them at ${end}.`
+      : `From ${end} on, all history entries that are older than the new value are deleted.`;
   return {
     option,
     problem: `${option} is shortened from ${formerText(formerMs)} to ${durationText(keepMs)}. ${effect}`,

@@ -164,7 +164,7 @@ export class ClusterNode implements Effects {
 
   #boundCore(): Core {
     // The chart reaches the phases that call this only after `listener.bound`.
-    if (!this.#core) throw new Error('the lifecycle acted before the port was bound');
+    if (!this.#core) throw new Error('the lifecycle chart ran an action before the port was bound');
     return this.#core;
   }
 

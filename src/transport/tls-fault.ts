@@ -1,7 +1,7 @@
 /** Describes TLS errors for the operator. */
 import type { LinkError, LinkFault } from '../ports.ts';
 
-const UNKNOWN_CA = 'is of a CA that is not in `tls.ca` of this node';
+const UNKNOWN_CA = 'was issued by a CA that is not in `tls.ca` of this node';
 
 /** OpenSSL reports both cases alike: the chain ends without a known CA. */
 const UNKNOWN_OR_INCOMPLETE =

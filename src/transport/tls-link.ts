@@ -203,5 +203,7 @@ export class TlsLink implements Link, TlsEnd {
 
 /** Reported like a reset, since the written data has not arrived. */
 function closedTooEarly(): LinkError {
-  return Object.assign(new Error('closed before TLS was agreed'), { code: 'ECONNRESET' });
+  return Object.assign(new Error('closed before the TLS handshake finished'), {
+    code: 'ECONNRESET',
+  });
 }

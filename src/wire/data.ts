@@ -54,7 +54,8 @@ export function writeTally(writer: Writer, count: number): void {
 function readAsk(reader: Reader): number {
   const low = reader.number();
   const high = reader.number();
-  if (low >= ASK_UNIT || high >= 2 ** 32) throw new MalformedError('an ask has no number');
+  if (low >= ASK_UNIT || high >= 2 ** 32)
+    throw new MalformedError('the id of an ask is out of range');
   return high * ASK_UNIT + low;
 }
 

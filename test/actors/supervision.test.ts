@@ -365,7 +365,12 @@ describe('an actor with the restart policy `always`', () => {
     ref.send({ type: 'finish' });
     await stage.world.advance(1);
     expect(failed).toMatchObject({
-      ...{ reason: 'failed', cause: { message: 'the actor ended too often, without an error' } },
+      ...{
+        reason: 'failed',
+        cause: {
+          message: 'the actor ended too often to be restarted again, though without an error',
+        },
+      },
     });
   });
 

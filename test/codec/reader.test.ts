@@ -32,5 +32,7 @@ test.each([
 test('a truncated record is not completed with leftover chunks of the previous record', () => {
   const reader = new Reader(null, () => 0);
   valueIn([hex('01'), hex('0707')], reader);
-  expect(() => valueIn(hex('c402'), reader)).toThrow('a length exceeds the bytes');
+  expect(() => valueIn(hex('c402'), reader)).toThrow(
+    'a declared length exceeds the remaining bytes',
+  );
 });

@@ -29,6 +29,6 @@ test('strings with the same suffix are distinguished, even when they outnumber t
 
 test('`__proto__` is refused as a key each time, even after it was read as a string', () => {
   expect(read(textAt, '__proto__')).toBe('__proto__');
-  expect(() => read(keyAt, '__proto__')).toThrow('a key is not allowed');
-  expect(() => read(keyAt, '__proto__')).toThrow('a key is not allowed');
+  expect(() => read(keyAt, '__proto__')).toThrow('the key __proto__ is not allowed');
+  expect(() => read(keyAt, '__proto__')).toThrow('the key __proto__ is not allowed');
 });

@@ -104,6 +104,35 @@ const REWORDED: readonly (readonly [string, string])[] = [
   ['^within must be the context', '^`within` must be the context'],
   ['retry() or resolve() there', 'retry() or resolve() on that entity'],
   ['has a getPersistedSnapshot of its own', 'defines its own getPersistedSnapshot'],
+  [
+    'an ask has the number of one that is open',
+    'an ask reuses the id of an ask that is still pending',
+  ],
+  ['is of a kind that this store lacks', 'is of a kind that is not in this store'],
+  ['This page serves no other pages.', 'This page refuses requests from other origins.'],
+  [
+    'to another store than that of the kind. Only a node that serves from there passes them on',
+    'to a store that the kind does not use. Only a node that serves some kind from that store forwards them',
+  ],
+  [
+    'and go on when the kind is served from there again',
+    'and are forwarded once a node serves the kind from that store again',
+  ],
+  [
+    'has the entity, and this node has no connection to it',
+    'owns the entity, and this node has no connection to that node',
+  ],
+  ['the deadlines do not end', 'new deadlines keep coming'],
+  ['time is being moved already', 'another call is already advancing the clock'],
+  [
+    'the actor ended too often, without an error',
+    'the actor ended too often to be restarted again, though without an error',
+  ],
+  ['which lives on the same', 'which runs on the same'],
+  ["out of this node's reach:", 'cannot be reached from this node:'],
+  ['.* runs an older one', '.* runs an instance that started earlier'],
+  ['fits no single step', 'does not match exactly one step'],
+  ['came in a field of another name', 'arrived in a field that is not named replyTo'],
 ];
 
 /**

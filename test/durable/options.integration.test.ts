@@ -26,7 +26,7 @@ test('nodes that share a store but are not connected fail asks with an error tha
   const causes = answers.map((answer) => Object(Object(answer).reason).cause?.message);
   expect(causes).toContainEqual(
     expect.stringMatching(
-      /^[ab]@127.* has the entity, and this node has no connection to it: start both with common/,
+      /^[ab]@127.* owns the entity, and this node has no connection to that node: start both with common/,
     ),
   );
 });

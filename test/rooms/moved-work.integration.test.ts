@@ -113,7 +113,7 @@ describe('the children of a room', () => {
 });
 
 test.each([
-  ['inline logic', spawnChild(fromCallback(() => {})), 'name that in `setup`'],
+  ['inline logic', spawnChild(fromCallback(() => {})), 'give that logic a name in `setup`'],
   ['an output that is no data', spawnChild('open', { id: 'file' }), 'output.close'],
   ['a replaced child', spawnChild('round', { id: 'first' }), 'will lose its child "first"'],
   [

@@ -139,7 +139,7 @@ describeCertificates('a link over TLS', () => {
     await until(() => seen.text === 'x');
     expect(far.channelBinding).toBeNull();
     expect(far.claimProblem(() => CLAIM)).toBe(
-      'its certificate is of a CA that is not in `tls.ca` of this node, or its ' +
+      'its certificate was issued by a CA that is not in `tls.ca` of this node, or its ' +
         'intermediate certificates are missing: check that its `tls.cert` includes them',
     );
   });
@@ -150,7 +150,7 @@ describeCertificates('a link over TLS', () => {
   const limited = (usage: string) => authority.issue('a', 'IP:127.0.0.1', { usage });
   const purpose = 'its certificate is for another purpose: it needs both serverAuth and clientAuth';
   const unknown =
-    'its certificate is of a CA that is not in `tls.ca` of this node, or its intermediate ' +
+    'its certificate was issued by a CA that is not in `tls.ca` of this node, or its intermediate ' +
     'certificates are missing: check that its `tls.cert` includes them';
   const unchecked = 'no certificate can be checked by `tls.crl` of this node: ';
   const good = authority.issue('a', 'IP:127.0.0.1');

@@ -76,7 +76,7 @@ describe('decoding hostile control messages:', () => {
   test('a `__proto__` key is refused, and pollutes no prototype', () => {
     expect(decodeHex('81 a9 5f5f70726f746f5f5f 81 a161 01')).toEqual({
       ok: false,
-      reason: 'a key is not allowed',
+      reason: 'the key __proto__ is not allowed',
     });
     expect(({} as { a?: number }).a).toBe(undefined);
   });

@@ -104,14 +104,30 @@ test('nothing is delivered after the connection was closed in the middle of a re
 
 describe('a data record', () => {
   test.each([
-    ['with a code that is none', 'a178', 'a message has no code or number'],
+    [
+      'with a code that is none',
+      'a178',
+      'a code or number in a message is not a non-negative integer',
+    ],
     ['with a code that is not known', '090100', 'data message 9 is not known'],
-    ['with a negative target', '01ff00', 'a message has no code or number'],
-    ['with a target that is no whole number', '01cb3fe000000000000000', 'no code or number'],
+    [
+      'with a negative target',
+      '01ff00',
+      'a code or number in a message is not a non-negative integer',
+    ],
+    [
+      'with a target that is no whole number',
+      '01cb3fe000000000000000',
+      'not a non-negative integer',
+    ],
     ['that ends within a message', '0101', 'a value is cut off'],
-    ['with an ask whose number is too large', '05ce0001000000', 'an ask has no number'],
-    ['with a time limit that is none', '02010000ff00', 'a message has no code or number'],
-    ['with a value that is none', '0101c1', 'a type is not allowed'],
+    ['with an ask whose number is too large', '05ce0001000000', 'the id of an ask is out of range'],
+    [
+      'with a time limit that is none',
+      '02010000ff00',
+      'a code or number in a message is not a non-negative integer',
+    ],
+    ['with a value that is none', '0101c1', 'a value has an unsupported MessagePack type'],
   ])('%s is refused, and the reason is returned', (_, hex, fault) => {
     expect(read(Buffer.from(hex, 'hex'), new Journal())).toContain(fault);
   });

@@ -200,7 +200,7 @@ describe('a batch of control messages is refused as a protocol error', () => {
     expect(decodeControl(Buffer.from('92c100', 'hex'))).toEqual({
       ok: false,
       reason: 'protocol',
-      detail: 'a type is not allowed',
+      detail: 'a value has an unsupported MessagePack type',
     });
   });
 });

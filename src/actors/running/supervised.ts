@@ -116,7 +116,8 @@ class SupervisedActor implements LocalActor {
     if (verdict.does === 'give_up') {
       return this.#end(
         'error',
-        error ?? new Error('the actor ended too often, without an error'),
+        error ??
+          new Error('the actor ended too often to be restarted again, though without an error'),
         message,
       );
     }

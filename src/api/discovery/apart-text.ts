@@ -34,7 +34,7 @@ export interface MissingLink {
 export function apartText(link: MissingLink): string {
   const { store, self, other, more } = link;
   const { reason, detail } = link.failure ?? NO_ANSWER;
-  const nodes = more > 0 ? `${other} and ${more} more, which live` : `${other}, which lives`;
+  const nodes = more > 0 ? `${other} and ${more} more, which run` : `${other}, which runs`;
   const cause = reason === 'self' ? causeOfSelf(link) : (detail ?? 'no node answers');
   return (
     `this node (${self}) is not ready, and serves no entities: it has no link to ${nodes} on the ` +

@@ -249,7 +249,7 @@ export class Listing implements StoreMembership {
     if (this.#outage.isReported || nowMs - this.#outage.sinceMs < LISTING.outageMs) return;
     this.#outage.isReported = true;
     const message =
-      `the list of nodes in the ${this.#store.name} store fails: ${textOf(error)}. Connected nodes ` +
+      `the list of nodes in the ${this.#store.name} store cannot be read or updated: ${textOf(error)}. Connected nodes ` +
       'stay connected, but new nodes may not find each other before the store works again';
     this.#owner.warn([{ code: 'CHARTMESH_NOT_LISTED', message }]);
   }

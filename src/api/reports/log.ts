@@ -106,11 +106,12 @@ const TEXTS: Texts = {
   'peer.refused': ({ direction, nodeId, address, reason, detail }) =>
     `${direction} handshake with ${nodeId ?? 'an unknown node'} at ${address} refused (${reason}): ${detail}`,
   'link.reset': ({ host, suppressed }) =>
-    `too many handshakes: a connection from ${host} was reset, and ${suppressed} before it`,
+    `too many handshakes: a connection from ${host} was reset (earlier resets that were not logged: ${suppressed})`,
   'peer.unreachable': ({ nodeId, failure }) => `${nodeId} cannot be reached (${failure})`,
   'link.fault': ({ nodeId, witnesses }) =>
-    `the link to ${nodeId} is broken; still reachable from ${witnesses.join(', ')}`,
-  'node.held': ({ nodeId, holdMs }) => `${nodeId} is flapping; nodeUp waits for ${holdMs} ms`,
+    `the link to ${nodeId} is broken, but that node is still reachable from ${witnesses.join(', ')}`,
+  'node.held': ({ nodeId, holdMs }) =>
+    `${nodeId} is flapping (it keeps disconnecting), so its nodeUp event is delayed by ${holdMs} ms`,
   'health.changed': ({ score }) => `health score of this node: ${score} of 8, 0 is healthy`,
   'seed.unreachable': ({ seed, failure }) => `seed ${seed} cannot be reached (${failure})`,
   'seed.self': ({ seed }) => `seed ${seed} is this node itself`,
@@ -219,7 +220,7 @@ function dateText(at: number): string {
 function describeLetter(event: DeadLetterEvent, redact: Redact): string {
   const { target, from, reason, message, count, error } = event;
   if (message === null) {
-    return `${count} messages from ${from} to ${target} were lost with it. The node or its link was lost before they were delivered`;
+    return `${count} ${count === 1 ? 'message' : 'messages'} from ${from} to ${target} ${count === 1 ? 'was' : 'were'} lost, because a node or the link between the two went down before delivery`;
   }
   if (reason === 'entity') {
     const cause = explained(error, redact, hintOf(error) ?? 'Fix the cause, and send it again.');

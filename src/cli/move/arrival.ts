@@ -65,7 +65,7 @@ export class Arrival {
     await database.insert(part.table, rows);
     if (await database.has(part, rows)) return;
     throw new MoveError(
-      `${part.table} has other rows in the target than in the source`,
+      `the rows of ${part.table} in the target differ from those in the source`,
       'Look for triggers and policies on that table in the target, and run the command again.',
     );
   }

@@ -32,9 +32,9 @@ class NotRepairedError extends ClusterError {
 }
 
 const DOUBTS = {
-  event: 'its input is made with an event, which is not stored',
+  event: 'its input is computed from an event, which is not stored',
   differs: 'the context does not reproduce its current input',
-  unknown: 'it was spawned, or no single `invoke` has made its input',
+  unknown: 'it was spawned, or its input cannot be traced to a single `invoke`',
   computed: 'that was computed before the repair',
   copy: 'this copy from the time of its step has other values in the changed fields',
   type: 'an event must remain an object with the same type',
@@ -128,7 +128,7 @@ async function keptLinesOf(call: Call, { invocations }: RepairPlan): Promise<rea
   const { keptOutputs = [] } = (await viewOf(call)) ?? {};
   return keptOutputs.map(({ id, key, isOutdated }) =>
     !isOutdated && invocations.some((each) => each.key?.value === key && !each.isChanged)
-      ? `${id} has succeeded, and takes its kept output unless the machine throws on that again.`
+      ? `${id} has succeeded, and its kept output will be reused, unless the machine throws on that output again.`
       : `${id} has already succeeded. This repair discards its kept output, so the step may run a second time.`,
   );
 }

@@ -43,7 +43,7 @@ export function refusalOf(
     return { status: 421, text: `This page does not serve the host ${JSON.stringify(host)}.` };
   }
   if (origin !== undefined && origin !== `http://${host}`) {
-    return { status: 403, text: 'This page serves no other pages.' };
+    return { status: 403, text: 'This page refuses requests from other origins.' };
   }
   if (isReadOnly && method !== 'GET' && method !== 'HEAD') {
     return { status: 405, text: 'This page is read-only: start it with --manage to act.' };

@@ -31,5 +31,7 @@ export async function inboxNoteOf(
   const { waiting = 0, isCapped = false } = stored?.queue?.creations ?? {};
   if (waiting === 0) return undefined;
   const count = `${waiting.toLocaleString('en')}${isCapped ? '+' : ''}`;
-  return new InInboxError(`the filter lacks the new jobs of ${kind} in the inbox: ${count}`);
+  return new InInboxError(
+    `the filter does not cover the new jobs of ${kind} that are still in the inbox: ${count}`,
+  );
 }

@@ -179,7 +179,7 @@ async function checkState(
   if ([...states.map(({ id }) => id), ...paths].some((each) => isMeant(each, state))) return;
   const names = new Set(states.filter(({ parent }) => parent !== null).map(({ name }) => name));
   const hint = `The states are ${[...names].join(', ')}.`;
-  warn(new NoEffectError(`no machine of this list has the state ${preview(state)}`, hint));
+  warn(new NoEffectError(`none of the selected machines has the state ${preview(state)}`, hint));
 }
 
 /** Warns if a node or store has not answered, because the list would otherwise look complete. */

@@ -117,7 +117,7 @@ async function fill(
     const found = await target.digest(name, columns, (rows) => report('verified', rows));
     if (found.rows !== total || !found.equals(sent)) {
       const hint = 'Nothing was copied. Look for triggers and policies on the table in the target.';
-      throw new CopyError(`${name} has other rows in the target than in the file`, hint);
+      throw new CopyError(`the rows of ${name} in the target differ from those in the file`, hint);
     }
     counts[name] = total;
   }

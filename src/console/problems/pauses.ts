@@ -7,7 +7,7 @@ export function limitProblem(finding: LimitFinding<LimitRow>): Problem {
   const rest = { since: null, place: { view: 'limits' } } as const;
   switch (finding.type) {
     case 'unknown_limits': {
-      const detail = 'A kind does not answer, so paused limits may be hidden';
+      const detail = 'The request for the limits has failed, so paused limits may be hidden';
       return { kind: 'mute', title: 'The limits cannot be read', detail, ...rest };
     }
     case 'long_pause':

@@ -26,7 +26,7 @@ export class LateAttempts {
       attempt.detach((call, output) => {
         this.#running.delete(attempt);
         if (output === 'unstorable')
-          this.#discard(call, 'a halt keeps only plain data of up to 1 MiB');
+          this.#discard(call, 'a halted entity can keep only plain data of up to 1 MiB');
         else if (output !== 'none') this.#keep(call, output);
         parts.wake();
       }),
@@ -57,7 +57,7 @@ export class LateAttempts {
   #keep(call: StepCall, output: Uint8Array): void {
     const { host, assignment } = this.#parts;
     if (this.#bytes + output.length > STEPS.maxKeptOutputBytes)
-      return this.#discard(call, 'a halt keeps at most 4 MiB of outputs');
+      return this.#discard(call, 'a halted entity can keep at most 4 MiB of outputs');
     this.#bytes += output.length;
     const kept = { ...call, version: assignment.kind.version, at: host.clock.wallNow(), output };
     this.unstored = [...this.unstored, kept];

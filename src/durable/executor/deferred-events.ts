@@ -150,7 +150,7 @@ export class DeferredEvents {
     if (refusal === null && mark !== undefined && mark !== this.#execution.generation) {
       return {
         reason: 'forgotten',
-        cause: new Error('an earlier entity with this key deferred it'),
+        cause: new Error('the event was deferred by a deleted entity that had the same key'),
       };
     }
     this.#queues?.remove(type);
@@ -371,12 +371,15 @@ function placeOf(
   }
   const size = deferred.message.event.length;
   if (size > maxDeferredBytes) {
-    return new RangeError(`a deferred event may take ${maxDeferredBytes} bytes, and not ${size}`);
+    return new RangeError(
+      `a deferred event may have at most ${maxDeferredBytes} bytes, but this one has ${size}`,
+    );
   }
   const bytes = waiting.reduce((sum, { message }) => sum + message.event.length, size);
   if (queued === 0 && count < maxDeferredEvents && bytes <= maxDeferredBytes) return 'record';
   if (maxDeferred !== null && isRow) return 'store';
-  const rule = 'only posts and messages wait in the store, if the kind sets maxDeferred';
+  const rule =
+    'further ones can wait in the store only if they are posts or messages and the kind sets maxDeferred';
   return new RangeError(`the record has no room for another deferred event, and ${rule}`);
 }
 

@@ -62,7 +62,7 @@ export class NestedRequests {
       if (holder !== undefined && !(isFinished && holder === HOLDER.state)) continue;
       this.#callers.delete(id);
       this.hasDropped = true;
-      const what = `The replyTo of an askEntity of ${preview(caller)} came in a field of another name and is dropped without an answer, so the calling entity waits forever unless another entity answers`;
+      const what = `The replyTo of an askEntity of ${preview(caller)} arrived in a field that is not named replyTo, and is dropped without an answer, so the calling entity waits forever unless another entity answers`;
       warn(
         new NotDurableError(
           what,

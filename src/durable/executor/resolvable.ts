@@ -56,7 +56,7 @@ export function stepNamed<
   const found = atPath.length > 0 ? atPath : all.filter((each) => each.name === name);
   const [only] = found;
   if (only === undefined) {
-    const others = all.length > 0 ? `it waits for ${listOf(all)}` : 'it waits for none';
+    const others = all.length > 0 ? `it waits for ${listOf(all)}` : 'it waits for no step';
     return new Error(`the entity has no step ${preview(name)}: ${others}`);
   }
   if (found.length === 1) return only;

@@ -94,7 +94,7 @@ export function startWork(
     try {
       return typeof given === 'function' ? given(args) : given;
     } catch (cause) {
-      const reason = `a migration starts '${name}', whose function has thrown for '${MIGRATE_EVENT}'`;
+      const reason = `a migration starts '${name}', but its input or delay function threw on the event '${MIGRATE_EVENT}'`;
       throw new UnreadableRecordError(reason, { cause });
     }
   };

@@ -57,7 +57,7 @@ export class GuessedStores {
       guess.isChecked = true;
       const report = (cause?: unknown) => {
         const why =
-          'this node has posted them to another store than that of the kind. Only a node that serves from there passes them on, and later posts may overtake them';
+          'this node has posted them to a store that the kind does not use. Only a node that serves some kind from that store forwards them, and later posts may overtake them';
         this.#host.troubled(kind, new MessagesWaitError(kind, why, { cause }));
       };
       this.#host.forward(kind, guess.storeId).then((isDone) => isDone || report(), report);

@@ -62,8 +62,8 @@ export class MissingLinks {
 export function missingLinkWarning(self: string, other: string, store: string): Warning {
   const who = other === self ? 'another process with the same id' : other;
   const message =
-    `this node (${self}) has no link to ${who}, which lives on the same ${store} store: events for ` +
-    'the entities of each time out on the other. The nodes need Cluster.start({ store }) or common ' +
+    `this node (${self}) has no link to ${who}, which runs on the same ${store} store: events that ` +
+    'either node sends to the entities of the other time out. The nodes need Cluster.start({ store }) or common ' +
     '`seeds`, and addresses at which they reach each other; a frozen node also has no link. Applications ' +
     'that only share the store need different values of clusterName';
   return { code: 'CHARTMESH_NO_LINK', message };

@@ -72,7 +72,7 @@ export async function historyRows(
   const { key, page } = fieldsOf(args);
   if (kind.keepHistoryMs === null) {
     const remedy = 'set history: { keepMs } in defineKind to record future transitions';
-    const limit = 'A kind with a `store` of its own cannot have one';
+    const limit = 'A kind with a `store` of its own cannot have a history';
     throw new InvalidEntityOptionError(`${preview(kind.name)} has no history: ${remedy}. ${limit}`);
   }
   const rows = await store.history({

@@ -13,7 +13,7 @@ const WARNING: Warning = {
   message:
     'the wrapper of the store lacks readRetention and swapRetention. So a shorter history.keepMs ' +
     'deletes at once, the grace period of forgetAfterMs starts again with each node, and the ' +
-    'clock of this node decides. Forward both methods',
+    'clock of this node decides what has expired. Forward both methods',
 };
 
 export function unrememberedRetention(

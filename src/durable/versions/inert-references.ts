@@ -53,7 +53,7 @@ export class InertReferences implements RefHost {
 
   #refuse(): never {
     this.#refusal = new Error(
-      'the migration, or work that it starts, calls a reference, which only a node can: use sendTo',
+      'the migration, or work that it starts, calls a reference, which is possible only on a running node: use sendTo',
     );
     throw this.#refusal;
   }

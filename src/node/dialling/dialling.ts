@@ -138,7 +138,7 @@ export class Dialling {
   #dial(request: DialRequest, done: (result: DialResult) => void): () => void {
     const { addressAlarm, admission, faults, reporter, sessionLifecycle } = this.#parts;
     if (sessionLifecycle.isLeaving || faults.strikes('dial')) {
-      const detail = 'this node does not dial now';
+      const detail = 'this node is not opening new connections now';
       return this.later(() => done({ ok: false, failure: 'unreachable', detail, peer: null }));
     }
     const expectedUid = request.expectedUid ?? this.#knownUidOf(request);

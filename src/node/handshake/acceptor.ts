@@ -63,7 +63,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#host = host;
     this.#slot = slot;
     slot.yields = () =>
-      this.#refuse('timeout', 'the handshake was slow while new ones were waiting');
+      this.#refuse('timeout', 'the handshake was slow, and was dropped to make room for new ones');
     this.#acceptedAt = clock.now();
     this.#timer = new HandshakeTimer(clock, link);
     this.#timer.renew(timeoutsOn(link, config.limits).helloTimeoutMs, () =>

@@ -191,7 +191,10 @@ export class Client {
     });
   }
 
-  /** Sends a request on behalf of `ScopedClient`, which has already validated the shard. */
+  /**
+   * The low-level call through which a `ScopedClient` sends a request. It does not check the shard
+   * against `numShards`, so use `requestKey` or `requestShard` in your own code.
+   */
   send(
     message: EnvelopeInit,
     key: string | undefined,
@@ -202,7 +205,10 @@ export class Client {
     return trackCall(this.#transport.request(envelope, requestOptions(all)));
   }
 
-  /** Sends a one-way message on behalf of `ScopedClient`, which has already validated the shard. */
+  /**
+   * The low-level call through which a `ScopedClient` sends a one-way message. It does not check
+   * the shard against `numShards`, so use `notifyKey` or `notifyShard` in your own code.
+   */
   tell(message: EnvelopeInit, key: string | undefined, options: readonly ClientOption[]): void {
     this.#transport.notify(this.#envelope(message, key, this.#withDefaults(options)));
   }

@@ -23,7 +23,7 @@ export function shardScheme(numShards: number, seed: string) {
         const expected = key === undefined ? shard : keyShards.shardOf(key);
         if (expected === shard) return handler(envelope, context);
         throw new ShardsDifferError(
-          `a message to shard ${shard} has a key of shard ${expected} of ${numShards}`,
+          `a message to shard ${shard} has a key that belongs to shard ${expected} of ${numShards}`,
         );
       },
     differsFrom: ({ nodeId, service: other }: Stranger): ShardsDifferError => {

@@ -247,7 +247,10 @@ export class TestClock implements Clock {
     if (this.#eventsNow <= this.#maxEventsPerMoment) return;
     this.#eventsNow = 0;
     const who = node?.name || 'the network';
-    throw new SimulationError('clock_stuck', `${who} keeps the clock at ${this.#nowMs} ms`);
+    throw new SimulationError(
+      'clock_stuck',
+      `${who} keeps the clock at ${this.#nowMs} ms by scheduling events for that instant again and again`,
+    );
   }
 }
 

@@ -34,6 +34,6 @@ export class EndlessWait {
     const allLoop = (counts.at(-1)?.count ?? 0) >= maxDeadlines;
     if (!allLoop && this.#rounds < maxResultRounds) return null;
     const example = busiest ? ` (${busiest.entity} has had ${busiest.count})` : '';
-    return `the deadlines do not end${example}`;
+    return `new deadlines keep coming${example}`;
   }
 }

@@ -267,7 +267,8 @@ export class Simulation extends SimulatedWorld {
    */
   #beginMoving(byMs: number): number {
     this.record.check('the time to pass', SPAN, byMs);
-    if (this.#isMoving) throw this.record.error('busy', 'time is being moved already');
+    if (this.#isMoving)
+      throw this.record.error('busy', 'another call is already advancing the clock');
     this.#isMoving = true;
     return this.clock.now() + byMs;
   }

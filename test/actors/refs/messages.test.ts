@@ -589,7 +589,7 @@ test('an ask that reuses the number of a pending ask is malformed', async () => 
     return association?.receive(writer.finish(0));
   };
   expect([ask(7), ask(8), ask(7), ask(9)]).toEqual([
-    ...[null, null, 'an ask has the number of one that is open', null],
+    ...[null, null, 'an ask reuses the id of an ask that is still pending', null],
   ]);
   expect(association?.incomingAsks.open.size).toBe(3);
 });

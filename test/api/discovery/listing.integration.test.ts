@@ -109,7 +109,7 @@ describe('a node that cannot connect to the other live nodes of its store', () =
     expect(a.said).toEqual([]);
     expect(wrong.said).toEqual([
       expect.stringMatching(
-        /^CHARTMESH_APART this node \(node@10.0.0.2:4369\) is not ready, and serves no entities: it has no link to node@10.0.0.1:4369, which lives on the same memory store \(auth: .*need the same clusterSecret\.$/,
+        /^CHARTMESH_APART this node \(node@10.0.0.2:4369\) is not ready, and serves no entities: it has no link to node@10.0.0.1:4369, which runs on the same memory store \(auth: .*need the same clusterSecret\.$/,
       ),
     ]);
     wrong.cluster.setSecrets(SECRET);
@@ -174,7 +174,7 @@ test('two unconnected nodes that pass the same store only to `entities` report t
   await expect(ask()).rejects.toMatchObject({
     cause: {
       message:
-        'n@10.0.0.1:4369 has the entity, and this node has no connection to it: start both with common `seeds`, or with Cluster.start({ store })',
+        'n@10.0.0.1:4369 owns the entity, and this node has no connection to that node: start both with common `seeds`, or with Cluster.start({ store })',
     },
   });
   expect(b.said).toEqual([

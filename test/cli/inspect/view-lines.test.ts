@@ -17,7 +17,7 @@ test.each<[string, AwaitedEntity, boolean]>([
     false,
   ],
   ['no node serves its kind', { status: 'unserved' }, false],
-  ['is of a kind that this store lacks', { status: 'unserved' }, true],
+  ['is of a kind that is not in this store', { status: 'unserved' }, true],
   ['see above: these entities wait for each other', { status: 'cycle' }, false],
   ['not read: the search has reached its limit', { status: 'skipped' }, false],
   ['cannot be read: no answer', { status: 'unknown', error: 'no answer' }, false],

@@ -39,7 +39,7 @@ test('no other site can read the page, show it in a frame or send forms to it', 
   const from = async (origin: string) => ask(address, { headers: { origin } });
   expect((await from(`http://${host}`)).status).toBe(200);
   expect(await from('https://evil.example')).toMatchObject({
-    ...{ status: 403, text: 'This page serves no other pages.' },
+    ...{ status: 403, text: 'This page refuses requests from other origins.' },
   });
   expect((await from('null')).status).toBe(403);
   const { headers } = await ask(address);

@@ -369,7 +369,7 @@ test.for(['on loading', 'by migrateAll', 'by a removed migration'])(
     if (isUnknown) site.kinds = [defineKind({ ...jobOf('pay', '1'), version: 2 })];
     await site.crash();
     const answer = await site.run(site.of(next).retry('j', { outputs: 'use' }));
-    expect(String(answer)).toContain(isUnknown ? 'fits no single step' : 'true');
+    expect(String(answer)).toContain(isUnknown ? 'does not match exactly one step' : 'true');
     expect([calls, (await site.snapshot(next, 'j')).value]).toEqual([
       1,
       isUnknown ? 'pay' : 'done',

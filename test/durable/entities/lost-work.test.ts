@@ -230,7 +230,9 @@ describe('the `replyTo` of an `askEntity` that is forwarded in a field of anothe
 
   test('is reported by the entity that drops it', async () => {
     expect(await toldBy(asker, { middle, last: taking() })).toEqual([
-      expect.stringMatching(/last\/x: .*askEntity of "desks\/a" came in a field of another name/),
+      expect.stringMatching(
+        /last\/x: .*askEntity of "desks\/a" arrived in a field that is not named replyTo/,
+      ),
     ]);
   });
 
@@ -257,7 +259,7 @@ describe('the `replyTo` of an `askEntity` that is forwarded in a field of anothe
     'is still checked for a missing reply after a sleep, when the entity %s',
     async (_, last, count) => {
       expect(await toldBy(asker, { middle, last })).toEqual(
-        Array(count).fill(expect.stringContaining('came in a field of another name')),
+        Array(count).fill(expect.stringContaining('arrived in a field that is not named replyTo')),
       );
     },
   );

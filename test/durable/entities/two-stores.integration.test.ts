@@ -91,7 +91,7 @@ test("messages on their way to another store are reported as waiting if their ki
   const told = site.told.filter((line) => line.includes('MessagesWaitError'));
   expect(new Set(told)).toEqual(
     new Set([
-      'entity.troubled lists: MessagesWaitError: Messages for the kind "lists" wait in the store: they were on their way to another store, and go on when the kind is served from there again',
+      'entity.troubled lists: MessagesWaitError: Messages for the kind "lists" wait in the store: they were on their way to another store, and are forwarded once a node serves the kind from that store again',
     ]),
   );
   expect(told.length).toBeLessThanOrEqual(2);
@@ -150,7 +150,7 @@ describe('a kind that has moved from the store of a posting node to another stor
     site.sim.start('n2');
     await site.sim.advance(20_000);
     expect(told()).toEqual([
-      'entity.troubled lists: MessagesWaitError: Messages for the kind "lists" wait in the store: this node has posted them to another store than that of the kind. Only a node that serves from there passes them on, and later posts may overtake them',
+      'entity.troubled lists: MessagesWaitError: Messages for the kind "lists" wait in the store: this node has posted them to a store that the kind does not use. Only a node that serves some kind from that store forwards them, and later posts may overtake them',
     ]);
     expect(await site.context('lists', 'a')).toEqual({ seen: [1, 2] });
   });

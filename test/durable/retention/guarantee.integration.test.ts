@@ -64,8 +64,8 @@ test('each node warns once of a shortened retention, with both values, the times
   const remedy =
     'If that is a mistake, roll back: starting a node with the longer value cancels the deletion.';
   const both = [
-    `the kind orders: forgetAfterMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes finished entities that are older, with their history: the most recent from ${start} on, and all from ${end} on. ${remedy}`,
-    `the kind orders: history.keepMs is shortened from 7776000000 ms (90 days) to 90 ms. It deletes all history entries that are older from ${end} on. ${remedy}`,
+    `the kind orders: forgetAfterMs is shortened from 7776000000 ms (90 days) to 90 ms. Finished entities that are older than the new value are deleted with their history. Deletion begins at ${start} with those that finished last, and reaches all of them at ${end}. ${remedy}`,
+    `the kind orders: history.keepMs is shortened from 7776000000 ms (90 days) to 90 ms. From ${end} on, all history entries that are older than the new value are deleted. ${remedy}`,
   ];
   await site.sim.advance(2 * MINUTE_MS);
   expect(site.warnings()).toEqual(both);

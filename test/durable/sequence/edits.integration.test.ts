@@ -104,7 +104,12 @@ test.for<[string, string, string, object?]>([
   ['acb', 'bc', 'without running `b` a second time'],
   ['ac', 'b', 'cannot start `c`', REMOVE],
   ['ac', '', '', { ...REMOVE, start: { actors: ['c'] } }],
-  ['ab', 'c', 'cannot finish by a migration', { states: { c: 'done' }, actors: { c: null } }],
+  [
+    'ab',
+    'c',
+    'cannot be moved to a final state by a migration',
+    { states: { c: 'done' }, actors: { c: null } },
+  ],
   [
     'axc',
     'c',

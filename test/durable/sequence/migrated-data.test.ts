@@ -221,15 +221,15 @@ test('items that an attempt has removed from its input are not restored by a mig
   expect(await deploy([linesInCents], taking)).toEqual({
     inputs: [{ amount: 7, lines: [{ price: 4 }] }],
     notes: [
-      '1 will run `pay` with an unmigrated `input.lines`, which differed from the context already: convert it in `inputs`',
+      '1 will run `pay` with an unmigrated `input.lines`, which already differed from the context before the migration: convert it in `inputs`',
     ],
   });
 });
 
 const OTHER_INPUT =
-  '1 will run `pay` with another input than the migrated data gives: convert it in `inputs`';
+  '1 will run `pay` with an input that differs from the one computed from the migrated data: convert it in `inputs`';
 const OTHER_ITEMS =
-  '1 will run `pay` with other items than the migrated data gives: convert `each.items` in `context`, and the current item in `inputs`';
+  '1 will run `pay` with items that differ from those computed from the migrated data: convert `each.items` in `context`, and the current item in `inputs`';
 const inputs = { pay: (old: number) => old * 100 };
 
 test.for<[string, (old: Refund) => Refund, number, string[]]>([

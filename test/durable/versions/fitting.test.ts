@@ -291,7 +291,7 @@ describe('a running invocation whose actor other states also invoke', () => {
     const after = siblings(charge('deposit', 'pay'), charge('rent', 'r'));
     expect(await changed(siblings(charge('rent', 'pay')), after)).toMatchObject({
       ...WARNS,
-      told: [expect.stringContaining("will end in 's', and may belong to 'r'")],
+      told: [expect.stringContaining("will deliver its result to 's', but may belong to 'r'")],
     });
   });
 

@@ -41,7 +41,7 @@ async function warningsOf(input: unknown, migration: unknown, event?: object) {
 describe('a migration of the context', () => {
   test('causes a warning if it leaves the old shape in the input of a running step', async () => {
     expect(await warningsOf(ofContext, { context: reshaped })).toEqual([
-      "changed_shape: 1 in `publishing` runs `publish` with another shape of `input.parts[]` than the new code computes; add to migrate[1]: inputs: { 'publish': (old) => NEW_INPUT }",
+      "changed_shape: 1 in `publishing` runs `publish` with a stored `input.parts[]` whose shape differs from what the new code computes; add to migrate[1]: inputs: { 'publish': (old) => NEW_INPUT }",
     ]);
   });
 

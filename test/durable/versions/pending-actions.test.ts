@@ -46,7 +46,7 @@ async function outcomeOf(before: string, after: string) {
 
 const pay = (...actions: readonly string[]) => `pay: { actions: [${actions.join()}] }`;
 const GONE = 'is gone';
-const AMBIGUOUS = 'is ambiguous among those of its state';
+const AMBIGUOUS = 'cannot be told apart from the other inline actions of its state';
 const BY_POSITION = 'only its position identifies';
 
 test.each([

@@ -36,7 +36,9 @@ test('the length of one byte string does not affect how the next message is spli
 test('a truncated byte string is refused, and exposes no memory beyond the bytes that were sent', () => {
   const message = written(counting(200_000)).subarray(0, 70_000);
   expect(flow(new Inflow(1_048_576), message, lengthOf)).toBe(70_000);
-  expect(() => flow(new Inflow(1_048_576), message, valueIn)).toThrow('a length exceeds the bytes');
+  expect(() => flow(new Inflow(1_048_576), message, valueIn)).toThrow(
+    'a declared length exceeds the remaining bytes',
+  );
 });
 
 test('a short frame that declares a long byte string allocates no memory for that length', () => {

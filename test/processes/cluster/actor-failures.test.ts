@@ -111,7 +111,7 @@ test('an actor that restarts whenever it ends refuses asks as `busy` during the 
   ref.send({ type: 'finish' });
   expect(await down).toMatchObject({
     reason: 'error',
-    error: { message: 'the actor ended too often, without an error' },
+    error: { message: 'the actor ended too often to be restarted again, though without an error' },
   });
 });
 

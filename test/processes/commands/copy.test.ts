@@ -184,7 +184,7 @@ describePostgres('`chartmesh copy` from SQLite to PostgreSQL:', () => {
   });
 
   test.each([
-    ['alters a row', 'new.epoch := new.epoch + 1', 'chartmesh_shard has other rows in the target'],
+    ['alters a row', 'new.epoch := new.epoch + 1', 'rows of chartmesh_shard in the target differ'],
     [
       'ends the connection',
       'perform pg_terminate_backend(pg_backend_pid())',

@@ -211,7 +211,9 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
   test('if the target alters a copied row, the move fails before anything is deleted, and `--cancel` undoes it', async () => {
     const { from, to } = await pair();
     await to.rows(spoil('insert on chartmesh_once', `new.answer = 'x'; return new`));
-    expect(await move(from, to)).toMatchObject(refusal('chartmesh_once has other rows'));
+    expect(await move(from, to)).toMatchObject(
+      refusal('rows of chartmesh_once in the target differ'),
+    );
     await expect(pay(from.store, 1)).rejects.toThrow('is being moved to');
     expect(await move(from, to, '--cancel')).toMatchObject({ code: 0 });
     expect(await to.rows('select key from chartmesh_entity')).toEqual([]);

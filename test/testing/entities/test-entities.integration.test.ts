@@ -51,7 +51,7 @@ test('`result()` rejects for an entity whose delay repeats forever', async () =>
   const states = { on: { after: { [DAY_MS]: { target: 'on', reenter: true } } } };
   const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'on', states }) });
   const { of } = await started({ kinds: [kind] });
-  await expect((await of(kind).create('a')).result()).rejects.toThrow('the deadlines do not end');
+  await expect((await of(kind).create('a')).result()).rejects.toThrow('new deadlines keep coming');
 });
 
 test('a fake that never settles is aborted by the `timeoutMs` of its step', async () => {
@@ -148,7 +148,7 @@ test('`result()` of an entity that waits for an event rejects, and names another
   const { of } = await started({ kinds: [pollers, idle] });
   await of(pollers).create('p');
   await expect((await of(idle).create('a')).result()).rejects.toThrow(
-    /the deadlines do not end \(pollers\/p has had 20\d\d\)/,
+    /new deadlines keep coming \(pollers\/p has had 20\d\d\)/,
   );
 });
 

@@ -445,7 +445,7 @@ describe('a simulation detects', () => {
   it('a nested attempt to advance time', async () => {
     const sim = simulation();
     const moved = sim.advance(10);
-    expect(() => sim.run(10)).toThrow('time is being moved already');
+    expect(() => sim.run(10)).toThrow('another call is already advancing the clock');
     await moved;
   });
 

@@ -52,7 +52,7 @@ export function chosenOutputs(
     // Parallel steps may compute the same idempotency key, so the step's name must match too.
     const [step, rival] = candidates.filter((each) => same || hasName(each, kept, kind));
     if (rival || (!step && candidates.length > 0))
-      refusal = `the output of ${subject} fits no single step of the changed machine: pass it to \`resolve\``;
+      refusal = `the output of ${subject} does not match exactly one step of the changed machine: pass it to \`resolve\``;
     // Label the output with the current machine version. If it is stored again before the machine
     // has consumed it, it is then still used, and not discarded as the output of another version.
     offered.push({ kept: { ...kept, ...step?.call, version: kind.version }, obstacle: null });

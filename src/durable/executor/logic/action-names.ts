@@ -108,7 +108,7 @@ export class ActionNames {
     );
     if (action === undefined) {
       throw new UnreadableRecordError(
-        `the machine has no action '${name}' any more, which has to run`,
+        `the machine has no action '${name}' any more, but the entity still has to run it`,
       );
     }
     const { exec } = action;

@@ -42,7 +42,7 @@ export function outward<T>(value: T, root: AnyActorRef, self: object): T {
     if (part === root) return self;
     if (isActor(part)) {
       if (part.system !== root.system) return part;
-      throw refusal(path, 'is a child of the entity, which has no address outside');
+      throw refusal(path, 'is a child of the entity, which has no address outside the entity');
     }
     if (Array.isArray(part) || Object.getPrototypeOf(part) === Object.prototype) {
       return walk.into(part, inside);

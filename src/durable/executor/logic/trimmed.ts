@@ -55,7 +55,7 @@ export function unmarked<T extends object>(snapshot: T, id: string, warn: Warn):
 /** Makes a restored error and its causes warn on reads of fields that could not be stored. */
 export function watchLeftOut(error: Error, warn: Warn): void {
   for (const key of leftOutFields.get(error) ?? []) {
-    const what = `The field '${key}' of a stored ${error.name} is read, but it was not plain data and is gone`;
+    const what = `The field '${key}' of a stored ${error.name} is read, but it was not stored, because it was not plain data`;
     const set = (value: unknown) =>
       Object.defineProperty(error, key, { value, enumerable: true, writable: true });
     Object.defineProperty(error, key, {

@@ -191,7 +191,7 @@ export class SequenceData {
   missedIn(name: string, child: StoredActor, context: unknown): Incompatibility | null {
     const inInputs = 'convert it in `inputs`';
     if (this.#conflict) {
-      const what = `an unmigrated \`${this.#conflict}\`, which differed from the context already`;
+      const what = `an unmigrated \`${this.#conflict}\`, which already differed from the context before the migration`;
       return staleData(name, what, inInputs);
     }
     const index = this.#parts.findIndex((part) => part.name === name);
@@ -211,14 +211,24 @@ export class SequenceData {
       const remaining = Array.isArray(fresh) && fresh.slice(outputs.length);
       const remedy = 'convert `each.items` in `context`, and the current item in `inputs`';
       if (!isDeepStrictEqual(remaining, items))
-        return staleData(name, 'other items than the migrated data gives', remedy);
+        return staleData(
+          name,
+          'items that differ from those computed from the migrated data',
+          remedy,
+        );
     }
     // A request that has been sent no longer needs its input.
     if (!this.#lacksInputs || child.asked !== undefined) return null;
     const isStale = Array.isArray(items)
       ? !isDeepStrictEqual(items[0], child.input)
       : hasChanged && !isDeepStrictEqual(fresh, child.input);
-    return isStale ? staleData(name, 'another input than the migrated data gives', inInputs) : null;
+    return isStale
+      ? staleData(
+          name,
+          'an input that differs from the one computed from the migrated data',
+          inInputs,
+        )
+      : null;
   }
 }
 

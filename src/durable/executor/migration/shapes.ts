@@ -53,7 +53,7 @@ export function changedInput(
     const path = differenceOf(fresh.input, snapshot.input, 'input');
     return path === null
       ? null
-      : about(`with another shape of \`${path}\` than the new code computes`);
+      : about(`with a stored \`${path}\` whose shape differs from what the new code computes`);
   }
   const path = differenceOf(contexts.stored, contexts.migrated, 'context');
   if (path === null || snapshot.input === undefined) return null;

@@ -78,7 +78,8 @@ export class PostgresLimits implements LimitSession {
       await this.#connections.script(LIMIT_SCHEMA);
     } catch (cause) {
       if (!hasState(cause, NOT_PERMITTED)) throw cause;
-      const problem = 'limit() needs the table chartmesh_limit, which its user may not create';
+      const problem =
+        'limit() needs the table chartmesh_limit, which the database user may not create';
       const hint = `Run \`psql -f ${FILE}\` once, as the owner of the tables. Steps with a limit wait until then.`;
       throw new StoreSetupError('postgres', 'tables', problem, hint, { cause });
     }

@@ -155,7 +155,7 @@ function stateIn(error: unknown): string | null {
 }
 
 function notPermitted(wasMissing: boolean, cause: unknown): StoreSetupError {
-  const problem = `the option links needs the table chartmesh_packet, and its user may not ${wasMissing ? 'create' : 'use'} it`;
+  const problem = `the option links needs the table chartmesh_packet, and the database user may not ${wasMissing ? 'create' : 'use'} it`;
   const hint = wasMissing
     ? `Run \`psql -f ${FILE}\` once, as the owner of the tables and with their schema as the search_path.`
     : 'Grant select, insert, update and delete on it, and add a policy if it has row-level security.';

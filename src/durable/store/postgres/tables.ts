@@ -183,8 +183,14 @@ function notPermitted(found: Found | null, schema: string | null, cause: unknown
     tableSchema === null ? '' : ` with the schema ${quoted(tableSchema)} as its search_path,`;
   const [problem, who] =
     found === null
-      ? ['its tables are missing, and its user may not create them', 'a user who may create tables']
-      : ['its tables have format 1, and its user may not upgrade them', 'the owner of the tables'];
+      ? [
+          'its tables are missing, and the database user may not create them',
+          'a user who may create tables',
+        ]
+      : [
+          'its tables have format 1, and the database user may not upgrade them',
+          'the owner of the tables',
+        ];
   const hint = `Run \`psql -f ${FILE}\` once,${where} as ${who}.`;
   return new StoreSetupError('postgres', 'tables', `${problem} with ${FILE}`, hint, { cause });
 }

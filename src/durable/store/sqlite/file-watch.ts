@@ -55,7 +55,7 @@ export class FileWatch {
     const commits = row?.commits ?? 0;
     if (commits < this.#commits) {
       this.#problem = new Error(
-        `${this.#file} is back at commit ${commits}, after ${this.#commits}`,
+        `${this.#file} has gone back from commit ${this.#commits} to commit ${commits}`,
       );
       this.check('undone');
     }

@@ -39,7 +39,7 @@ describeSqlite('a session of the SQLite store fails permanently', () => {
     other.exec("create table users (name text); begin immediate; insert into users values ('u')");
     await session.write(newRecord(LIFE, 'b'));
     other.exec('commit');
-    const error = changed('orders.db is back at commit 3, after 4');
+    const error = changed('orders.db has gone back from commit 4 to commit 3');
     await expect(session.read(READ)).rejects.toMatchObject(error);
     await expect(session.renew(LIFE)).rejects.toMatchObject(error);
     other.close();

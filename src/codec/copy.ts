@@ -17,7 +17,8 @@ export function copyOfDecoded(value: unknown): unknown {
     }
     return items;
   }
-  if (Object.getPrototypeOf(value) !== Object.prototype) return copyOf(value);
+  if (Object.getPrototypeOf(value) !== Object.prototype)
+    return isBytes(value) ? copyOfBytes(value) : copyOf(value);
   const own: Record<string, unknown> = { ...value };
   for (const name in own) {
     const part = fieldAt(own, name);
@@ -39,9 +40,7 @@ export function copyOf(value: unknown): unknown {
     if (typeof part !== 'object' || part === null) return part;
     if (isPlain(part) || isCollection(part)) return walk.into(part, copy);
     if (isDate(part)) return new Date(part);
-    // Use the `slice` of `Uint8Array`, because a Buffer's own `slice` shares its memory instead of
-    // copying.
-    if (isBytes(part)) return Uint8Array.prototype.slice.call(part);
+    if (isBytes(part)) return copyOfBytes(part);
     if (!isError(part)) return part;
     const names = Object.getOwnPropertyNames(part);
     const values = walk.into(
@@ -52,6 +51,11 @@ export function copyOf(value: unknown): unknown {
     return Array.isArray(values) ? errorWith(part, names, values) : part;
   };
   return copy(value);
+}
+
+/** Uses the `slice` of `Uint8Array`, because that of a Buffer shares its memory. */
+function copyOfBytes(bytes: Uint8Array): Uint8Array {
+  return Uint8Array.prototype.slice.call(bytes);
 }
 
 function errorWith(original: Error, names: readonly string[], values: readonly unknown[]): Error {

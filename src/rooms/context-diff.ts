@@ -7,7 +7,7 @@
  */
 import { fieldAt } from '../codec/field-at.ts';
 import type { Patch } from '../codec/patch.ts';
-import { isDate, isMap, isSet } from '../codec/realm.ts';
+import { isBytes, isDate, isMap, isSet } from '../codec/realm.ts';
 import { isPlain } from '../fields.ts';
 import { ROOM_PATCHES } from '../limits/rooms.ts';
 
@@ -135,6 +135,7 @@ export class ContextDiff {
     if (isDate(copy)) return isDate(live) && Object.is(copy.getTime(), live.getTime());
     if (isMap(copy)) return isMap(live) && this.#isEqual([...copy], [...live]);
     if (isSet(copy)) return isSet(live) && this.#isEqual([...copy], [...live]);
+    if (isBytes(copy)) return isBytes(live) && Buffer.compare(copy, live) === 0;
     return Buffer.compare(this.#encode(copy), this.#encode(live)) === 0;
   }
 }

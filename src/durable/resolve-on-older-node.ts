@@ -37,7 +37,7 @@ export function checkForOlderNode(
     .filter((each) => each !== found[0] && each.status === 'halted' && each.attempt > 0)
     .map(({ id }) => id);
   if (others.length === 0) return;
-  const problem = `the node would also repeat ${namedSteps(others)}, whose outcome is unknown`;
+  const problem = `the entity's node would also repeat ${namedSteps(others)}, whose outcome is unknown. Upgrade that node first`;
   const cause = new Error(`${problem}: ${OLDER_RELEASE}`);
   throw new EntityError(entity, 'not_served', 'no', { cause, subject });
 }

@@ -212,7 +212,7 @@ export type OverloadedPart = 'requests' | 'carrier' | 'handlers' | 'key';
 
 const OVERLOADED: Record<OverloadedPart, string> = {
   requests: 'too many requests of this transport wait for answers',
-  carrier: 'too many requests wait for the carrier',
+  carrier: 'too many requests wait to be sent or routed',
   handlers: 'too many requests wait for a handler',
   key: 'too many requests wait for the same key',
 };

@@ -35,8 +35,8 @@ const VERDICTS: ReadonlyMap<string, string> = new Map([
 export const NO_CERTIFICATE = 'it presented no certificate: give it a `tls.cert`';
 
 const NONE_OR_NO_ROOT =
-  'it presented no certificate, or a CA in `tls.ca` of this node was issued by another one ' +
-  "that is missing there: check its `tls.cert` and this node's `tls.ca`";
+  'it presented no certificate, or `tls.ca` of this node has an intermediate CA without its ' +
+  "root CA: check the peer's `tls.cert` and this node's `tls.ca`";
 
 export const OTHER_KIND =
   'one side has certificates and the other has `tls: true`: use the same form of `tls` on both';

@@ -124,7 +124,9 @@ export function expose(handle: unknown, rules: unknown): object {
   const isFunction = typeof create === 'function';
   if (isFunction && create !== no && !live.beginsWithEvent) {
     const remedy = 'give the kind an `input`, or write `create: { schema, allow, input }`';
-    throw wrong(`no event creates ${live.terms.one} of ${preview(live.name)}: ${remedy}`);
+    throw wrong(
+      `\`create\` is a function that allows an event to create its target, but no event creates ${live.terms.one} of ${preview(live.name)}: ${remedy}`,
+    );
   }
   // Any string is accepted, since a machine can compute the id of a delayed event at run time.
   if (!Array.isArray(delays) || delays.some((name) => typeof name !== 'string')) {

@@ -193,8 +193,8 @@ describeCertificates('a link over TLS', () => {
       'a CA that is below another',
       { ...good, ca: [between.cert] },
       chain,
-      'it presented no certificate, or a CA in `tls.ca` of this node was issued by another ' +
-        "one that is missing there: check its `tls.cert` and this node's `tls.ca`",
+      'it presented no certificate, or `tls.ca` of this node has an intermediate CA without ' +
+        "its root CA: check the peer's `tls.cert` and this node's `tls.ca`",
     ],
   ])('gives the same verdict on %s, whichever side dials', async (_, judge, judged, verdict) => {
     const judgeOf = (certificates: TlsCertificates) =>

@@ -32,6 +32,6 @@ export async function inboxNoteOf(
   if (waiting === 0) return undefined;
   const count = `${waiting.toLocaleString('en')}${isCapped ? '+' : ''}`;
   return new InInboxError(
-    `the filter does not cover the new jobs of ${kind} that are still in the inbox: ${count}`,
+    `the filter does not cover the new jobs of ${kind} in the inbox: ${count}`,
   );
 }

@@ -18,14 +18,16 @@ test.each(['sqlite:shop.db', '"shop.db"', "'file:shop.db'", 'shop.db\r', ' shop.
   (typed) => {
     const [own, other] = [typed, 'shop.db'].map((name) => JSON.stringify(resolve(name)));
     expect(warningsOf(() => sqliteStore(typed))).toEqual([
-      expect.stringContaining(`opens ${own}, but the commands read the same value as ${other}.`),
+      expect.stringContaining(
+        `opens ${own}, but commands such as \`chartmesh ls\` read the same value as ${other}.`,
+      ),
     ]);
   },
 );
 
 test('sqliteStore warns that `sqlite::memory:` is a file', () => {
   expect(warningsOf(() => sqliteStore('sqlite::memory:'))).toEqual([
-    expect.stringContaining('the commands refuse the same value'),
+    expect.stringContaining('`chartmesh ls` refuse the same value'),
   ]);
 });
 

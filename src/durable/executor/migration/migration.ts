@@ -78,14 +78,16 @@ export interface Migration<TMachine = AnyStateMachine> {
    * waiting events, or the inputs of running steps. For those inputs, use `inputs`.
    *
    * In a sequence, the changes to `input` and `results` also apply to the input of a waiting `step`
-   * part, unless this migration has an entry for that step in `inputs`. If a later migration has an
-   * entry for the step in `inputs`, the changes apply only if that migration also has `context`,
-   * and only if the step's input then ends up equal to the migrated data. Some parts of the step's
-   * input are left unchanged: a top-level field that the migration removes, or from which it only
-   * removes nested fields, and any value that already differed from the context. The input of an
-   * `invoke` and the items of an `each` stay as they are too. `check` adds a note whenever a change
-   * to the context is not applied to one of these values. It also notes the paths that change in a
-   * step's input.
+   * part, unless this migration has an entry for that step in `inputs`. If a later migration has
+   * such an entry, its function may expect the unchanged input. The changes then apply only if that
+   * later migration also has `context`, and if a dry run of the remaining migrations gives the step
+   * the same data as the migrated context.
+   *
+   * Some parts of the step's input are left unchanged: a top-level field that the migration
+   * removes, or from which it only removes nested fields, and any value that already differed from
+   * the context. The input of an `invoke` and the items of an `each` stay as they are too. `check`
+   * adds a note whenever a change to the context is not applied to one of these values. It also
+   * notes the paths that change in a step's input.
    */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */

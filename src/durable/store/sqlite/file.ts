@@ -53,7 +53,7 @@ export function warnOfOtherFile(typed: string, path: string): void {
   const reading =
     other === null ? 'refuse the same value' : `read the same value as ${JSON.stringify(other)}`;
   const message =
-    `sqliteStore takes its argument literally and opens ${JSON.stringify(path)}, but the commands ${reading}. ` +
+    `sqliteStore takes its argument literally and opens ${JSON.stringify(path)}, but commands such as \`chartmesh ls\` ${reading}. ` +
     'Pass a plain path. If the opened file already contains entities, first stop all nodes, and rename it together with its -wal and -shm files.';
   process.emitWarning(message, { code: 'CHARTMESH_STORE_URL' });
 }

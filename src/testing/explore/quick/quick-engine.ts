@@ -73,7 +73,9 @@ export class QuickEngine implements Engine {
     if (isSampled) await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
     const run = await this.#execute(order, this.#tables);
     if (order.plan === NO_FAULTS && this.#gist(run) !== this.#gist(this.#withoutFaults)) {
-      throw traits.fallBack('the run without faults depends on the timing of a real node');
+      throw traits.fallBack(
+        'the run without faults ends differently with and without a simulated node, probably because it depends on timing',
+      );
     }
     const known = this.#reactions.size;
     for (const entry of run.trace) if (isReaction(entry)) this.#reactions.add(entry.text);

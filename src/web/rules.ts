@@ -182,7 +182,8 @@ export interface Rules<
   /**
    * The top-level fields of the context that every caller who passes `read` sees as they are, in
    * addition to the result of `view`. List large fields here, because they are then compared once
-   * for all pages, whereas the result of `view` is copied and compared for each page. Default: none.
+   * for all pages, whereas the result of `view` is copied and compared for each page.
+   * Default: none.
    *
    * `view` must then return a plain object, such as `{}`, or the entity is `unavailable`. If that
    * object has a field with the name of a shared field, the caller sees the value from `view`

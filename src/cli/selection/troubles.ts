@@ -1,5 +1,6 @@
 /** Turns the problems that were found in kinds into messages for `ls` and `doctor`. */
 
+import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import { ClusterError } from '../../errors.ts';
 import type { Cause } from '../../inventory/causes.ts';
 import { scheduledKindOf, schedulerIdOf } from '../../inventory/schedules.ts';
@@ -203,7 +204,10 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const detail = latest
         ? `; the latest, ${durationText(now - latest.at)} ago in ${latest.step}: ${latest.error} (${kind}/${latest.key})`
         : '';
-      const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. Fix the cause, then run: chartmesh retry ${name} --failed`;
+      const next = finding.isDebounced
+        ? `then post \`run\` with the current input to each key that this command lists: chartmesh ls entities ${quoted(kind + DEBOUNCED_SUFFIX)} --state stale`
+        : `then run: chartmesh retry ${name} --failed`;
+      const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. Fix the cause, ${next}`;
       return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}failed${detail}`, remedy);
     }
     case 'late':

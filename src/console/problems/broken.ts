@@ -171,10 +171,13 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       return { kind: 'failing', title, detail, since, place: { machine, key } };
     }
     case 'failed_jobs': {
-      const { latest } = finding;
+      const { latest, isDebounced } = finding;
+      const remedy = isDebounced
+        ? 'Fix the cause, and post run to their debounced keys'
+        : 'Fix the cause and retry them, or delete them';
       const detail = latest
         ? `The latest, in ${latest.step}: ${shortened(latest.error, MAX_CAUSE_LENGTH)}`
-        : 'Fix the cause and retry them, or delete them';
+        : remedy;
       const title = `${atLeast(finding)} failed`;
       return { kind: 'failed', title, detail, since: null, place: failedIn(machine) };
     }

@@ -3,6 +3,7 @@
  * `cli/selection/troubles.ts`, and the console in `console/problems/broken.ts`.
  */
 
+import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import type { Cause } from '../../inventory/causes.ts';
 import { FAILED_STATE } from '../../inventory/failed-jobs.ts';
 import type { FailingStep } from '../../inventory/failing-steps.ts';
@@ -40,6 +41,8 @@ export type MachineFinding = { readonly machine: string } & (
       readonly count: number;
       readonly isAtLeast: boolean;
       readonly latest: FailingStep | undefined;
+      /** Set if a kind of `debounced` starts these jobs, so that `retry` refuses them. */
+      readonly isDebounced: boolean;
     }
   | {
       readonly type: 'late';
@@ -86,12 +89,19 @@ export function machineFindingsIn(
     ...unservedOf(machines, unserved).map(
       (each): MachineFinding => ({ type: 'unserved', machine: `entity:${each.kind}`, ...each }),
     ),
-    ...machines.flatMap((total) => ownFindingsOf(total, now)),
+    ...machines.flatMap((total) => ownFindingsOf(total, now, machines)),
   ];
 }
 
-/** The findings of one machine, without the unserved kinds that its store also has. */
-export function ownFindingsOf(total: MachineTotal, now: number): readonly MachineFinding[] {
+/**
+ * The findings of one machine, without the unserved kinds that its store also has. `machines` are
+ * those of the cluster, which can only change a remedy.
+ */
+export function ownFindingsOf(
+  total: MachineTotal,
+  now: number,
+  machines: readonly MachineTotal[] = [],
+): readonly MachineFinding[] {
   const { machine, trouble, failing = [], countedAt = null } = total;
   // Nodes of earlier releases report only how many are halted.
   const { halted = total.halted, unreadable = 0, causes = [], deadLetters = 0 } = trouble ?? {};
@@ -107,7 +117,7 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
     ),
     { type: 'halted', machine, count: halted, causes: causesOf(false) },
     { type: 'unreadable', machine, count: unreadable, causes: causesOf(true) },
-    ...failedJobsIn(total),
+    ...failedJobsIn(total, machines),
     { type: 'dead_letters', machine, count: deadLetters },
     ...failing.map((step) => ({ type: 'failed_attempts', machine, ...step }) as const),
     { type: 'late', machine, count: late, isAtLeast: late >= MAX_MESSAGES, since: lateSince },
@@ -129,16 +139,15 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
  * normal outcome, such as a declined card. The count comes from the store, so the finding lasts
  * until the jobs are retried or deleted.
  */
-function failedJobsIn({
-  machine,
-  states,
-  failedJobs = [],
-  serving = [],
-}: MachineTotal): readonly MachineFinding[] {
+function failedJobsIn(
+  { machine, states, failedJobs = [], serving = [] }: MachineTotal,
+  machines: readonly MachineTotal[],
+): readonly MachineFinding[] {
   if (!serving.some(({ mayAlwaysFail }) => mayAlwaysFail)) return [];
   const [latest] = failedJobs.toSorted((a, b) => b.at - a.at);
   const { count = 0, isCapped = false } = states[FAILED_STATE] ?? {};
-  return [{ type: 'failed_jobs', machine, count, isAtLeast: isCapped, latest }];
+  const isDebounced = machines.some((other) => other.machine === machine + DEBOUNCED_SUFFIX);
+  return [{ type: 'failed_jobs', machine, count, isAtLeast: isCapped, latest, isDebounced }];
 }
 
 /**

@@ -274,9 +274,9 @@ export function jsonOf(shown: object): string {
   // A replacer makes `JSON.stringify` several times slower, and plain data needs none.
   if (isPlainData(shown, 0)) return JSON.stringify(shown);
   return JSON.stringify(shown, (name, value: unknown) => {
-    const emptied = emptiedByJson(value);
-    if (emptied === undefined) return value;
-    const fault = `${preview(name)} is ${emptied}, which JSON cannot hold`;
+    const unfit = typeof value === 'bigint' ? 'a BigInt' : emptiedByJson(value);
+    if (unfit === undefined) return value;
+    const fault = `${preview(name)} is ${unfit}, which JSON cannot hold`;
     const remedy =
       'use an array, a string or a plain object in the view, the answer or the shared field';
     throw new InvalidWebOptionError(`${fault}: ${remedy}`);

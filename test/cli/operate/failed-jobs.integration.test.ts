@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import type { Batch } from '../../../src/console/protocol/actions.ts';
 import type { InstanceView, MachineView, Overview } from '../../../src/console/protocol/views.ts';
-import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
+import { debounced, defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { sequence } from '../../../src/machine.ts';
 import { consoleOf } from '../../console/client.ts';
 import { callProgram } from '../../support/call-program.ts';
@@ -94,6 +94,21 @@ test('`doctor` and `ls` report failed jobs without failing `--strict`, until tho
   }
   await cli('forget', 'faxes', '--failed', '--yes');
   await expect.poll(async () => (await cli('doctor')).stdout).not.toContain('faxes');
+});
+
+test('for the failed jobs of a debounced kind, `doctor` advises a new `run` instead of `retry`', async () => {
+  const node = await LocalNode.start({ store: memoryStore() });
+  const refuse = () => Promise.reject(new Error('offline'));
+  const machine = sequence().step('index', refuse, { mayFail: 'always', retries: 0 }).done();
+  const kind = defineKind({ name: 'index', machine, forgetAfterMs: 86_400_000 });
+  entities(node.cluster, kind);
+  await entities(node.cluster, debounced(kind)).get('home').post({ type: 'run', input: {} });
+  const cli = async (...args: string[]) => (await callProgram([...args, '--seed', node.id])).stdout;
+
+  const listing = 'ls entities index.debounced --state stale';
+  await expect.poll(() => cli('doctor')).toContain(`this command lists: chartmesh ${listing}\n`);
+  expect(await cli('doctor')).not.toContain('chartmesh retry');
+  await expect.poll(() => cli(...listing.split(' '))).toContain('index.debounced/home');
 });
 
 test('the report of failed jobs survives a restart, and omits kinds whose steps allow only definite failures', async () => {

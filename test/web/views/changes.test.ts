@@ -38,5 +38,5 @@ test('`treeOf` refuses a view with a cycle, a Set or a BigInt', () => {
   cycle.push(cycle, cycle);
   expect(() => treeOf({ cycle })).toThrow('circular');
   expect(() => treeOf({ seats: new Set() })).toThrow('is a Set, which JSON cannot hold');
-  expect(() => treeOf({ cents: 1n })).toThrow('BigInt');
+  expect(() => treeOf({ cents: 1n })).toThrow('"cents" is a BigInt, which JSON cannot hold');
 });

@@ -10,6 +10,17 @@ const MIB = 1_048_576;
 const isSame = (found: Uint8Array | null | undefined, bytes: Buffer) =>
   found instanceof Uint8Array && bytes.equals(found);
 
+/**
+ * Repeats a call that has timed out, as a node does. A busy computer may need more than the store's
+ * timeout of a second for a statement of several megabytes.
+ */
+async function despiteTimeouts<Answer>(call: () => Promise<Answer>, tries = 10): Promise<Answer> {
+  return call().catch((error) => {
+    if (error.reason !== 'timeout' || tries === 1) throw error;
+    return despiteTimeouts(call, tries - 1);
+  });
+}
+
 describePostgres('large reads and writes in PostgreSQL', () => {
   const lab = usePostgres();
 
@@ -59,11 +70,14 @@ describePostgres('large reads and writes in PostgreSQL', () => {
       const [body = small, answer = small, message = small] = partsOf(bytes, at);
       const once = [{ id: 'i', print: '', until: 1, answer }];
       const sent = [{ ...SHARD, key: `k${at}`, once: null, body: message }];
-      return session.write(newRecord(LIFE, `k${at}`, { body, once, sent }));
+      const record = newRecord(LIFE, `k${at}`, { body, once, sent });
+      return despiteTimeouts(() => session.write(record));
     });
     await Promise.all(written);
     const areWhole = bodies.map(async (bytes, at) => {
-      const { body, once, inbox } = await read(session, `k${at}`, { once: ['i'], inbox: 5 });
+      const { body, once, inbox } = await despiteTimeouts(() =>
+        read(session, `k${at}`, { once: ['i'], inbox: 5 }),
+      );
       const found = [body, once[0]?.answer, inbox[0]?.body];
       return partsOf(bytes, at).every((part, index) => isSame(found[index], part));
     });

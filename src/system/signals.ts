@@ -76,6 +76,7 @@ class Shutdown {
     if (endsProcess) await this.#awaitPeers(announced);
     const isDrained = await this.#drainRequests(endsProcess);
     await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
+    this.#requests.endOwnCalls();
     // A server is known only from its first connection, which may have arrived during the stop.
     if (endsProcess && isDrained) await this.#drainRequests(true);
     if (endsProcess) await this.#exit();

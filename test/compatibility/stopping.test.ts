@@ -39,6 +39,19 @@ const WORKING = {
     signal();`,
     'http2',
   ),
+  'a running ask can call the HTTP/2 server of its own process, over an old and a new session':
+    stoppingServer(
+      `server.on('request', (_, response) => response.end('saved'));
+      const call = async (session) => String((await once(session.request(), 'data'))[0]);
+      const old = http.connect(url);
+      await call(old);
+      cluster.actors.behaviors.register('work', async () => {
+        await new Promise((resolve) => (cluster.onStatusChange(resolve), setTimeout(resolve, 800), signal()));
+        result.push((await call(old)) + (await call(http.connect(url))) === 'savedsaved');
+      });
+      await (await cluster.actors.spawn('work')).ask('go', { timeoutMs: 60_000 });`,
+      'http2',
+    ),
   'an endless gRPC stream causes no warning': stoppingServer(
     `const headers = { 'content-type': 'application/grpc' };
     http.connect(url).request({ ':method': 'POST', ...headers });

@@ -48,7 +48,9 @@ export const ACCEPTED_REQUESTS = {
     await closed;
     (await request(client)).end(() => result.push(cluster.getStatus()));`),
   'a running HTTP/2 request': stoppingServer(
-    `const session = http.connect(url).on('error', () => {});
+    `// Without its listeners, the process does not recognize the connection as its own.
+    const createConnection = () => dial().removeAllListeners('connect');
+    const session = http.connect(url, { createConnection }).on('error', () => {});
     session.request().on('error', () => {}).resume();
     const [stream] = await once(server, 'stream');
     signal();

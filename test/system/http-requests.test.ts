@@ -11,7 +11,7 @@ import { systemClock } from '../../src/system/clock.ts';
 import { HttpRequests } from '../../src/system/http/requests.ts';
 import { HttpTraffic } from '../../src/system/http/traffic.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
-import { HOST, listen, plain } from './http-requests.fixtures.ts';
+import { HOST, listen, outsider, plain } from './http-requests.fixtures.ts';
 
 const {
   key,
@@ -227,10 +227,17 @@ describe.for([
   ['http', () => http2.createServer()],
   ['https', () => http2.createSecureServer({ key, cert })],
 ] as const)('with HTTP/2 over %s', ([scheme, create]) => {
+  function sessionOver(socket: net.Socket) {
+    const createConnection = () =>
+      scheme === 'http' ? socket : tls.connect({ socket, host: HOST, ca, ALPNProtocols: ['h2'] });
+    const session = http2.connect(`${scheme}://${HOST}`, { createConnection });
+    onTestFinished(() => session.destroy());
+    return session;
+  }
+
   async function requested(headers: http2.OutgoingHttpHeaders = {}) {
     const server = create();
-    const session = http2.connect(`${scheme}://${HOST}:${await listen(server)}`, { ca });
-    onTestFinished(() => session.destroy());
+    const session = sessionOver(outsider(await listen(server)));
     const request = session.on('error', ignore).request(headers).on('error', ignore);
     const stream: http2.ServerHttp2Stream = (await once(server, 'stream'))[0].on('error', ignore);
     return { server, session, request, stream };
@@ -255,6 +262,24 @@ describe.for([
     stream.respond(headers);
     expect([await at(0), await at(ms - 1)]).toEqual(['waits', 'waits']);
     expect(Number(await at(ms)) + requests.uncertainCount).toBe(count);
+  });
+
+  test('a server that the process calls itself stays open until `endOwnCalls`, and further calls cause no wait', async () => {
+    const [{ requests, at, drain }, server] = [shutdown(), create()];
+    const session = sessionOver(plain(await listen(server))).on('error', ignore);
+    const call = async (): Promise<http2.ServerHttp2Stream> => {
+      session.request().on('error', ignore).resume();
+      return (await once(server, 'stream'))[0].on('error', ignore);
+    };
+    const first = await call();
+    expect(await at(0)).toBe('waits');
+    await call();
+    first.respond({}, { endStream: true });
+    expect([await drain(), server.listening, session.closed]).toEqual([0, true, false]);
+
+    requests.endOwnCalls();
+    await Promise.all([once(session, 'goaway'), requests.drain({ closesServers: true })]);
+    expect(server.listening).toBe(false);
   });
 
   test('an event stream causes no wait', async () => {

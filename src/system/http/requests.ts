@@ -83,6 +83,11 @@ export class HttpRequests {
     return count;
   }
 
+  /** Lets `drain` also close the HTTP/2 servers that this process calls itself. */
+  endOwnCalls(): void {
+    this.#traffic.ownCalls.close();
+  }
+
   close(): void {
     this.#traffic.close();
   }

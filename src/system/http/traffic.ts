@@ -6,6 +6,7 @@ import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../ports.ts';
 import { Connection } from './connection.ts';
+import { OwnCalls } from './own-calls.ts';
 import { type HttpServer, httpServerOf } from './undocumented.ts';
 
 /** Built-in channels of Node.js. Frameworks such as Next.js give no other access to the server. */
@@ -30,6 +31,7 @@ export class HttpTraffic {
   readonly sessions = new Set<Http2Session>();
   /** The running HTTP/2 requests, with their headers. */
   readonly streams = new Map<ServerHttp2Stream, IncomingHttpHeaders>();
+  readonly ownCalls = new OwnCalls();
   /** How many connections and HTTP/1 requests have arrived so far. */
   arrivals = 0;
   readonly #http1Servers = new Set<HttpServer>();
@@ -49,26 +51,31 @@ export class HttpTraffic {
     return this.#http1Servers.size > 0 || this.sessions.size > 0;
   }
 
-  /** Like `isServing` for one server, but a connection before its first request counts too. */
+  /**
+   * Like `isServing` for one server, but a connection before its first request counts too, and
+   * HTTP/2 sessions do not count if this process calls the server itself.
+   */
   servesRequests(server: HttpServer): boolean {
     if (this.#http1Servers.has(server)) return true;
-    if ('updateSettings' in server && this.sessions.size > 0) return true;
+    const hasSessions = 'updateSettings' in server && this.sessions.size > 0;
+    if (hasSessions && !this.ownCalls.haveReached(server)) return true;
     return [...this.connections].some(
       ([socket, { state }]) => state !== 'retired' && httpServerOf(socket) === server,
     );
   }
 
-  /** Asks all clients to send their further requests over new connections. */
+  /** Asks clients to send further requests over new connections, except for `ownCalls`. */
   refuseReuse(): void {
     this.#refusesReuse = true;
     for (const connection of this.connections.values()) connection.refuseReuse();
     // This sends GOAWAY, and lets the running requests finish.
-    for (const session of this.sessions) session.close();
+    for (const session of this.sessions) if (!this.ownCalls.mayUse(session)) session.close();
   }
 
   close(): void {
     unsubscribe(REQUESTS, this.#onRequest);
     unsubscribe(SOCKETS, this.#onSocket);
+    this.ownCalls.close();
     for (const forget of this.servers.values()) forget();
   }
 
@@ -101,6 +108,8 @@ export class HttpTraffic {
   readonly #onStream = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void => {
     const { session } = stream;
     if (!session || session.destroyed) return;
+    // The node's work makes such requests until the node stops, so they must not delay that.
+    if (this.#refusesReuse && this.ownCalls.mayUse(session)) return;
     this.streams.set(stream, headers);
     stream.on('close', () => this.streams.delete(stream));
     if (!this.sessions.has(session)) this.#addSession(session);

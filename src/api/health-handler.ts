@@ -1,6 +1,6 @@
 /** HTTP liveness and readiness probes for load balancers and orchestrators. */
-import { isShuttingDown } from '../system/signals.ts';
-import { type Readiness, STOPPING } from './readiness.ts';
+import { isExiting, isShuttingDown } from '../system/signals.ts';
+import { READY_DESPITE_SIGNALS, type Readiness, STOPPING } from './readiness.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
 export interface HealthCluster {
@@ -77,7 +77,9 @@ export function healthHandler(cluster: HealthCluster): HealthHandler {
     };
     if (probe === undefined) return answer(false, { error: 'request /livez or /readyz' }, 404);
     const own = cluster.ready();
-    const { isReady, reason, detail } = own.isReady && isShuttingDown() ? STOPPING : own;
+    // Another node of this process may have `stopOnSignals`, whereas this one keeps running.
+    const willStop = own === READY_DESPITE_SIGNALS ? isExiting() : isShuttingDown();
+    const { isReady, reason, detail } = own.isReady && willStop ? STOPPING : own;
     if (probe === 'readyz') return answer(isReady, { isReady, reason, detail });
     const isAlive = reason !== 'broken';
     answer(isAlive, isAlive ? { isAlive } : { isAlive, reason, detail });

@@ -25,6 +25,9 @@ export interface Readiness {
 
 const READY: Readiness = { isReady: true, reason: null, detail: null };
 
+/** Ready without `stopOnSignals`. `healthHandler` recognizes this object by its identity. */
+export const READY_DESPITE_SIGNALS: Readiness = { ...READY };
+
 const DETAILS = {
   stopped: 'the node does not run',
   starting: 'the node is connecting to its seeds',
@@ -55,7 +58,7 @@ export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actor
   for (const { obstacle } of serving) {
     if (obstacle) return unready(obstacle.reason, obstacle.detail);
   }
-  return READY;
+  return lifecycle.stopsOnSignals ? READY : READY_DESPITE_SIGNALS;
 }
 
 function unready(reason: UnreadyReason, detail: string): Readiness {

@@ -173,6 +173,8 @@ const GROUPS = {
       }
       export const shown: Shown<View> = expose(live, new Own());`,
     exported: `export const loose = (...args: Parameters<typeof expose>) => expose(...args);`,
+    rules: `
+      export const audit = (rules: Parameters<typeof expose>[1]): Rules<any, any, any, any, any, any, any> => rules;`,
     decorated: `
       declare function logged<TArgs extends unknown[], TResult>(run: (...args: TArgs) => TResult): (...args: TArgs) => TResult;
       const exposeLogged = logged(expose);

@@ -264,6 +264,15 @@ const STOPS = {
       process.exit();`),
     [200, 'running', 0],
   ],
+  '`/readyz` of a second node without `stopOnSignals` succeeds if the process does not exit': [
+    stoppingServer(`
+      const other = createTestCluster();
+      await other.start({ nodeName: 'b', host: '127.0.0.1', port: 0, stopOnSignals: false });
+      const writeHead = (status) => result.push(status);
+      process.on('SIGTERM', () => healthHandler(other)({ url: '/readyz' }, { writeHead, end: () => process.exit() }));
+      signal();`),
+    [200, 'running', 0],
+  ],
   'a second signal ends the process with its own exit code': [
     stoppingServer(`
       await request(dial());

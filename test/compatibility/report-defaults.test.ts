@@ -34,7 +34,7 @@ const RETRYING = withActor(
   '() => {}',
   `await sim.settle(owner.stop());
   await sim.advance(100);
-  const result = await firstValueFrom(ref.snapshots$.pipe(retry(10))).catch(({ reason }) => reason);`,
+  const result = await firstValueFrom(ref.snapshots$.pipe(retry(50))).catch(({ reason }) => reason);`,
 );
 
 const PREFIXED_FILE = `
@@ -45,7 +45,7 @@ describeRelease(OLD, 'programs that cause a new report', () => {
   test.each([
     ['the caller of a function with a bug receives the unredacted error', THROWING, 'plum-4711'],
     ['a stop does not wait for the endless handler of a sent message', ENDLESS, 'stopped'],
-    ['ten retries of a lost actor fail without an advance of the clock', RETRYING, 'node_down'],
+    ['50 retries of a lost actor fail without an advance of the clock', RETRYING, 'node_down'],
     [
       'sqliteStore reads the prefix `sqlite:` as part of the file name',
       PREFIXED_FILE,

@@ -4,10 +4,13 @@
  */
 import type { Clock } from '../../ports.ts';
 
-/** This many failures in a row need no timer, which a test on a virtual clock may not advance. */
-const MAX_IMMEDIATE_FAILURES = 16;
+/**
+ * This many failures in a row need no timer, which a test on a virtual clock may not advance. The
+ * number covers `retry(50)`. A far higher one would let many subscribers block the event loop.
+ */
+const MAX_IMMEDIATE_FAILURES = 64;
 /** Long enough that an endless retry leaves the processor mostly idle. */
-const DELAY_MS = 100;
+const DELAY_MS = 250;
 
 export class FailurePacer {
   readonly #clock: Clock;

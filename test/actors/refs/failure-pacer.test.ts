@@ -14,16 +14,16 @@ async function lostActor() {
   return { sim, snapshots$: ref.snapshots$ };
 }
 
-test('`retry` without a delay pauses after 16 failures, and continues later', async () => {
+test('`retry` without a delay pauses after 64 failures, and continues later', async () => {
   const { sim, snapshots$ } = await lostActor();
   let failures = 0;
   const outcome = outcomeOf(
-    firstValueFrom(snapshots$.pipe(tap({ error: () => failures++ }), retry(39))),
+    firstValueFrom(snapshots$.pipe(tap({ error: () => failures++ }), retry(299))),
   );
   await setImmediate();
-  expect(failures).toBe(16);
+  expect(failures).toBe(64);
   expect(await sim.settle(outcome)).toBe('node_down, no');
-  expect(failures).toBe(40);
+  expect(failures).toBe(300);
   expect(await outcomeOf(firstValueFrom(snapshots$))).toBe('node_down, no');
 });
 

@@ -18,7 +18,7 @@ const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call
 /** These replace the hints of an ask, which speak of actors and messages. */
 const HINTS: Partial<Record<AskReason, string>> = {
   failed:
-    'The method threw the error in `error.cause`. The log of that node shows the file and line.',
+    'The log of that node shows the file and line. The method threw the error in `error.cause`.',
   timeout: `No reply came in time: raise \`timeoutMs\`, or check what the method waits for. ${MAY_HAVE_RUN}`,
   node_down:
     'That node is gone. Unless `delivered` is `no`, the method may have run, so repeat only an idempotent call.',
@@ -30,12 +30,20 @@ const HINTS: Partial<Record<AskReason, string>> = {
     'The method has run, but its reply cannot be sent. A reply must be plain data, and fit in one message.',
 };
 
+const errorsOfThrows = new WeakSet<object>();
+
+/** Whether a call has failed with this error because its method threw. */
+export function isErrorOfThrow(error: unknown): boolean {
+  return error instanceof AskError && errorsOfThrows.has(error);
+}
+
 /** Adds the name of the call and the caller's stack to an error that an ask has just created. */
 export function namedError(given: unknown, name: string, replica: Ref): unknown {
   const error = given instanceof NotSerializableError ? withArgumentName(given) : given;
   if (!(error instanceof ClusterError)) return error;
   const start = `The call of ${name} on ${replica.nodeId} failed`;
   if (error instanceof AskError) {
+    if (error.reason === 'failed') errorsOfThrows.add(error);
     const hint = HINTS[error.reason] ?? error.hint;
     const reason = error.reason === 'failed' ? '' : ` (${error.reason})`;
     Object.assign(error, { hint, message: `${start}${reason}: ${hint.replace(/\.$/, '')}` });

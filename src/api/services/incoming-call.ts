@@ -11,6 +11,7 @@ import { isSecretName, redactedError } from '../../inventory/redaction.ts';
 import { SERVICES } from '../../limits/services.ts';
 import type { MeasuredCall } from '../../ports.ts';
 import { callArgument } from './call-argument.ts';
+import { isErrorOfThrow } from './call-errors.ts';
 import type { ServiceMethod } from './methods.ts';
 import { type CallRequest, writeError, writeResult } from './protocol.ts';
 import type { ReplicaCounts } from './replica-counts.ts';
@@ -129,7 +130,11 @@ export class IncomingCall {
 
   #reportBug(reason: string, error: unknown): void {
     const text = namedText(error, (whole) => this.#redacted(whole));
-    this.#host.counts.threw(this.request.method, text, thrownLocationOf(error) ?? null);
+    const { counts } = this.#host;
+    const location = thrownLocationOf(error) ?? null;
+    // The replica of the nested call reports that bug, with the line that has caused it.
+    if (isErrorOfThrow(error)) counts.failed(this.request.method, text, location);
+    else counts.threw(this.request.method, text, location);
     this.#log(error);
     this.#measured?.end(reason);
   }

@@ -5,6 +5,7 @@ import {
   type ServiceFinding,
   someNames,
 } from '../../operations/diagnosis/service-findings.ts';
+import type { ServiceSurvey } from '../../operations/inventory/service-survey.ts';
 import { durationText } from '../terminal/durations.ts';
 
 export function serviceHeadline(found: ServiceFinding): string {
@@ -20,6 +21,20 @@ export function serviceHeadline(found: ServiceFinding): string {
 export function serviceLines(found: ServiceFinding): readonly string[] {
   const details = [...evidenceOf(found), `${SERVICE_REMEDIES[found.trouble]}.`];
   return [serviceHeadline(found), ...details.map((line) => `  ${line}`)];
+}
+
+/** Points to the failures of replicas that are not reported, because most of their calls succeed. */
+export function occasionalFailureLines({ services }: ServiceSurvey): readonly string[] {
+  const names = services
+    .filter(({ replicas }) =>
+      replicas.some(({ report }) => report && !report.isFailing && report.recentFailures > 0),
+    )
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    `some calls of ${someNames(names)} have failed in the last ${RECENT_MINUTES} min`,
+    '  To see where, run: chartmesh ls services',
+  ];
 }
 
 function evidenceOf(found: ServiceFinding): readonly string[] {

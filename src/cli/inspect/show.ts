@@ -101,7 +101,7 @@ async function whyNotShown(call: Call, reader: Reader, machines: ClusterCounts['
 function notFound(target: string, more = ''): NotFoundError {
   const hint =
     'Check the spelling. An entity may have been deleted, by `forget` or `forgetAfterMs`, and an actor may have ended. ' +
-    '`chartmesh ls entities` and `chartmesh ls actors` list what exists.';
+    '`chartmesh ls entities` and `chartmesh ls actors` list what exists. For a service, use `chartmesh ls services`.';
   return new NotFoundError(`there is no ${target} with states`, hint + more);
 }
 

@@ -85,7 +85,7 @@ test('`ls` points to the services, and `--strict` succeeds after a single failed
   });
   expect(await run(web, 'doctor --strict')).toMatchObject({
     code: 0,
-    lines: [expect.stringMatching(/^no problem found/)],
+    lines: expect.arrayContaining([expect.stringMatching(/^no problem found/)]),
   });
 });
 
@@ -104,6 +104,26 @@ test('`doctor` reports a failing replica with its bug, and exits with 1 only wit
     ],
   });
   expect((await run(web, 'doctor --strict')).code).toBe(1);
+});
+
+test('`doctor` points to occasional failures, and `ls services` shows a bug only where it was thrown', async () => {
+  const { web, good } = await startServiceNodes();
+  const users = good.cluster.actors.service('users');
+  await good.cluster.actors.serve('profiles', { show: () => users.ask('find') });
+  await users.waitFor('find');
+  await callTimes(web.cluster, 'profiles', 'show');
+  expect(await run(web, 'doctor --strict')).toMatchObject({
+    code: 0,
+    lines: [
+      expect.stringMatching(/^no problem found/),
+      'some calls of profiles, users have failed in the last 5 min',
+      ' To see where, run: chartmesh ls services',
+    ],
+  });
+  expect((await run(web, 'ls services')).lines.slice(1, 3)).toEqual([
+    'profiles good ok 1 1 0 1',
+    'users bad ok 2 1 0 1 support/service-nodes.ts:6',
+  ]);
 });
 
 test('`doctor` sums the calls of a missing service or method over all callers, until it is served', async () => {

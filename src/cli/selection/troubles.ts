@@ -183,7 +183,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       return one(
         finding.count,
         'unreadable',
-        'Deploy a migration for these records, or use `chartmesh repair`.',
+        'Deploy code that can read these records, as their cause advises, or use `chartmesh repair`.',
       );
     case 'dead_letters':
       return one(

@@ -11,5 +11,7 @@ export const several = (count: number, one: string, more = `${one}s`): string =>
  */
 export function instances(count: number, machine: string): string {
   const title = titleOf(machine);
-  return several(count, `instance of ${title}`, title.endsWith('s') ? title : `${title}s`);
+  // Names such as `index`, `delivery` and `index.debounced` have no plural with a mere `s`.
+  const regular = /[hxyz]$|\./.test(title) ? `instances of ${title}` : `${title}s`;
+  return several(count, `instance of ${title}`, title.endsWith('s') ? title : regular);
 }

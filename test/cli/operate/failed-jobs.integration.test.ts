@@ -99,7 +99,9 @@ test('`doctor` and `ls` report failed jobs without failing `--strict`, until tho
 test('for the failed jobs of a debounced kind, `doctor` advises a new `run` instead of `retry`', async () => {
   const node = await LocalNode.start({ store: memoryStore() });
   const refuse = () => Promise.reject(new Error('offline'));
-  const machine = sequence().step('index', refuse, { mayFail: 'always', retries: 0 }).done();
+  const machine = sequence<object>()
+    .step('index', refuse, { mayFail: 'always', retries: 0 })
+    .done();
   const kind = defineKind({ name: 'index', machine, forgetAfterMs: 86_400_000 });
   entities(node.cluster, kind);
   await entities(node.cluster, debounced(kind)).get('home').post({ type: 'run', input: {} });

@@ -118,8 +118,12 @@ function testClusters(release: Release): void {
             .trimEnd()
             .split('\n')
             .map((line) => JSON.parse(line));
-          const found = lines.map(({ at, mistake }) => [mistake, at]);
-          expect(found.sort()).toEqual(older.map(({ id }) => ['release', id]).sort());
+          const found = lines.map(({ at, mistake, unencryptedLinks }) =>
+            unencryptedLinks ? ['unencrypted', ...unencryptedLinks.sort()] : [mistake, at],
+          );
+          const ids = older.map(({ id }) => id);
+          const links = ['unencrypted', ...ids];
+          expect(found.sort()).toEqual([...ids.map((id) => ['release', id]), links, links]);
         });
       } else {
         test('a guest uses the nodes of both builds', async () => {

@@ -273,13 +273,25 @@ describe.for([
     };
     const first = await call();
     expect(await at(0)).toBe('waits');
-    await call();
+    const second = await call();
     first.respond({}, { endStream: true });
     expect([await drain(), server.listening, session.closed]).toEqual([0, true, false]);
 
     requests.endOwnCalls();
-    await Promise.all([once(session, 'goaway'), requests.drain({ closesServers: true })]);
-    expect(server.listening).toBe(false);
+    const drained = requests.drain({ closesServers: true });
+    await once(session, 'goaway');
+    expect([server.listening, requests.finiteCount]).toEqual([false, 1]);
+    second.respond({}, { endStream: true });
+    expect(await drained).toBe(0);
+  });
+
+  test('other clients of a server that the process calls itself get GOAWAY at once', async () => {
+    const [{ at }, { server, session }] = [shutdown(), await requested()];
+    const own = sessionOver(plain((server.address() as net.AddressInfo).port)).on('error', ignore);
+    own.request().on('error', ignore);
+    (await once(server, 'stream'))[0].on('error', ignore);
+    await Promise.all([once(session, 'goaway'), at(0)]);
+    expect([server.listening, own.closed]).toEqual([true, false]);
   });
 
   test('an event stream causes no wait', async () => {
@@ -313,4 +325,16 @@ describe.for([
     server.close();
     await expect.poll(sizes).toEqual([0, 0, 0, 0]);
   });
+});
+
+test('a socket that connects again and again gets only one listener', async () => {
+  shutdown();
+  const port = await listen(net.createServer((accepted) => accepted.destroy()));
+  const socket = plain(port).on('error', ignore).resume();
+  for (let count = 0; count < 3; count++) {
+    await once(socket, 'close');
+    socket.connect(port, HOST);
+  }
+  await once(socket, 'close');
+  expect(socket.listenerCount('connect')).toBe(1);
 });

@@ -83,9 +83,9 @@ export class HttpRequests {
     return count;
   }
 
-  /** Lets `drain` also close the HTTP/2 servers that this process calls itself. */
+  /** Lets `drain` also close the HTTP/2 servers that this process calls, and wait for them. */
   endOwnCalls(): void {
-    this.#traffic.ownCalls.close();
+    this.#traffic.endOwnCalls();
   }
 
   close(): void {
@@ -153,7 +153,8 @@ export class HttpRequests {
   #streams(duration: Duration): object[] {
     return [...this.#traffic.streams]
       .filter(([stream, headers]) => durationOf(stream, headers) === duration)
-      .map(([stream]) => stream);
+      .map(([stream]) => stream)
+      .filter((stream) => !this.#traffic.isDeferred(stream));
   }
 
   #closeServers(): void {

@@ -31,10 +31,15 @@ export class HttpTraffic {
   readonly sessions = new Set<Http2Session>();
   /** The running HTTP/2 requests, with their headers. */
   readonly streams = new Map<ServerHttp2Stream, IncomingHttpHeaders>();
-  readonly ownCalls = new OwnCalls();
   /** How many connections and HTTP/1 requests have arrived so far. */
   arrivals = 0;
   readonly #http1Servers = new Set<HttpServer>();
+  readonly #ownCalls = new OwnCalls();
+  /**
+   * The requests that a server has received only because it stays open for the node's work. They may
+   * keep arriving until the node has stopped, so the node must not wait for them.
+   */
+  #deferred = new WeakSet<ServerHttp2Stream>();
   readonly #clock: Clock;
   #refusesReuse = false;
   /** The size of `connections` at the next sweep, which thus costs little for each connection. */
@@ -58,24 +63,34 @@ export class HttpTraffic {
   servesRequests(server: HttpServer): boolean {
     if (this.#http1Servers.has(server)) return true;
     const hasSessions = 'updateSettings' in server && this.sessions.size > 0;
-    if (hasSessions && !this.ownCalls.haveReached(server)) return true;
+    if (hasSessions && !this.#ownCalls.haveReached(server)) return true;
     return [...this.connections].some(
       ([socket, { state }]) => state !== 'retired' && httpServerOf(socket) === server,
     );
   }
 
-  /** Asks clients to send further requests over new connections, except for `ownCalls`. */
+  /** Asks clients to send further requests over new connections, but spares this process's own. */
   refuseReuse(): void {
     this.#refusesReuse = true;
     for (const connection of this.connections.values()) connection.refuseReuse();
     // This sends GOAWAY, and lets the running requests finish.
-    for (const session of this.sessions) if (!this.ownCalls.mayUse(session)) session.close();
+    for (const session of this.sessions) if (!this.#ownCalls.includes(session)) session.close();
+  }
+
+  isDeferred(stream: ServerHttp2Stream): boolean {
+    return this.#deferred.has(stream);
+  }
+
+  /** Treats the servers that this process calls itself, and their requests, like all others. */
+  endOwnCalls(): void {
+    this.#ownCalls.close();
+    this.#deferred = new WeakSet();
   }
 
   close(): void {
     unsubscribe(REQUESTS, this.#onRequest);
     unsubscribe(SOCKETS, this.#onSocket);
-    this.ownCalls.close();
+    this.#ownCalls.close();
     for (const forget of this.servers.values()) forget();
   }
 
@@ -108,15 +123,16 @@ export class HttpTraffic {
   readonly #onStream = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void => {
     const { session } = stream;
     if (!session || session.destroyed) return;
-    // The node's work makes such requests until the node stops, so they must not delay that.
-    if (this.#refusesReuse && this.ownCalls.mayUse(session)) return;
     this.streams.set(stream, headers);
     stream.on('close', () => this.streams.delete(stream));
     if (!this.sessions.has(session)) this.#addSession(session);
+    if (this.#refusesReuse && this.#ownCalls.haveReachedPort(session.socket.localPort))
+      this.#deferred.add(stream);
   };
 
   #addSession(session: Http2Session): void {
     this.handshakes.delete(addressesOf(session.socket));
+    this.#ownCalls.examine(session);
     this.sessions.add(session);
     session.on('close', () => this.sessions.delete(session));
   }

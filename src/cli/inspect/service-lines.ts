@@ -23,7 +23,7 @@ export function serviceLines(found: ServiceFinding): readonly string[] {
   return [serviceHeadline(found), ...details.map((line) => `  ${line}`)];
 }
 
-/** Points to the failures of replicas that are not reported, because most of their calls succeed. */
+/** Points to the failures of replicas that are not reported, because other calls succeed. */
 export function occasionalFailureLines({ services }: ServiceSurvey): readonly string[] {
   const names = services
     .filter(({ replicas }) =>

@@ -36,8 +36,8 @@ export class HttpTraffic {
   readonly #http1Servers = new Set<HttpServer>();
   readonly #ownCalls = new OwnCalls();
   /**
-   * The requests that a server has received only because it stays open for the node's work. They may
-   * keep arriving until the node has stopped, so the node must not wait for them.
+   * The requests that a server has received only because it stays open for the node's work. They
+   * may keep arriving until the node has stopped, so the node must not wait for them.
    */
   #deferred = new WeakSet<ServerHttp2Stream>();
   readonly #clock: Clock;

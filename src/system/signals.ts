@@ -22,14 +22,21 @@ type Signal = NodeJS.Signals;
 type Stop = (endsProcess: boolean) => Promise<void>;
 /** Notifies the peers of the stop, and resolves once they know of it. */
 type Announce = () => Promise<void>;
+/** Whether the node may run code of the application while it stops. */
+type HasWork = () => boolean;
+
+interface Hooks {
+  readonly announce: Announce | undefined;
+  readonly hasWork: HasWork;
+}
 
 /**
  * On SIGTERM or SIGINT, calls `announce`, drains the HTTP requests, and calls `stop`. Returns a
  * function that cancels this.
  */
-export function stopOnSignals(stop: Stop, announce?: Announce): () => void {
+export function stopOnSignals(stop: Stop, announce?: Announce, hasWork?: HasWork): () => void {
   const shutdown: Shutdown = Reflect.get(globalThis, SHARED) ?? new Shutdown();
-  return shutdown.add(stop, announce);
+  return shutdown.add(stop, announce, hasWork);
 }
 
 /** Whether a signal has begun to stop the nodes of this process, and they have not all stopped. */
@@ -48,8 +55,10 @@ class Shutdown {
   /** The time of the first signal. */
   beganAt: number | undefined;
   endsProcess = false;
-  readonly #stops = new Map<Stop, Announce | undefined>();
-  readonly #requests = new HttpRequests(systemClock, openPageStreams);
+  readonly #stops = new Map<Stop, Hooks>();
+  readonly #requests = new HttpRequests(systemClock, openPageStreams, () =>
+    [...this.#stops.values()].some(({ hasWork }) => hasWork()),
+  );
   readonly #listener = (signal: Signal): void => void this.#run(signal);
   #isAwaitingPeers = false;
 
@@ -59,8 +68,9 @@ class Shutdown {
     for (const signal of SIGNALS) process.prependListener(signal, this.#listener);
   }
 
-  add(stop: Stop, announce?: Announce): () => void {
-    this.#stops.set(stop, announce);
+  /** A copy of an earlier release in this process omits the last arguments. */
+  add(stop: Stop, announce?: Announce, hasWork: HasWork = () => true): () => void {
+    this.#stops.set(stop, { announce, hasWork });
     return () => {
       this.#stops.delete(stop);
       if (this.#stops.size === 0 && this.beganAt === undefined) this.#close();
@@ -72,12 +82,14 @@ class Shutdown {
     this.beganAt = systemClock.now();
     const endsProcess = process.listenerCount(signal) === 1;
     this.endsProcess = endsProcess;
-    const announced = Promise.allSettled([...this.#stops.values()].map((announce) => announce?.()));
+    const announced = Promise.allSettled(
+      [...this.#stops.values()].map(({ announce }) => announce?.()),
+    );
     if (endsProcess) await this.#awaitPeers(announced);
     const isDrained = await this.#drainRequests(endsProcess);
     await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
-    this.#requests.endOwnCalls();
     // A server is known only from its first connection, which may have arrived during the stop.
+    // The HTTP/2 servers that have stayed open for the nodes' work also close now.
     if (endsProcess && isDrained) await this.#drainRequests(true);
     if (endsProcess) await this.#exit();
     this.#close();

@@ -61,11 +61,60 @@ const WORKING = {
   ),
 };
 
+/** Each of these starts `work` as something that a stop waits for. */
+const CALLERS = {
+  'an ask': `cluster.actors.behaviors.register('work', work);
+    await (await cluster.actors.spawn('work')).ask('go', { timeoutMs: 60_000 });`,
+  'a step': `const { defineKind, entities } = await import('chartmesh/durable');
+    const { sequence } = await import('chartmesh/machine');
+    const machine = sequence().step('work', work).done();
+    await entities(cluster, defineKind({ name: 'jobs', machine })).create('k');`,
+  'a keyed request': `const { Client, meshTransport, message, messageHandler, Node, on } = await import('chartmesh/sharding');
+    const [go, options] = [message('go'), { transport: meshTransport(cluster), numShards: 1 }];
+    const node = new Node({ ...options, handler: messageHandler(on(go, work)) });
+    void node.run();
+    await node.started;
+    await new Client(options).key('k').request(go, {});`,
+  'the handler of an HTTP/1 request': `const http1 = await import('node:http');
+    const gateway = http1.createServer(async (_, response) => response.end(await work()));
+    await once(gateway.listen(0, '127.0.0.1'), 'listening');
+    await fetch('http://127.0.0.1:' + gateway.address().port);`,
+};
+
+/** Only the server on the Unix socket has been called before the signal. */
+const callingItself = (caller: string) =>
+  stoppingServer(
+    `const path = (await import('node:os')).tmpdir() + '/chartmesh-' + process.pid + '.sock';
+    const local = http.createServer().listen(path);
+    process.on('exit', () => local.close());
+    for (const each of [server, local]) each.on('request', (_, response) => response.end('saved'));
+    const call = async (session) => String((await once(session.request(), 'data'))[0]);
+    const old = http.connect(url, { createConnection: () => connect(path) });
+    await call(old);
+    dial();
+    await once(server, 'connection');
+    async function work() {
+      await new Promise((resolve) => (setTimeout(resolve, 800), signal()));
+      result.push((await call(old)) + (await call(http.connect(url))) === 'savedsaved');
+    }
+    ${caller}`,
+    'http2',
+    `leaveTimeoutMs: 30_000, store: (await import('chartmesh/durable')).memoryStore()`,
+  );
+
 describeRelease(OLD, 'a stop on a signal', () => {
   test.for(Object.entries(WORKING))('on both releases, %s', ([, program]) => {
     const expected = [true, 'stopped', 0];
     expect(outputsOf(OLD, program)).toEqual([expected, expected]);
   });
+
+  test.for(Object.entries(CALLERS))(
+    'on both releases, %s can call HTTP/2 servers of its process over a Unix socket, and for the first time',
+    ([, caller]) => {
+      const expected = [true, 'stopped', 0];
+      expect(outputsOf(OLD, callingItself(caller))).toEqual([expected, expected]);
+    },
+  );
 
   test('on both releases, a doubled signal lets the node stop beside a long HTTP/2 request', () => {
     const program = stoppingServer(

@@ -2,9 +2,10 @@
 
 /**
  * Wraps `code`, which has a listening `server`, and a node with `stopOnSignals`. At its exit, the
- * program prints `result`, the node's status and the exit code as one JSON array.
+ * program prints `result`, the node's status and the exit code as one JSON array. `config` is
+ * code with further options of the node.
  */
-export const stoppingServer = (code: string, module: 'http' | 'http2' = 'http') => `
+export const stoppingServer = (code: string, module: 'http' | 'http2' = 'http', config = '') => `
 import { once } from 'node:events';
 import http from 'node:${module}';
 import { connect } from 'node:net';
@@ -12,7 +13,7 @@ import process from 'node:process';
 import { healthHandler } from 'chartmesh';
 import { createTestCluster } from 'chartmesh/testing';
 const cluster = createTestCluster();
-await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true });
+await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true, ${config} });
 const result = [];
 process.on('warning', ({ code }) => result.push(code));
 process.on('exit', (code) => console.log(JSON.stringify([...result, cluster.getStatus(), code])));
@@ -48,9 +49,7 @@ export const ACCEPTED_REQUESTS = {
     await closed;
     (await request(client)).end(() => result.push(cluster.getStatus()));`),
   'a running HTTP/2 request': stoppingServer(
-    `// Without its listeners, the process does not recognize the connection as its own.
-    const createConnection = () => dial().removeAllListeners('connect');
-    const session = http.connect(url, { createConnection }).on('error', () => {});
+    `const session = http.connect(url).on('error', () => {});
     session.request().on('error', () => {}).resume();
     const [stream] = await once(server, 'stream');
     signal();

@@ -11,6 +11,3 @@ export async function listen(server: net.Server): Promise<number> {
 }
 
 export const plain = (port: number) => net.connect(port, HOST);
-
-/** A connection that the process does not recognize as its own, like one of another process. */
-export const outsider = (port: number) => plain(port).removeAllListeners('connect');

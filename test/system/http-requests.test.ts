@@ -11,7 +11,7 @@ import { systemClock } from '../../src/system/clock.ts';
 import { HttpRequests } from '../../src/system/http/requests.ts';
 import { HttpTraffic } from '../../src/system/http/traffic.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
-import { HOST, listen, outsider, plain } from './http-requests.fixtures.ts';
+import { HOST, listen, plain } from './http-requests.fixtures.ts';
 
 const {
   key,
@@ -22,7 +22,7 @@ const GET = 'GET / HTTP/1.1\r\nHost: shop\r\n\r\n';
 const LARGE = Buffer.alloc(20_000_000);
 const ignore = () => {};
 
-function shutdown() {
+function shutdown(node = { hasWork: false }) {
   let [nowMs, onPause] = [0, ignore];
   const clock: Clock = {
     ...systemClock,
@@ -32,7 +32,11 @@ function shutdown() {
       return systemClock.setTimeout(fire, 1);
     },
   };
-  const requests = new HttpRequests(clock, () => 0);
+  const requests = new HttpRequests(
+    clock,
+    () => 0,
+    () => node.hasWork,
+  );
   onTestFinished(() => {
     nowMs += 4_000;
     requests.close();
@@ -88,6 +92,13 @@ describe.for([
       expect(await drain()).toBe(0);
     },
   );
+
+  test('while a node has work, a server keeps listening until its first request', async () => {
+    const [{ at }, { server, request }] = [shutdown({ hasWork: true }), await connected()];
+    expect([await at(0), server.listening]).toEqual(['waits', true]);
+    await request();
+    await expect.poll(() => server.listening).toBe(false);
+  });
 
   test('a connection that has been idle for 500 ms is closed without a wait', async () => {
     const [{ at }, { client, request, answer }] = [shutdown(), await connected()];
@@ -237,7 +248,7 @@ describe.for([
 
   async function requested(headers: http2.OutgoingHttpHeaders = {}) {
     const server = create();
-    const session = sessionOver(outsider(await listen(server)));
+    const session = sessionOver(plain(await listen(server)));
     const request = session.on('error', ignore).request(headers).on('error', ignore);
     const stream: http2.ServerHttp2Stream = (await once(server, 'stream'))[0].on('error', ignore);
     return { server, session, request, stream };
@@ -264,8 +275,9 @@ describe.for([
     expect(Number(await at(ms)) + requests.uncertainCount).toBe(count);
   });
 
-  test('a server that the process calls itself stays open until `endOwnCalls`, and further calls cause no wait', async () => {
-    const [{ requests, at, drain }, server] = [shutdown(), create()];
+  test('while a node has work, the server and a session from this host stay open, and further calls cause no wait', async () => {
+    const node = { hasWork: true };
+    const [{ requests, at, drain }, server] = [shutdown(node), create()];
     const session = sessionOver(plain(await listen(server))).on('error', ignore);
     const call = async (): Promise<http2.ServerHttp2Stream> => {
       session.request().on('error', ignore).resume();
@@ -277,7 +289,7 @@ describe.for([
     first.respond({}, { endStream: true });
     expect([await drain(), server.listening, session.closed]).toEqual([0, true, false]);
 
-    requests.endOwnCalls();
+    node.hasWork = false;
     const drained = requests.drain({ closesServers: true });
     await once(session, 'goaway');
     expect([server.listening, requests.finiteCount]).toEqual([false, 1]);
@@ -285,13 +297,31 @@ describe.for([
     expect(await drained).toBe(0);
   });
 
-  test('other clients of a server that the process calls itself get GOAWAY at once', async () => {
-    const [{ at }, { server, session }] = [shutdown(), await requested()];
-    const own = sessionOver(plain((server.address() as net.AddressInfo).port)).on('error', ignore);
-    own.request().on('error', ignore);
+  test('while a node has work, a client on another host gets GOAWAY at once', async () => {
+    const [{ at }, { server, stream }] = [shutdown({ hasWork: true }), await requested()];
+    // macOS has no second loopback address from which to connect.
+    server.once(scheme === 'http' ? 'connection' : 'secureConnection', (socket) =>
+      Object.defineProperty(socket, 'remoteAddress', { value: '192.0.2.1' }),
+    );
+    const other = sessionOver(plain((server.address() as net.AddressInfo).port));
+    other.on('error', ignore).request().on('error', ignore);
     (await once(server, 'stream'))[0].on('error', ignore);
-    await Promise.all([once(session, 'goaway'), at(0)]);
-    expect([server.listening, own.closed]).toEqual([true, false]);
+    await Promise.all([once(other, 'goaway'), at(0)]);
+    expect([server.listening, stream.session?.closed]).toEqual([true, false]);
+  });
+
+  test('the server stays open while an HTTP/1 request is expected or runs, and closes afterwards', async () => {
+    const [{ at }, { server, session }] = [shutdown(), await requested()];
+    const gateway = http.createServer();
+    const client = plain(await listen(gateway)).resume();
+    await once(gateway, 'connection');
+    expect([await at(0), server.listening]).toEqual(['waits', true]);
+    client.write(GET);
+    const [, response] = await once(gateway, 'request');
+    expect([await at(1_000), server.listening]).toEqual(['waits', true]);
+    response.end();
+    await once(session, 'goaway');
+    expect(server.listening).toBe(false);
   });
 
   test('an event stream causes no wait', async () => {
@@ -325,16 +355,4 @@ describe.for([
     server.close();
     await expect.poll(sizes).toEqual([0, 0, 0, 0]);
   });
-});
-
-test('a socket that connects again and again gets only one listener', async () => {
-  shutdown();
-  const port = await listen(net.createServer((accepted) => accepted.destroy()));
-  const socket = plain(port).on('error', ignore).resume();
-  for (let count = 0; count < 3; count++) {
-    await once(socket, 'close');
-    socket.connect(port, HOST);
-  }
-  await once(socket, 'close');
-  expect(socket.listenerCount('connect')).toBe(1);
 });

@@ -234,6 +234,24 @@ test.for(Object.entries(ACCEPTED_REQUESTS))(
   },
 );
 
+test.for([
+  ['a service', 'running', `await cluster.actors.serve('stock', { count: () => 1 });`],
+  [
+    'an actor',
+    'stopped',
+    `cluster.actors.behaviors.register('stock', () => 1); await cluster.actors.spawn('stock');`,
+  ],
+])('a node with %s is %s when an HTTP/2 server closes', async ([, status, work]) => {
+  const code = `${work}
+    http.connect(url).request().resume();
+    (await once(server, 'stream'))[0].respond({}, { endStream: true });
+    signal();
+    await closed;
+    result.push(cluster.getStatus());`;
+  const { result } = await outcomeOf(stoppingServer(code, 'http2'));
+  expect(result).toEqual([status, 'stopped', 0]);
+});
+
 test('an HTTP/2 download without a length that the exit cuts off is reported', async () => {
   const code = `http.connect(url).request();
     (await once(server, 'stream'))[0].write('first');

@@ -15,6 +15,7 @@ export class HttpRequests {
   isHurried = false;
   readonly #clock: Clock;
   readonly #openPageStreams: () => number;
+  readonly #nodesHaveWork: () => boolean;
   readonly #traffic: HttpTraffic;
   /** The servers that `drain` has closed, each with the result of `spareIdleConnections`. */
   readonly #closed = new Map<HttpServer, () => void>();
@@ -23,7 +24,8 @@ export class HttpRequests {
   /** All calls of `drain` share this time, so that a stop has one bound however often it drains. */
   #remainingMs: number = FIXED.httpDrainMs;
 
-  constructor(clock: Clock, openPageStreams: () => number) {
+  constructor(clock: Clock, openPageStreams: () => number, nodesHaveWork: () => boolean) {
+    this.#nodesHaveWork = nodesHaveWork;
     this.#openPageStreams = openPageStreams;
     this.#clock = clock;
     this.#traffic = new HttpTraffic(clock);
@@ -66,7 +68,7 @@ export class HttpRequests {
       await this.#awaitArrivals(after(FIXED.briefWaitMs));
     }
     for (;;) {
-      if (closesServers) this.#closeServers();
+      if (closesServers) this.#closeServers({ awaitsArrivals: false });
       const briefUntil = this.#briefWaitsEnd();
       const until = this.awaitedCount > 0 ? deadline : Math.min(deadline, briefUntil);
       if (until <= this.#clock.now()) break;
@@ -83,11 +85,6 @@ export class HttpRequests {
     return count;
   }
 
-  /** Lets `drain` also close the HTTP/2 servers that this process calls, and wait for them. */
-  endOwnCalls(): void {
-    this.#traffic.endOwnCalls();
-  }
-
   close(): void {
     this.#traffic.close();
   }
@@ -102,7 +99,7 @@ export class HttpRequests {
       seen = traffic.arrivals;
       await this.#readSockets();
     }
-    this.#closeServers();
+    this.#closeServers({ awaitsArrivals: true });
   }
 
   /**
@@ -123,7 +120,7 @@ export class HttpRequests {
       const until = isBusy ? limit : Math.min(limit, briefUntil);
       if (until <= this.#clock.now()) break;
       await this.#pause(until);
-      this.#closeServers();
+      this.#closeServers({ awaitsArrivals: true });
     }
     for (const connection of connections.values()) connection.closeIfIdle();
   }
@@ -157,11 +154,20 @@ export class HttpRequests {
       .filter((stream) => !this.#traffic.isDeferred(stream));
   }
 
-  #closeServers(): void {
+  /** Whether the handler of an HTTP/1 request runs, or may yet run. */
+  #hasHttp1Work(awaitsArrivals: boolean): boolean {
+    if (countFinite(this.#responses, this.#openPageStreams()) > 0) return true;
+    const connections = awaitsArrivals ? [...this.#traffic.connections.values()] : [];
+    return connections.some(({ state }) => state === 'idle' || state === 'receiving');
+  }
+
+  #closeServers({ awaitsArrivals }: { readonly awaitsArrivals: boolean }): void {
+    const nodesHaveWork = this.#nodesHaveWork();
+    if (!nodesHaveWork && !this.#hasHttp1Work(awaitsArrivals)) this.#traffic.endOwnCalls();
     for (const server of this.#traffic.servers.keys()) {
       if (!server.listening || this.#closed.has(server)) continue;
       // The node's remaining work may still need another server, such as one for WebSockets.
-      if (!this.#traffic.servesRequests(server)) continue;
+      if (!this.#traffic.servesRequests(server, nodesHaveWork)) continue;
       this.#closed.set(server, spareIdleConnections(server));
       // Call the server's own method, because the application may have wrapped it.
       server.close();

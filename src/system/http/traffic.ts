@@ -6,7 +6,6 @@ import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../ports.ts';
 import { Connection } from './connection.ts';
-import { OwnCalls } from './own-calls.ts';
 import { type HttpServer, httpServerOf } from './undocumented.ts';
 
 /** Built-in channels of Node.js. Frameworks such as Next.js give no other access to the server. */
@@ -34,7 +33,11 @@ export class HttpTraffic {
   /** How many connections and HTTP/1 requests have arrived so far. */
   arrivals = 0;
   readonly #http1Servers = new Set<HttpServer>();
-  readonly #ownCalls = new OwnCalls();
+  /**
+   * Whether the process may still call its own HTTP/2 servers, as when a step calls its gRPC API.
+   * Those servers then keep listening, and the sessions from this host stay open.
+   */
+  #expectsOwnCalls = true;
   /**
    * The requests that a server has received only because it stays open for the node's work. They
    * may keep arriving until the node has stopped, so the node must not wait for them.
@@ -57,40 +60,43 @@ export class HttpTraffic {
   }
 
   /**
-   * Like `isServing` for one server, but a connection before its first request counts too, and
-   * HTTP/2 sessions do not count if this process calls the server itself.
+   * Like `isServing` for one server. HTTP/2 sessions count only after `endOwnCalls`. A connection
+   * before its first request counts too, unless a node has work that may need the server.
    */
-  servesRequests(server: HttpServer): boolean {
+  servesRequests(server: HttpServer, nodesHaveWork: boolean): boolean {
     if (this.#http1Servers.has(server)) return true;
+    if (nodesHaveWork) return false;
     const hasSessions = 'updateSettings' in server && this.sessions.size > 0;
-    if (hasSessions && !this.#ownCalls.haveReached(server)) return true;
+    if (hasSessions && !this.#expectsOwnCalls) return true;
     return [...this.connections].some(
       ([socket, { state }]) => state !== 'retired' && httpServerOf(socket) === server,
     );
   }
 
-  /** Asks clients to send further requests over new connections, but spares this process's own. */
+  /** Asks clients to send further requests over new connections. */
   refuseReuse(): void {
     this.#refusesReuse = true;
     for (const connection of this.connections.values()) connection.refuseReuse();
-    // This sends GOAWAY, and lets the running requests finish.
-    for (const session of this.sessions) if (!this.#ownCalls.includes(session)) session.close();
+    for (const session of this.sessions) {
+      if (session.destroyed || (this.#expectsOwnCalls && mayBeOwn(session.socket))) continue;
+      // This sends GOAWAY, and lets the running requests finish.
+      session.close();
+    }
   }
 
   isDeferred(stream: ServerHttp2Stream): boolean {
     return this.#deferred.has(stream);
   }
 
-  /** Treats the servers that this process calls itself, and their requests, like all others. */
+  /** From now on, HTTP/2 servers and sessions may be closed, and no request is deferred. */
   endOwnCalls(): void {
-    this.#ownCalls.close();
+    this.#expectsOwnCalls = false;
     this.#deferred = new WeakSet();
   }
 
   close(): void {
     unsubscribe(REQUESTS, this.#onRequest);
     unsubscribe(SOCKETS, this.#onSocket);
-    this.#ownCalls.close();
     for (const forget of this.servers.values()) forget();
   }
 
@@ -126,13 +132,11 @@ export class HttpTraffic {
     this.streams.set(stream, headers);
     stream.on('close', () => this.streams.delete(stream));
     if (!this.sessions.has(session)) this.#addSession(session);
-    if (this.#refusesReuse && this.#ownCalls.haveReachedPort(session.socket.localPort))
-      this.#deferred.add(stream);
+    if (this.#refusesReuse && this.#expectsOwnCalls) this.#deferred.add(stream);
   };
 
   #addSession(session: Http2Session): void {
     this.handshakes.delete(addressesOf(session.socket));
-    this.#ownCalls.examine(session);
     this.sessions.add(session);
     session.on('close', () => this.sessions.delete(session));
   }
@@ -176,6 +180,14 @@ export class HttpTraffic {
     events.on('close', forget);
     this.servers.set(server, forget);
   }
+}
+
+/**
+ * Whether the client is on this host. A Unix socket has neither address, and a connection to any
+ * address of 127.0.0.0/8 comes from 127.0.0.1.
+ */
+function mayBeOwn({ localAddress, remoteAddress }: Socket): boolean {
+  return [localAddress, '127.0.0.1', '::ffff:127.0.0.1'].includes(remoteAddress);
 }
 
 function addressesOf({ remoteAddress, remotePort, localPort }: Socket): string {

@@ -8,6 +8,7 @@ export { Writer } from '../src/codec/writer.ts';
 export { shardOf } from '../src/durable/entity/kind/shard-of.ts';
 export { writeStatement } from '../src/durable/store/postgres/writes.ts';
 export { openDatabase } from '../src/durable/store/sqlite/driver.ts';
+export { TOPICS } from '../src/limits/topics.ts';
 export { systemKeys } from '../src/system/keys.ts';
 export { encode } from '../src/wire/codec.ts';
 export { FRAME, FrameReader, frame, HEADER_BYTES } from '../src/wire/framing/frame.ts';

@@ -3,6 +3,7 @@
 // `npm run campaign` turns V8's compilers off: their growing code would hide a small leak.
 import { getEventListeners } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
+import { TOPICS } from '../../dist/parts.js';
 import { atMost, exactly, unjudged } from '../../harness/goals.mjs';
 import { flag, readOptions, whole } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
@@ -35,6 +36,11 @@ const SETTLE_MS = 5_000;
  */
 const MODES = [...Array(14).fill('call'), ...Array(3).fill('cut'), ...Array(3).fill('restart')];
 const WEIGHT = { call: 1, cut: 2, restart: 1 };
+/**
+ * A node remembers a bounded number of its peers' past runs. That cache would look like a leak
+ * while it fills, so the first cycles, which are not judged, are all restarts.
+ */
+const FILLING_TURNS = Math.min(values.pairs * TOPICS.maxLostRuns, count * (1 - JUDGED_SHARE));
 
 const startedAt = performance.now();
 const { signal } = new AbortController();
@@ -104,7 +110,7 @@ async function cycleUntil(target) {
   await Promise.all(
     pairs.map(async (pair) => {
       while (cycles < target) {
-        const mode = MODES[turns % MODES.length];
+        const mode = turns < FILLING_TURNS ? 'restart' : MODES[turns % MODES.length];
         turns += 1;
         cycles += WEIGHT[mode];
         done[mode] += 1;

@@ -18,8 +18,11 @@ const NPM_ADVICE =
 const SHARED = Symbol.for('chartmesh.signals');
 
 type Signal = NodeJS.Signals;
-/** `endsProcess` is true if the process exits as soon as all nodes have stopped. */
-type Stop = (endsProcess: boolean) => Promise<void>;
+/**
+ * `endsProcess` is true if the process exits as soon as all nodes have stopped. The node polls
+ * `isNeeded` once its own work has ended, and can make calls for as long as the result is true.
+ */
+type Stop = (endsProcess: boolean, isNeeded?: () => boolean) => Promise<void>;
 /** Notifies the peers of the stop, and resolves once they know of it. */
 type Announce = () => Promise<void>;
 /** Whether the node may run code of the application while it stops. */
@@ -27,7 +30,7 @@ type HasWork = () => boolean;
 
 interface Hooks {
   readonly announce: Announce | undefined;
-  readonly hasWork: HasWork;
+  hasWork: HasWork;
 }
 
 /**
@@ -56,9 +59,7 @@ class Shutdown {
   beganAt: number | undefined;
   endsProcess = false;
   readonly #stops = new Map<Stop, Hooks>();
-  readonly #requests = new HttpRequests(systemClock, openPageStreams, () =>
-    [...this.#stops.values()].some(({ hasWork }) => hasWork()),
-  );
+  readonly #requests = new HttpRequests(systemClock, openPageStreams, () => this.#haveWork());
   readonly #listener = (signal: Signal): void => void this.#run(signal);
   #isAwaitingPeers = false;
 
@@ -86,14 +87,40 @@ class Shutdown {
       [...this.#stops.values()].map(({ announce }) => announce?.()),
     );
     if (endsProcess) await this.#awaitPeers(announced);
-    const isDrained = await this.#drainRequests(endsProcess);
-    await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
+    let isDrained = await this.#drainRequests(endsProcess);
+    if (endsProcess && isDrained && this.#requests.hasHttp2Servers && this.#haveWork())
+      isDrained = await this.#stopAndCloseHttp2();
+    else await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
     // A server is known only from its first connection, which may have arrived during the stop.
-    // The HTTP/2 servers that have stayed open for the nodes' work also close now.
     if (endsProcess && isDrained) await this.#drainRequests(true);
     if (endsProcess) await this.#exit();
     this.#close();
     await warnIfAlive(signal);
+  }
+
+  #haveWork(): boolean {
+    return [...this.#stops.values()].some(({ hasWork }) => hasWork());
+  }
+
+  /**
+   * Stops the nodes, and closes the HTTP/2 servers that have stayed open for their work as soon as
+   * that work has ended. The last requests of those servers can thus still call other nodes.
+   */
+  async #stopAndCloseHttp2(): Promise<boolean> {
+    let draining: Promise<boolean> | undefined;
+    let hasDrained = false;
+    const isNeeded = (hooks: Hooks) => {
+      hooks.hasWork = () => false;
+      if (this.#haveWork()) return true;
+      draining ??= this.#drainRequests(true).finally(() => {
+        hasDrained = true;
+      });
+      return !hasDrained;
+    };
+    await Promise.allSettled(
+      [...this.#stops].map(([stop, hooks]) => stop(true, () => isNeeded(hooks))),
+    );
+    return draining ?? true;
   }
 
   async #exit(): Promise<void> {

@@ -234,22 +234,55 @@ test.for(Object.entries(ACCEPTED_REQUESTS))(
   },
 );
 
-test.for([
-  ['a service', 'running', `await cluster.actors.serve('stock', { count: () => 1 });`],
-  [
-    'an actor',
-    'stopped',
-    `cluster.actors.behaviors.register('stock', () => 1); await cluster.actors.spawn('stock');`,
-  ],
-])('a node with %s is %s when an HTTP/2 server closes', async ([, status, work]) => {
-  const code = `${work}
+test('a node that only serves a service lets its HTTP/2 server close while a request runs', async () => {
+  const code = `await cluster.actors.serve('stock', { count: () => 7 });
     http.connect(url).request().resume();
-    (await once(server, 'stream'))[0].respond({}, { endStream: true });
+    const [stream] = await once(server, 'stream');
     signal();
     await closed;
-    result.push(cluster.getStatus());`;
+    result.push(await cluster.actors.service('stock').ask('count'));
+    stream.respond({}, { endStream: true });`;
   const { result } = await outcomeOf(stoppingServer(code, 'http2'));
-  expect(result).toEqual([status, 'stopped', 0]);
+  expect(result).toEqual([7, 'stopped', 0]);
+});
+
+/** An ask runs until the node is stopping, and then leaves `stream` open for the following code. */
+const LATE_HTTP2_REQUEST = `
+  const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+  const session = http.connect(url);
+  const call = async () => (session.request().resume(), (await once(server, 'stream'))[0]);
+  (await call()).respond({}, { endStream: true });
+  let stream;
+  cluster.actors.behaviors.register('work', async (part) => {
+    if (part === 'first') {
+      signal();
+      while (cluster.ready().isReady) await sleep(5);
+      stream = await call();
+      void ref.ask('second');
+    } else if (part === 'second') result.push(await sleep(100).then(() => server.listening));
+    return 'done';
+  });
+  const ref = await cluster.actors.spawn('work');
+  await ref.ask('first');
+  await closed;`;
+
+test('an HTTP/2 server closes after the last asks of its node, and its requests can then still ask', async () => {
+  const code = `${LATE_HTTP2_REQUEST}
+    await sleep(100);
+    result.push(await ref.ask('third'));
+    stream.respond({}, { endStream: true });`;
+  const { result } = await outcomeOf(stoppingServer(code, 'http2', 'leaveTimeoutMs: 30_000'));
+  expect(result).toEqual([true, 'done', 'stopped', 0]);
+});
+
+test('an HTTP/2 request that outlasts `leaveTimeoutMs` finds the node stopped, but is answered before the exit', async () => {
+  const code = `${LATE_HTTP2_REQUEST}
+    while (cluster.getStatus() !== 'stopped') await sleep(5);
+    await sleep(100);
+    result.push('answered');
+    stream.respond({}, { endStream: true });`;
+  const { result } = await outcomeOf(stoppingServer(code, 'http2'));
+  expect(result).toEqual([true, 'answered', 'stopped', 0]);
 });
 
 test('an HTTP/2 download without a length that the exit cuts off is reported', async () => {

@@ -35,6 +35,11 @@ export class HttpRequests {
     return this.#traffic.isServing;
   }
 
+  /** A server without a session counts too, because its clients may be about to reconnect. */
+  get hasHttp2Servers(): boolean {
+    return [...this.#traffic.servers.keys()].some((server) => 'updateSettings' in server);
+  }
+
   /** The number of running requests that will end by themselves. */
   get finiteCount(): number {
     return countFinite(this.#responses, this.#openPageStreams()) + this.#streams('finite').length;

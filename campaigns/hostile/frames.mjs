@@ -103,7 +103,7 @@ async function attacked(mesh) {
       goal('connections not ended within 5 s', 'none', barrage.open, barrage.open === 0),
       goal(
         `99 % of requests${chosen.isShort ? ' of half the spells of 250 ms' : ''} are answered within`,
-        `${ms(allowedMs)}, twice the base${chosen.isShort ? ' or 25 ms' : ''}`,
+        `at most ${ms(allowedMs)}, twice the base${chosen.isShort ? ' or 25 ms' : ''}`,
         `${ms(during[name])}, ${ratio.toFixed(2)} times the base`,
         during[name] <= allowedMs,
       ),

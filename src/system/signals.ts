@@ -18,28 +18,29 @@ const NPM_ADVICE =
 const SHARED = Symbol.for('chartmesh.signals');
 
 type Signal = NodeJS.Signals;
-/**
- * `endsProcess` is true if the process exits as soon as all nodes have stopped. The node polls
- * `isNeeded` once its own work has ended, and can make calls for as long as the result is true.
- */
-type Stop = (endsProcess: boolean, isNeeded?: () => boolean) => Promise<void>;
+/** `endsProcess` is true if the process exits as soon as all nodes have stopped. */
+type Stop = (endsProcess: boolean) => Promise<void>;
 /** Notifies the peers of the stop, and resolves once they know of it. */
 type Announce = () => Promise<void>;
-/** Whether the node may run code of the application while it stops. */
-type HasWork = () => boolean;
 
-interface Hooks {
-  readonly announce: Announce | undefined;
-  hasWork: HasWork;
-}
+type Work = {
+  /** Whether the node may run code of the application while it stops. */
+  hasWork(): boolean;
+  /** Once its own work has ended, the node can still make calls for as long as it `isNeeded`. */
+  stayWhile(isNeeded: () => boolean): void;
+};
+type Hooks = Work & { readonly announce: Announce | undefined };
+
+/** Stands in for a node of an earlier release, whose copy of the package shares the listener. */
+const UNKNOWN_WORK: Work = { hasWork: () => true, stayWhile() {} };
 
 /**
  * On SIGTERM or SIGINT, calls `announce`, drains the HTTP requests, and calls `stop`. Returns a
  * function that cancels this.
  */
-export function stopOnSignals(stop: Stop, announce?: Announce, hasWork?: HasWork): () => void {
+export function stopOnSignals(stop: Stop, announce?: Announce, work?: Work): () => void {
   const shutdown: Shutdown = Reflect.get(globalThis, SHARED) ?? new Shutdown();
-  return shutdown.add(stop, announce, hasWork);
+  return shutdown.add(stop, announce, work);
 }
 
 /** Whether a signal has begun to stop the nodes of this process, and they have not all stopped. */
@@ -69,9 +70,8 @@ class Shutdown {
     for (const signal of SIGNALS) process.prependListener(signal, this.#listener);
   }
 
-  /** A copy of an earlier release in this process omits the last arguments. */
-  add(stop: Stop, announce?: Announce, hasWork: HasWork = () => true): () => void {
-    this.#stops.set(stop, { announce, hasWork });
+  add(stop: Stop, announce?: Announce, work = UNKNOWN_WORK): () => void {
+    this.#stops.set(stop, { announce, ...work });
     return () => {
       this.#stops.delete(stop);
       if (this.#stops.size === 0 && this.beganAt === undefined) this.#close();
@@ -117,9 +117,8 @@ class Shutdown {
       });
       return !hasDrained;
     };
-    await Promise.allSettled(
-      [...this.#stops].map(([stop, hooks]) => stop(true, () => isNeeded(hooks))),
-    );
+    for (const hooks of this.#stops.values()) hooks.stayWhile(() => isNeeded(hooks));
+    await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(true)));
     return draining ?? true;
   }
 

@@ -79,6 +79,21 @@ const GROUPS = {
       export const replyTo: Pick<ReplyTo<string>, 'send'> = { send: () => {} };
       export class Fake implements Pick<Ref<Ping>, 'send'> { send(_: Ping) {} }`,
   },
+  signals: {
+    head: `
+      import type { ClusterPorts } from 'chartmesh/testing';
+      type Port = NonNullable<ClusterPorts['stopOnSignals']>;
+      declare const port: Port;`,
+    union: `
+      declare const either: Port | ((stop: (ends: boolean) => Promise<void>) => () => void);
+      export const cancel = either(async () => {});`,
+    wrapper: `
+      export const pass = (...args: Parameters<Port>) => port(...args);
+      export const bound = port.bind(null, async () => {});
+      export const forward: Port = (stop, announce) => port(stop, announce);`,
+    mock: `
+      export const mock: Port = (stop) => (process.once('SIGUSR2', stop.bind(null, true)), () => {});`,
+  },
   configError: {
     head: `import { InvalidClusterConfigError, InvalidArgumentError } from 'chartmesh';`,
     union: `

@@ -8,7 +8,8 @@ export type Release =
   | '0.5.0'
   | '0.6.0'
   | '0.7.0'
-  | '1.0.0';
+  | '1.0.0'
+  | '1.1.0';
 
 export declare const COMMITS: Readonly<Record<Release, string>>;
 export declare const RELEASES: readonly Release[];

@@ -25,6 +25,7 @@ export const COMMITS = {
   '0.6.0': '7119e73815c3b1360c00432a25dfa7a3a089c5ab',
   '0.7.0': '3e7ea980fa4305dc2885352037129113cafd921c',
   '1.0.0': 'a24a56e36f6dd63dcb6732b8221621c08a3015df',
+  '1.1.0': '4b71fb387c1de9e82a39f827cab8de89562300be',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [

@@ -40,10 +40,7 @@ const CHANGED_INTERNALS: Record<string, string> = {};
  * Tests that expect a wrong result, whose correction is in the changelog, and tests that list all
  * options. Each has its reason.
  */
-const EXEMPTIONS: Record<string, string> = {
-  'test/actors/unwatched.test.ts > a function that throws on a sent message has its error logged':
-    'it lists all log lines',
-};
+const EXEMPTIONS: Record<string, string> = {};
 
 /**
  * Files that assume that a millisecond passes between two reads of the clock. On a fast host they

@@ -11,13 +11,13 @@
  * here.
  */
 
+import { SLICE_MS } from './time-slices.ts';
+
 // Captured at import, so that fake timers installed later have no effect here.
 const { performance, setImmediate } = globalThis;
 
 /** A read that is shorter than this is not counted, and schedules no new turn. */
 const NOTABLE_MS = 1;
-/** The reading time after which a turn ends. A new turn costs far less. */
-const LONG_MS = 5;
 /** The share of a turn's duration for reading further unauthenticated links after the first. */
 const SHARE = 1 / 8;
 
@@ -60,7 +60,7 @@ export function scheduleRead(reader: ScheduledReader): void {
 }
 
 function isOver(): boolean {
-  return readMs >= LONG_MS;
+  return readMs >= SLICE_MS;
 }
 
 function plan(): void {

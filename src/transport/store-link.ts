@@ -3,19 +3,21 @@
  */
 import { STORE_LINKS } from '../limits.ts';
 import type { Link, LinkHandlers, SocketAddress } from '../ports.ts';
+import { READ_BYTES } from './shared-buffer.ts';
 import { NO_DATA, PACKET, type Packet } from './store-packet.ts';
+import type { TimeSlices } from './time-slices.ts';
 
 export interface LinkOwner {
   /** Called when the link has something to send. */
   wake(): void;
   later(run: () => void): void;
+  readonly slices: TimeSlices;
 }
 
 export class StoreLink implements Link {
   readonly remote: SocketAddress;
   readonly local: SocketAddress;
   readonly channelBinding = null;
-  readonly hasUnread = false;
   queuedBytes = 0;
   flushedBytes = 0;
   isClosed = false;
@@ -23,8 +25,13 @@ export class StoreLink implements Link {
   /** The type of a packet that must be sent even without data. */
   #due: number | null;
   #handlers: LinkHandlers | null = null;
-  /** Handler calls that are queued until `open`. Null once they have been made. */
-  #early: ((handlers: LinkHandlers) => void)[] | null = [];
+  /** Handler calls that wait for `open`, or for a time slice. The window bounds their data. */
+  readonly #calls: ((handlers: LinkHandlers) => void)[] = [];
+  readonly #callNext = () => {
+    if (this.#handlers === null) return false;
+    this.#calls.shift()?.(this.#handlers);
+    return this.hasUnread;
+  };
   #queue: Uint8Array[] = [];
   #sentPackets = 0;
   #receivedPackets = 0;
@@ -46,6 +53,10 @@ export class StoreLink implements Link {
     this.#owner = owner;
   }
 
+  get hasUnread(): boolean {
+    return this.#calls.length > 0;
+  }
+
   get isEnding(): boolean {
     return this.#end !== 'open';
   }
@@ -59,10 +70,9 @@ export class StoreLink implements Link {
   }
 
   open(handlers: LinkHandlers): void {
-    this.#handlers = handlers;
     this.#owner.later(() => {
-      for (const call of this.#early ?? []) call(handlers);
-      this.#early = null;
+      this.#handlers = handlers;
+      this.#owner.slices.read(this.#callNext);
     });
   }
 
@@ -119,14 +129,23 @@ export class StoreLink implements Link {
     if (sequence > this.#receivedPackets) return this.#reset(resetError('the store lost a packet'));
     this.#receivedPackets += 1;
     this.#peerReadBytes = readBytes;
-    this.#readBytes += data.length;
     if (type === PACKET.probe) this.#due ??= PACKET.data;
-    this.#consume();
-    if (data.length > 0) this.#call((handlers) => handlers.data(data));
+    // A piece is as large as one read of a socket, so that it blocks the process no longer.
+    for (let at = 0; at < data.length; at += READ_BYTES) {
+      this.#deliver(data.subarray(at, at + READ_BYTES));
+    }
     if (type !== PACKET.end) return;
     this.#hasPeerEnded = true;
     if (this.#end === 'sent') this.#close(null);
     else this.end();
+  }
+
+  #deliver(piece: Uint8Array): void {
+    this.#call((handlers) => {
+      this.#readBytes += piece.length;
+      this.#consume();
+      handlers.data(piece);
+    });
   }
 
   #consume(): void {
@@ -153,8 +172,8 @@ export class StoreLink implements Link {
   }
 
   #call(call: (handlers: LinkHandlers) => void): void {
-    if (this.#early) this.#early.push(call);
-    else if (this.#handlers) call(this.#handlers);
+    this.#calls.push(call);
+    this.#owner.slices.read(this.#callNext);
   }
 
   #reset(error: Error | null): void {

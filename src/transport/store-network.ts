@@ -23,6 +23,7 @@ import {
   type Packet,
   type ReceivedPacket,
 } from './store-packet.ts';
+import { TimeSlices } from './time-slices.ts';
 
 /** The reply to a packet of an unknown link. Its sequence number sorts it after all data. */
 const RESET: Packet = { type: PACKET.reset, sequence: 2 ** 47, readBytes: 0, data: NO_DATA };
@@ -42,6 +43,7 @@ export class StoreNetwork implements Network {
   readonly #uid: string;
   readonly #ports: Pick<Ports, 'clock' | 'random'>;
   readonly #wake: () => void;
+  readonly #slices: TimeSlices;
   /** The links by peer uid and link id, in round-robin order: the one served last comes last. */
   readonly #links = new Map<string, LinkEntry>();
   #resets: Parcel[] = [];
@@ -52,6 +54,7 @@ export class StoreNetwork implements Network {
     this.#uid = uid;
     this.#ports = ports;
     this.#wake = wake;
+    this.#slices = new TimeSlices(ports.clock);
   }
 
   get hasLinks(): boolean {
@@ -126,7 +129,8 @@ export class StoreNetwork implements Network {
 
   #add(peer: string, linkId: string, first: number): LinkEntry {
     const { clock } = this.#ports;
-    const owner = { wake: this.#wake, later: (run: () => void) => clock.endOfTurn(run) };
+    const later = (run: () => void) => clock.endOfTurn(run);
+    const owner = { wake: this.#wake, later, slices: this.#slices };
     const link = new StoreLink(storeAddressOf(this.#uid), storeAddressOf(peer), first, owner);
     const entry = { peer, linkId, link, dialled: null };
     this.#links.set(peer + linkId, entry);

@@ -151,3 +151,26 @@ test('a dial through the store is refused when nothing is listening, and malform
   expect(far.collect()).toEqual([]);
   expect(await dial()).toMatchObject({ ok: false, failure: 'refused' });
 });
+
+test('a slow reader gets a full window in time slices, and then the end of the link', async () => {
+  const { near, far, time, until, dial } = pair();
+  const seen: (number | string)[] = [];
+  const data = ({ length }: Uint8Array) => {
+    time.nowMs += 1_000;
+    seen.push(length);
+  };
+  const handlers = { data, drain() {}, closed: () => seen.push('closed') };
+  far.listen(storeAddressOf(FAR), {
+    listening() {},
+    failed() {},
+    link: (link) => link.open(handlers),
+  });
+  const dialled = await dial();
+  if (!dialled?.ok) throw new Error('no link');
+  dialled.link.write(new Uint8Array(MIB));
+  dialled.link.end();
+  far.receive([1, 2, 3, 4].flatMap(() => near.collect()).map(({ body }) => body));
+  expect(seen).toEqual([65_536]);
+  await until(() => seen.includes('closed'));
+  expect(seen).toEqual([...Array(16).fill(65_536), 'closed']);
+});

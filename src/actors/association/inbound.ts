@@ -1,10 +1,16 @@
-/** Reads the messages of one run of a peer in order, even while its session is replaced. */
+/**
+ * Reads the messages of one run of a peer in order, even while its session is replaced.
+ *
+ * From a replacement until the node has caught up, records are buffered and read in time slices.
+ */
 
 import { joined } from '../../codec/bytes.ts';
 import { FIXED, type Limits } from '../../limits.ts';
+import { Fifo } from '../../node/session/fifo.ts';
 import type { DataReceiver, Session } from '../../node/session/session.ts';
-import type { Bytes } from '../../ports.ts';
+import type { Bytes, Clock } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
+import type { TimeSlices } from '../../transport/time-slices.ts';
 import type { Association } from './association.ts';
 
 /** The overhead counted for each buffered record, or tiny records would far exceed the limit. */
@@ -13,70 +19,84 @@ const HELD_RECORD_BYTES = 256;
 /** The members of a session that `Inbound` uses. */
 type InboundSession = Pick<Session, 'isOver' | 'outbox' | 'receiver' | 'cut' | 'reject'>;
 
-type HeldLimits = Pick<Limits, 'maxDataQueueBytes' | 'maxMessageBytes'>;
+export interface InboundHost {
+  readonly limits: Pick<Limits, 'maxDataQueueBytes' | 'maxMessageBytes'>;
+  readonly ports: { readonly clock: Pick<Clock, 'afterPoll'> };
+  readonly reporter: { bug(error: unknown): void };
+  /** Shared by all peers, since many links may be replaced at the same time. */
+  readonly slices: TimeSlices;
+}
 
-/** A session, with the records that are buffered until all earlier links have ended. */
+/** A session, with its records that have arrived and are not read yet. */
 interface Source {
   readonly session: InboundSession;
-  readonly held: Uint8Array[];
+  readonly held: Fifo<Uint8Array>;
 }
 
 export class Inbound implements DataReceiver {
   readonly association: Association;
-  /** Whether the peer is gone. `ended` still waits until the replaced links are fully read. */
+  /** Whether the peer is gone. `ended` still waits until all its records are read. */
   isGone = false;
-  /**
-   * The session whose messages are dispatched without buffering: the oldest one whose link has not
-   * ended.
-   */
-  #first: InboundSession;
-  /** The sessions that have replaced the first one, in order. The last is the present session. */
-  readonly #later: Source[] = [];
+  readonly #host: InboundHost;
+  #present: Source;
+  /** The replaced sessions that are still open or have unread records, oldest first. */
+  #replaced: Source[] = [];
   #heldBytes = 0;
   /**
-   * True while buffered records are being read. It prevents a nested read, which would break the
-   * order of messages, if a message handler ends a session.
-   */
-  #isCatchingUp = false;
-  /**
-   * The limit of buffered bytes, beyond which the oldest link is cut. It is large enough for the
-   * peer's whole send queue (`maxDataQueueBytes` plus one message), since all of that may move to
-   * the new link.
+   * The limit of buffered bytes, beyond which records are read at once, or else the oldest link is
+   * cut. It is large enough for the peer's whole send queue (`maxDataQueueBytes` plus one message),
+   * since all of that may move to the new link.
    */
   readonly #maxHeldBytes: number;
+  /** The bytes to read in return for those that have arrived. Negative after a larger record. */
+  #owedBytes = 0;
+  /** The last record of a replaced link, while that link is emptied. */
+  #emptying: Uint8Array | null = null;
+  /**
+   * True while a buffered record is being read. It prevents a nested read, which would break the
+   * order of messages, if a message handler ends a session.
+   */
+  #isReading = false;
   #ended: (() => void) | null;
+  readonly #step = () => this.#emptying === null && this.#readNext();
 
   /** `ended` is called once the peer has gone and all its messages were read. */
   constructor(
     association: Association,
     session: InboundSession,
-    limits: HeldLimits,
+    host: InboundHost,
     ended: () => void,
   ) {
     this.association = association;
-    this.#first = session;
-    this.#maxHeldBytes = limits.maxDataQueueBytes + limits.maxMessageBytes;
+    this.#host = host;
+    this.#present = { session, held: new Fifo() };
+    this.#maxHeldBytes = host.limits.maxDataQueueBytes + host.limits.maxMessageBytes;
     this.#ended = ended;
     session.receiver = this;
   }
 
   /** Adds the session that replaces the current one, for the same run of the peer. */
   move(to: InboundSession): void {
-    this.#later.push({ session: to, held: [] });
+    this.#replaced = [...this.#replaced, this.#present].filter((source) => !isRead(source));
+    this.#present = { session: to, held: new Fifo() };
     to.receiver = this;
     this.association.move(to.outbox);
-    if (this.#later.length > FIXED.maxReplacedLinks) this.#first.cut();
-    this.over();
+    const open = this.#replaced.filter(({ session }) => !session.isOver);
+    if (open.length > FIXED.maxReplacedLinks) open[0]?.session.cut();
   }
 
   received(session: InboundSession, body: Bytes): string | null {
     if (this.association.isClosed) return null;
-    // On Node.js 20, a socket would keep an async context that a handler has entered.
-    if (session === this.#first) return runWithoutContext(() => this.association.receive(body));
-    const held = new Uint8Array(joined(body));
-    this.#later.find((source) => source.session === session)?.held.push(held);
-    this.#heldBytes += cost(held);
-    if (this.#heldBytes > this.#maxHeldBytes) this.#first.cut();
+    if (this.#isCaughtUp) return this.#dispatch(body);
+    const replaced = this.#replaced.find((source) => source.session === session);
+    const record = new Uint8Array(joined(body));
+    (replaced ?? this.#present).held.push(record);
+    this.#heldBytes += cost(record);
+    if (replaced && (this.#emptying || this.#host.slices.isSpent)) this.#keepEmptying(record);
+    if (this.#replaced.every((source) => source.session.isOver)) this.#readAsMuchAs(record);
+    while (this.#heldBytes > this.#maxHeldBytes && this.#readNext());
+    if (this.#heldBytes > this.#maxHeldBytes) this.#replaced[0]?.session.cut();
+    this.#host.slices.read(this.#step);
     return null;
   }
 
@@ -86,10 +106,10 @@ export class Inbound implements DataReceiver {
     this.#endIfRead();
   }
 
-  /** Cuts all replaced links. As each one ends, `over` reads the records buffered behind it. */
+  /** Cuts all replaced links, and reads all buffered records at once. */
   cutReplaced(): void {
-    const sessions = [this.#first, ...this.#later.map(({ session }) => session)];
-    for (const session of sessions.slice(0, -1)) session.cut();
+    for (const { session } of [...this.#replaced]) session.cut();
+    while (this.#readNext());
   }
 
   /**
@@ -97,31 +117,82 @@ export class Inbound implements DataReceiver {
    * order in which the links replaced each other.
    */
   over(): void {
-    if (this.#isCatchingUp || !this.#first.isOver || this.association.isClosed) return;
-    const next = this.#later.shift();
-    if (next === undefined) return;
-    const { session, held } = next;
-    this.#first = session;
-    for (const body of held) this.#heldBytes -= cost(body);
-    // A malformed record ends the session that brought the record.
-    let isRead = false;
-    this.#isCatchingUp = true;
+    if (!this.#isCaughtUp) this.#host.slices.read(this.#step);
+  }
+
+  get #isCaughtUp(): boolean {
+    return this.#replaced.length === 0 && this.#heldBytes === 0;
+  }
+
+  /**
+   * Suspends the time slices until an I/O poll brings nothing more from a replaced link. Both sides
+   * give that link only a limited time to close. If a busy node read it at the pace of its
+   * handlers, the megabytes in the buffers of the sockets would be lost.
+   */
+  #keepEmptying(record: Uint8Array): void {
+    this.#emptying = record;
+    this.#host.ports.clock.afterPoll(() => {
+      if (this.#emptying !== record) return;
+      this.#emptying = null;
+      this.#host.slices.read(this.#step);
+    });
+  }
+
+  /**
+   * Reads as many bytes as have arrived. So the buffer does not grow, and the link slows down its
+   * sender, as it does without a buffer.
+   */
+  #readAsMuchAs(record: Uint8Array): void {
+    const before = this.#heldBytes;
+    this.#owedBytes += cost(record);
+    while (before - this.#heldBytes < this.#owedBytes && this.#readNext());
+    this.#owedBytes = Math.min(0, this.#owedBytes - (before - this.#heldBytes));
+  }
+
+  /** Reads the oldest record, or drops a link that is fully read. False if neither is possible. */
+  #readNext(): boolean {
+    if (this.#isReading || this.association.isClosed) return false;
+    const [oldest] = this.#replaced;
+    const source = oldest ?? this.#present;
+    const record = source.held.shift();
+    if (record !== undefined) this.#read(source, record);
+    else if (oldest?.session.isOver) this.#replaced.shift();
+    else return false;
+    this.#endIfRead();
+    return true;
+  }
+
+  #read({ session, held }: Source, record: Uint8Array): void {
+    this.#heldBytes -= cost(record);
+    this.#isReading = true;
+    let isSound = false;
     try {
-      isRead = held.every((body) => this.received(session, body) === null);
-    } finally {
-      this.#isCatchingUp = false;
-      if (!isRead) session.reject();
-      this.over();
-      this.#endIfRead();
+      isSound = this.#dispatch(record) === null;
+    } catch (error) {
+      this.#host.reporter.bug(error);
     }
+    this.#isReading = false;
+    if (isSound) return;
+    // A malformed record ends the session that brought the record.
+    for (const dropped of held.take()) this.#heldBytes -= cost(dropped);
+    session.reject();
+  }
+
+  #dispatch(body: Bytes): string | null {
+    // On Node.js 20, a socket would keep an async context that a handler has entered.
+    return runWithoutContext(() => this.association.receive(body));
   }
 
   #endIfRead(): void {
-    if (!this.isGone || this.#later.length > 0 || this.#isCatchingUp) return;
+    if (!this.isGone || !this.#isCaughtUp || this.#isReading) return;
     const ended = this.#ended;
     this.#ended = null;
     if (!this.association.isClosed) ended?.();
   }
+}
+
+function isRead({ session, held }: Source): boolean {
+  return session.isOver && held.length === 0;
 }
 
 function cost(held: Uint8Array): number {

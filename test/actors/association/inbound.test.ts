@@ -3,6 +3,7 @@ import { Inbound } from '../../../src/actors/association/inbound.ts';
 import { Writer } from '../../../src/codec/writer.ts';
 import { Outbox } from '../../../src/node/session/outbox.ts';
 import type { DataReceiver } from '../../../src/node/session/session.ts';
+import { TimeSlices } from '../../../src/transport/time-slices.ts';
 import { DATA } from '../../../src/wire/data.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../../src/wire/framing/record.ts';
 import { NarrowPeer } from '../narrow-peer.ts';
@@ -60,9 +61,22 @@ function startMoved() {
   const [former, present] = [new Carrier(), new Carrier()];
   const limits = { maxDataQueueBytes: 1_048_576, maxMessageBytes: 4_096 };
   const ended = () => peer.association.sent(1, 'the end');
-  const inbound = new Inbound(peer.association, former, limits, ended);
+  const polls: (() => void)[] = [];
+  const clock = {
+    nowMs: 0,
+    now: () => clock.nowMs,
+    afterPoll: (run: () => void) => polls.push(run),
+  };
+  const bugs: unknown[] = [];
+  const reporter = { bug: (error: unknown) => bugs.push(error) };
+  const host = { limits, ports: { clock }, reporter, slices: new TimeSlices(clock) };
+  const inbound = new Inbound(peer.association, former, host, ended);
+  /** Ends a turn of the event loop. */
+  const poll = () => {
+    for (const run of polls.splice(0)) run();
+  };
   inbound.move(present);
-  return { peer, inbound, former, present };
+  return { peer, inbound, former, present, clock, poll, bugs };
 }
 
 describe('data that arrives on a new link while the link that it replaces is still open', () => {
@@ -115,14 +129,15 @@ describe('data that arrives on a new link while the link that it replaces is sti
     expect(peer.heard).toEqual(['first', 'second', 'the end']);
   });
 
-  test('closes the new link when an internal error prevents reading the data, and the error is rethrown', () => {
-    const { inbound, former, present } = startMoved();
+  test('closes the new link when an internal error prevents reading the data, and the error is reported', () => {
+    const { bugs, inbound, former, present } = startMoved();
     inbound.received(present, recordOf('x'));
     vi.spyOn(inbound.association, 'receive').mockImplementation(() => {
       throw new Error('a bug');
     });
     former.isOver = true;
-    expect(() => inbound.over()).toThrow('a bug');
+    inbound.over();
+    expect(bugs).toEqual([new Error('a bug')]);
     expect(present.cuts).toBe(1);
   });
 
@@ -218,6 +233,97 @@ describe('data that arrives on a new link while two replaced links are still ope
     const { inbound, former, second, third } = startMovedTwice();
     inbound.cutReplaced();
     expect([former.cuts, second.cuts, third.cuts]).toEqual([1, 1, 0]);
+  });
+});
+
+describe('a backlog on a replaced link and on the new one, if each record takes 3 ms', () => {
+  function startBusy() {
+    const moved = startMoved();
+    const { clock, inbound } = moved;
+    const receive = inbound.association.receive.bind(inbound.association);
+    vi.spyOn(inbound.association, 'receive').mockImplementation((body) => {
+      clock.nowMs += 3;
+      return receive(body);
+    });
+    const arrive = (carrier: Carrier, ...payloads: unknown[]) => {
+      for (const payload of payloads) inbound.received(carrier, recordOf(payload));
+    };
+    const end = (carrier: Carrier) => {
+      carrier.isOver = true;
+      inbound.over();
+    };
+    return { ...moved, arrive, end };
+  }
+
+  test('is read in time slices, between which timers can run', () => {
+    const { peer, former, present, arrive, end, poll } = startBusy();
+    arrive(present, 1, 2, 3, 4, 5);
+    end(former);
+    expect(peer.heard).toEqual([1, 2]);
+    poll();
+    expect(peer.heard).toEqual([1, 2, 3, 4]);
+    poll();
+    arrive(present, 6, 7, 8);
+    expect(peer.heard).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+  });
+
+  test('does not grow once the replaced link has ended, so the sender is slowed down', () => {
+    const { peer, former, present, arrive, end } = startBusy();
+    arrive(present, 1, 2, 3, 4, 5);
+    end(former);
+    arrive(present, 6, 7);
+    expect(peer.heard).toEqual([1, 2, 3, 4]);
+  });
+
+  test('is not read all at once when many small records arrive behind large ones', () => {
+    const { peer, former, present, arrive, end } = startBusy();
+    arrive(present, ...Array(8).fill('x'.repeat(60_000)));
+    end(former);
+    arrive(present, ...Array(100).fill(0));
+    expect(peer.heard).toHaveLength(3);
+  });
+
+  test('waits while the replaced link delivers more, so that this link can close in time', () => {
+    const { peer, former, arrive, poll } = startBusy();
+    arrive(former, 1, 2, 3);
+    arrive(former, 4);
+    expect(peer.heard).toEqual([1, 2]);
+    poll();
+    expect(peer.heard).toEqual([1, 2, 3, 4]);
+  });
+
+  test('is read at once as far as it exceeds the limit, and no link is cut', () => {
+    const { peer, former, arrive } = startBusy();
+    arrive(former, ...Array(20).fill('x'.repeat(65_000)));
+    expect([peer.heard.length, former.cuts]).toEqual([4, 0]);
+  });
+
+  test('stays in order if the link is replaced ten more times, and the peer then leaves', () => {
+    const { peer, inbound, former, present, arrive, end, poll } = startBusy();
+    arrive(present, 1, 2, 3, 4);
+    end(former);
+    const carriers = [present];
+    for (let n = 5; n <= 14; n += 1) {
+      const next = new Carrier();
+      inbound.move(next);
+      arrive(next, n);
+      end(carriers.at(-1) ?? present);
+      carriers.push(next);
+    }
+    inbound.gone();
+    expect(peer.heard).toEqual([1, 2]);
+    for (let turn = 0; turn < 6; turn += 1) poll();
+    expect(peer.heard).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 'the end']);
+    expect(carriers.filter(({ cuts }) => cuts > 0)).toEqual([]);
+  });
+
+  test('is read to its end on `cutReplaced`, before a peer that has gone can return', () => {
+    const { peer, inbound, former, present, arrive, end } = startBusy();
+    arrive(present, 1, 2, 3, 4, 5);
+    end(former);
+    inbound.gone();
+    inbound.cutReplaced();
+    expect(peer.heard).toEqual([1, 2, 3, 4, 5, 'the end']);
   });
 });
 

@@ -96,7 +96,7 @@ function greeted(parts: Parts, session: Session, hello: Of<'hello'>): void {
 function receiveHeartbeat(parts: Parts, session: Session, heartbeat: Of<'heartbeat'>): void {
   // A heartbeat also shows that the link works, so it counts even before the `hello` of the peer.
   const { clock, exchange, metRuns, nodes } = parts;
-  session.liveness.beat(clock.now(), heartbeat.receivedAgeMs);
+  session.beatReceived(clock.now(), heartbeat.receivedAgeMs);
   if (!session.hasGreeted || session.isGuest) return;
   session.beatsReceived += 1;
   nodes.receiveVitals(session, heartbeat);

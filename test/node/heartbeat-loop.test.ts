@@ -304,6 +304,21 @@ describe('the heartbeat loop', () => {
     expect(seen.map(([what]) => what)).toEqual(['stalled']);
   });
 
+  it('keeps a slow peer while its heartbeats show that it receives, and drops it when it stops', () => {
+    const { clock, network, a, seen, session } = loop();
+    network.cutOneWay(A, B);
+    a.link.write(new Uint8Array(4_000_000));
+    const beat = (receivedAgeMs: number) => {
+      session.liveness.record(clock.now());
+      session.beatReceived(clock.now(), receivedAgeMs);
+      clock.advance(500);
+    };
+    for (let step = 0; step < 40; step += 1) beat(0);
+    expect(seen).toEqual([]);
+    for (let ageMs = 500; ageMs <= T; ageMs += 500) beat(ageMs);
+    expect(seen.at(-1)?.[0]).toBe('stalled');
+  });
+
   it('does nothing after stop, and leaves no timer', () => {
     const { clock, a, all, beats, sweeps } = loop();
     clock.advance(1_500);

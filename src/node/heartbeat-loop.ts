@@ -205,6 +205,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     if (session.isGuest) return;
     corroboration.inquire(session.peerId, session.peerUid);
     // Also try a new link: one lost packet can block a TCP connection beyond the silence limit.
+    // The time suffices only for the side that goes first.
     if (members.initiates(session)) renewals.begin(session);
   }
 }

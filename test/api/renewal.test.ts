@@ -19,6 +19,12 @@ function watch(node: VirtualNode): string[] {
   return seen;
 }
 
+function warningsOf(node: VirtualNode): string[] {
+  const codes: string[] = [];
+  node.cluster.events$.subscribe((event) => event.type === 'warning' && codes.push(event.code));
+  return codes;
+}
+
 const RENEWED = ['session.closed replaced', 'session.opened'];
 
 async function pairOnOldSecret(world = virtualWorld(), graceMs = 1_000, strikes = () => false) {
@@ -56,6 +62,49 @@ it('a failed link replacement after a secret rotation is retried before the old 
   await world.advance(8_000);
   expect(ofA).toEqual(RENEWED);
 });
+
+it('if only the node with the larger id can dial, it moves the link to the new secret', async () => {
+  const { world, a, b } = await pairOnOldSecret(virtualWorld(), 10_000, () => true);
+  const [ofA, ofB] = [watch(a), watch(b)];
+  const warnings = warningsOf(a);
+  for (const { cluster } of [a, b]) cluster.setSecrets([NEW, OLD]);
+  await world.advance(9_000);
+  for (const { cluster } of [a, b]) cluster.setSecrets([NEW]);
+  await world.advance(20_000);
+  expect([ofA, ofB, warnings]).toEqual([RENEWED, RENEWED, []]);
+});
+
+it('two nodes that prefer different secrets do not keep replacing their link', async () => {
+  const { world, a, b } = await pairOnOldSecret();
+  const ofA = watch(a);
+  a.cluster.setSecrets([OLD, NEW]);
+  b.cluster.setSecrets([NEW, OLD]);
+  await world.advance(20_000);
+  expect(ofA).toEqual([...RENEWED, ...RENEWED]);
+});
+
+it('a link that cannot be moved to the new secret causes one warning', async () => {
+  const { world, a } = await pairOnOldSecret(virtualWorld(), 10_000, () => true);
+  const warnings = warningsOf(a);
+  a.cluster.setSecrets([NEW, OLD]);
+  await world.advance(8_000);
+  expect(warnings).toEqual([]);
+  await world.advance(30_000);
+  expect(warnings).toEqual(['CHARTMESH_OLD_SECRET']);
+});
+
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])(
+  'if both nodes replace their link at the same time, it is replaced once (seed %d)',
+  async (seed) => {
+    // With so short a grace period, neither side waits for the other.
+    const { world, a, b } = await pairOnOldSecret(virtualWorld(seed, { min: 20, max: 60 }), 2);
+    await world.advance(1_500);
+    const [ofA, ofB] = [watch(a), watch(b)];
+    for (const { cluster } of [a, b]) cluster.setSecrets([NEW, OLD]);
+    await world.advance(2_000);
+    expect([ofA, ofB]).toEqual([RENEWED, RENEWED]);
+  },
+);
 
 it('if the peer never gets the new secret, the session ends with `secret_retired` after `secretGraceMs`', async () => {
   const { world, a, b } = await pairOnOldSecret(virtualWorld(), 10_000);

@@ -24,8 +24,6 @@ export interface ReachRequest
   readonly yields?: boolean;
   /** Whether an address is known to lead back to this node. */
   readonly isOwn?: (address: SocketAddress) => boolean;
-  /** Checked when a slot is free, since the target may have left meanwhile. */
-  readonly isWanted?: () => boolean;
 }
 
 export interface Reached {

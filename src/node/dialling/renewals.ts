@@ -1,4 +1,9 @@
-/** Moves a session to a new link without a `nodeDown`, one renewal per session at a time. */
+/**
+ * Moves a session to a new link without a `nodeDown`, one renewal per session at a time.
+ *
+ * `waitMs` decides which side dials, whatever the reason for the renewal. If both sides dial at the
+ * same time, `Admission` lets only one of them succeed.
+ */
 
 import { FIXED, STORE_LINKS } from '../../limits.ts';
 import { isStoreAddress } from '../../membership/address.ts';
@@ -30,13 +35,20 @@ export class Renewals extends Part<Parts> {
   >();
 
   sweep(now: number): void {
-    const { members, sessions } = this.parts;
-    for (const session of sessions.ofNodes) {
-      // The side that renews for silence and for secrets must also renew for keys. If the renewals
-      // of both sides crossed, each side would cut the link that the other has kept.
-      if (session.reliesOnTls && members.initiates(session)) this.#renewKeysIfDue(session, now);
+    for (const session of this.parts.sessions.ofNodes) {
+      if (session.reliesOnTls) this.#renewKeysIfDue(session, now);
     }
     this.#moveToTcp(now);
+  }
+
+  /**
+   * How long this side waits before it replaces a link that is due. The guest, or the node with the
+   * smaller id, goes first. The other node follows after `headStartMs`, since it may be the only
+   * one that can dial. Nobody dials a guest.
+   */
+  waitMs(session: Session, headStartMs: number): number {
+    if (this.parts.members.initiates(session)) return 0;
+    return session.isGuest ? Number.POSITIVE_INFINITY : headStartMs;
   }
 
   /**
@@ -47,7 +59,8 @@ export class Renewals extends Part<Parts> {
     const { rekeyIntervalMs } = this.parts.config.limits;
     const { bytesPerTlsLink, tlsRenewalDelayMs: delayMs } = FIXED;
     if (now - session.openedAt < rekeyIntervalMs && session.movedBytes < bytesPerTlsLink) return;
-    const due = this.#keysDue.get(session) ?? { since: now, tryAt: now, tries: 0 };
+    const since = now + this.waitMs(session, delayMs);
+    const due = this.#keysDue.get(session) ?? { since, tryAt: since, tries: 0 };
     this.#keysDue.set(session, due);
     if (now < due.tryAt || (session.isTransferring && now - due.since < delayMs)) return;
     due.tryAt = now + Math.min(FIRST_RETRY_MS * 2 ** due.tries, Math.max(delayMs, rekeyIntervalMs));
@@ -65,8 +78,9 @@ export class Renewals extends Part<Parts> {
     if (config.links !== 'auto') return;
     const { minTcpRetryMs, maxTcpRetryMs } = STORE_LINKS;
     for (const session of sessions.ofNodes) {
-      if (session.initiator !== 'local' || !isStoreAddress(session.address)) continue;
-      if (now < (this.#tcpDueAt.get(session) ?? session.openedAt + minTcpRetryMs)) continue;
+      if (!isStoreAddress(session.address)) continue;
+      const firstAt = session.openedAt + minTcpRetryMs + this.waitMs(session, minTcpRetryMs / 2);
+      if (now < (this.#tcpDueAt.get(session) ?? firstAt)) continue;
       this.#tcpDueAt.set(session, now + Math.min(maxTcpRetryMs, now - session.openedAt));
       this.begin(session, dialAddresses.overTcp(session.peerId));
     }

@@ -1,7 +1,7 @@
 /**
  * Rotates secrets without a nodeDown. A session that was authenticated with an older secret is
- * renewed within the grace period, by the node with the smaller id. A session whose secret is no
- * longer accepted is closed at the end of that period.
+ * renewed within the grace period. A session whose secret is no longer accepted is closed at the
+ * end of that period.
  */
 
 import { Part } from '../charts/part.ts';
@@ -13,30 +13,47 @@ import type { Renewals } from './renewals.ts';
 /** Renewals are spread over this share of the remaining time. The rest is for retries. */
 const RENEWAL_SHARE = 0.5;
 
+/** The side that goes second waits for this share of the remaining time. */
+const HEAD_START_SHARE = 0.6;
+
 /** The minimum delay between two attempts, as a share of the grace period. */
 const RETRY_SHARE = 0.05;
+
+/**
+ * A node warns once this many attempts have failed, and this share of the grace period has passed.
+ * By then both sides have had their turn.
+ */
+const QUIET_ATTEMPTS = 3;
+const QUIET_SHARE = 0.85;
 
 /** Sessions that could not be renewed are closed during this last share of the grace period. */
 const CLOSING_SHARE = 0.1;
 
 type RotationParts = Pick<
   DialParts,
-  'clock' | 'config' | 'members' | 'random' | 'secrets' | 'sessionLifecycle' | 'sessions'
+  'clock' | 'config' | 'random' | 'secrets' | 'sessionLifecycle' | 'sessions' | 'warn'
 > & { readonly renewals: Renewals };
 
+/** The attempts to renew one session. */
+interface Plan {
+  renewAt: number;
+  tries: number;
+  warnAt: number;
+}
+
 export class Rotation extends Part<RotationParts> {
-  /** When this node renews the link of a session with an older secret. */
-  #renewAt = new WeakMap<Session, number>();
+  /** The plans for the sessions with an older secret. */
+  #plans = new WeakMap<Session, Plan>();
   /** When sessions with a retired secret are closed. Further changes do not extend this time. */
   readonly #closeAt = new WeakMap<Session, number>();
-  #endAt = 0;
+  #changedAt = Number.NEGATIVE_INFINITY;
 
   /** Replaces the accepted secrets. All renewals are planned anew. */
   replace(accepted: readonly Uint8Array[]): void {
-    const { clock, config, secrets } = this.parts;
+    const { clock, secrets } = this.parts;
     secrets.replace(accepted);
-    this.#endAt = clock.now() + config.limits.secretGraceMs;
-    this.#renewAt = new WeakMap();
+    this.#changedAt = clock.now();
+    this.#plans = new WeakMap();
     this.sweep(clock.now());
   }
 
@@ -69,15 +86,41 @@ export class Rotation extends Part<RotationParts> {
   }
 
   #renewIfDue(session: Session, now: number): void {
-    const { config, members, random, renewals } = this.parts;
-    if (!members.initiates(session)) return;
-    const renewAt = this.#renewAt.get(session);
-    if (renewAt !== undefined && now < renewAt) return;
-    if (renewAt !== undefined) renewals.begin(session);
-    const { secretGraceMs: graceMs } = config.limits;
-    const endAt = Math.min(this.#endAt, this.#closeAt.get(session) ?? this.#endAt);
-    const delayMs = random.float() * RENEWAL_SHARE * (endAt > now ? endAt - now : graceMs);
-    const minDelayMs = renewAt === undefined ? 0 : graceMs * RETRY_SHARE;
-    this.#renewAt.set(session, now + Math.max(minDelayMs, delayMs));
+    const { config, renewals, warn } = this.parts;
+    const plan = this.#plans.get(session);
+    if (plan === undefined) return void this.#plans.set(session, this.#plan(session, now));
+    if (plan.tries >= QUIET_ATTEMPTS && now >= plan.warnAt) {
+      plan.warnAt = Number.POSITIVE_INFINITY;
+      const message = `the link to ${session.peerId} keeps an old secret, because no new link can be opened. Check that one of the two hosts reaches the other, and that both nodes accept the new secret`;
+      return warn([{ code: 'CHARTMESH_OLD_SECRET', message }]);
+    }
+    if (now < plan.renewAt) return;
+    renewals.begin(session);
+    plan.tries += 1;
+    const minDelayMs = config.limits.secretGraceMs * RETRY_SHARE;
+    plan.renewAt = now + Math.max(minDelayMs, this.#spreadMs(this.#leftMs(session, now)));
+  }
+
+  #plan(session: Session, now: number): Plan {
+    const leftMs = this.#leftMs(session, now);
+    // A peer that has dialled since the change prefers this secret, and can dial again. If both
+    // sides insisted on their secret, they would replace the link again and again.
+    const isPeersChoice = session.initiator === 'remote' && session.openedAt > this.#changedAt;
+    const headStartMs = isPeersChoice ? Number.POSITIVE_INFINITY : HEAD_START_SHARE * leftMs;
+    const waitMs = this.parts.renewals.waitMs(session, headStartMs);
+    const renewAt = now + waitMs + (waitMs < leftMs ? this.#spreadMs(leftMs - waitMs) : 0);
+    return { renewAt, tries: 0, warnAt: now + QUIET_SHARE * leftMs };
+  }
+
+  /** The rest of the grace period, or a whole one if it is over. */
+  #leftMs(session: Session, now: number): number {
+    const { secretGraceMs: graceMs } = this.parts.config.limits;
+    const closeAt = this.#closeAt.get(session) ?? Number.POSITIVE_INFINITY;
+    const endAt = Math.min(this.#changedAt + graceMs, closeAt);
+    return endAt > now ? endAt - now : graceMs;
+  }
+
+  #spreadMs(leftMs: number): number {
+    return this.parts.random.float() * RENEWAL_SHARE * leftMs;
   }
 }

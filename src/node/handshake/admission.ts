@@ -54,6 +54,15 @@ export interface OpenAcceptance {
   abort(): void;
 }
 
+/** An unfinished handshake begun by this node. */
+interface OpenDial {
+  hasMetItself: boolean;
+  /** Whether it renews the session with this run, and has sent its proof. */
+  renews(uid: string): boolean;
+  /** Ends the dial in favour of another handshake. */
+  lost(): void;
+}
+
 export class Admission {
   readonly parts: AdmissionParts;
   readonly arbiter: Arbiter;
@@ -61,7 +70,7 @@ export class Admission {
   readonly pace: DialPace;
   readonly acceptances = new Set<OpenAcceptance>();
   /** The unfinished dials of this node, by nonce. */
-  readonly dials = new Map<string, { hasMetItself: boolean }>();
+  readonly dials = new Map<string, OpenDial>();
   readonly acceptLimiter: AcceptLimiter;
   readonly #sessionLimits: SessionLimits;
   #sessionCount = 0;
@@ -130,10 +139,12 @@ export class Admission {
     const { members, sessionLifecycle, sessions } = this.parts;
     const session = sessions.with(peer.id);
     if (renew && !sessionLifecycle.isLeaving) {
-      // Refuse to renew a session that has ended or is already being renewed. With another
-      // handshake in progress, the two sides could disagree on which session is newer.
-      const isRenewed = [...this.acceptances].some((other) => other.awaits(peer.uid));
-      return session?.peerUid === peer.uid && !isRenewed
+      // Of two renewals that cross, that of the side which goes first wins.
+      if (session && !members.initiates(session)) {
+        for (const dial of [...this.dials.values()]) if (dial.renews(peer.uid)) dial.lost();
+      }
+      // Refuse to renew a session that has ended or is already being renewed.
+      return session?.peerUid === peer.uid && !this.isRenewing(peer.uid)
         ? { kind: 'accept' }
         : { kind: 'refuse', status: 'stale', knownIncarnation: 0 };
     }
@@ -146,6 +157,17 @@ export class Admission {
       known: members.view.get(peer.id),
       sessionUid: session?.peerUid ?? null,
     });
+  }
+
+  /**
+   * Whether a handshake in either direction is about to replace the session with this run. No other
+   * may then proceed, or each side could keep the link that the other has closed.
+   */
+  isRenewing(uid: string): boolean {
+    return (
+      [...this.acceptances].some((acceptance) => acceptance.awaits(uid)) ||
+      [...this.dials.values()].some((dial) => dial.renews(uid))
+    );
   }
 
   #hasRoomForGuest(id: NodeId): boolean {

@@ -41,6 +41,11 @@ export interface DialRequest {
    * True in a search for unknown nodes, which ends the handshake early if the node is connected.
    */
   readonly isSearch?: boolean | undefined;
+  /**
+   * Checked when a slot is free, and before the proof of a renewal, since the target may have left
+   * or dialled meanwhile.
+   */
+  readonly isWanted?: () => boolean;
   /** Why the previous address of the same node has failed. */
   readonly earlierFailure?: string | undefined;
   /** The TCP connect timeout. Default: `limits.connectTimeoutMs`. */
@@ -201,7 +206,7 @@ class DialAttempt implements Contender, ChannelOwner {
 
   #challenged(type: number, body: Uint8Array): boolean {
     const { clock, config, sessionLifecycle, sessions } = this.#host.parts;
-    const { expectedPeer, expectedUid, isCall, isSearch, purpose } = this.#request;
+    const { expectedPeer, expectedUid, isCall, isSearch, isWanted, purpose } = this.#request;
     // TLS needs one round trip before the greeting.
     const roundTrips = this.#channel?.link.channelBinding ? 2 : 1;
     const tcpMs = this.#connectedAt - this.#startedAt;
@@ -229,7 +234,13 @@ class DialAttempt implements Contender, ChannelOwner {
     if (purpose === 'renew' && !isConnected) {
       return this.#fail('stale', `the instance of ${id} that was connected has ended`);
     }
-    if (purpose !== 'join') {
+    if (
+      purpose === 'renew' &&
+      (isWanted?.() === false || this.#host.isRenewing(challenged.peer.uid))
+    ) {
+      // The peer has replaced the link meanwhile, or is about to.
+      this.lost();
+    } else if (purpose !== 'join') {
       this.go();
     } else if (isConnected && isIntroduction(expectedPeer) && !isSearch) {
       // Even a connected node must authenticate before this address is accepted as leading to it.
@@ -241,6 +252,10 @@ class DialAttempt implements Contender, ChannelOwner {
       this.#host.arbiter.enter(id, this);
     }
     return this.#isUnderWay();
+  }
+
+  renews(uid: string): boolean {
+    return this.#request.purpose === 'renew' && this.#phase === 'accept' && this.#peer?.uid === uid;
   }
 
   #isUnderWay(): boolean {

@@ -70,8 +70,8 @@ export class Members extends Part<Parts> {
   }
 
   /**
-   * Whether this side of a session starts view exchanges and link renewals. A guest always does;
-   * between two nodes, the one with the smaller id does.
+   * Whether this side of a session starts view exchanges, and is the first to renew its link. A
+   * guest always does; between two nodes, the one with the smaller id does.
    */
   initiates({ isGuest, peerId }: Pick<Session, 'isGuest' | 'peerId'>): boolean {
     return !isGuest && (this.parts.config.isGuest || this.#self.id < peerId);

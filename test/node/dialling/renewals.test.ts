@@ -41,9 +41,10 @@ test('large messages delay the renewal of a TLS link by one minute at most', () 
   expect(attempts({ isTransferring: true })[0]).toBe(61);
 });
 
-test('a link is not renewed by the node with the larger id, even if it has dialled, or if it changes its own keys', () => {
-  expect([
-    attempts({ initiates: false, initiator: 'local' }),
-    attempts({ reliesOnTls: false }),
-  ]).toEqual([[], []]);
+test('the node with the larger id renews a TLS link only if its peer has not done so for a minute', () => {
+  expect(attempts({ initiates: false })[0]).toBe(61);
+});
+
+test('a link that changes its own keys is not renewed', () => {
+  expect(attempts({ reliesOnTls: false })).toEqual([]);
 });

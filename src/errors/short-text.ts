@@ -28,9 +28,9 @@ export function redactedTextOf(thrown: unknown, hide: (text: string) => string):
   return safely(() => hide(stringOf(thrown)));
 }
 
-/** Like `textOf`, but without the error's name. */
-export function thrownText(thrown: unknown): string {
-  return safely(() => (isError(thrown) ? thrown.message : stringOf(thrown)));
+/** Like `redactedTextOf`, but without the error's name. */
+export function thrownText(thrown: unknown, hide = (text: string) => text): string {
+  return safely(() => hide(isError(thrown) ? thrown.message : stringOf(thrown)));
 }
 
 /**

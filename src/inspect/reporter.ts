@@ -198,19 +198,11 @@ export class Reporter {
   }
 
   /** Rate-limited by location, because the messages of one bug often differ in an id. */
-  serviceThrew(
-    service: string,
-    method: string,
-    error: unknown,
-    { input, meta }: { readonly input: unknown; readonly meta: unknown },
-  ): void {
+  serviceThrew(service: string, method: string, error: unknown, handled: unknown): void {
     const location = thrownLocationOf(error);
     const suppressed = this.#exceptions.admit(`service ${service}`, `${method} ${location}`);
     if (suppressed === null) return;
-    this.#emit({ type: 'service.threw', service, method, error, location, suppressed }, [
-      input,
-      meta,
-    ]);
+    this.#emit({ type: 'service.threw', service, method, error, location, suppressed }, handled);
   }
 
   entityHalted(

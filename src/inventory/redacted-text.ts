@@ -21,8 +21,8 @@ const FORMS = [
   /(\bBearer )[\w.~+/=-]{8,}/g,
   // All values in a query string: signed URLs give their secrets names such as `sig` or `key`.
   /([?&][\w.%[\]-]{1,64}=)(?:Basic )?[^\s&#"'<>\\]*[^\s&#"'<>\\.,:;)]/g,
-  // JSON Web Tokens, and keys such as `sk_live_...`.
-  /()\beyJ[\w-]+\.[\w-]+\.[\w-]*/g,
+  // JSON Web Tokens, and keys such as `sk_live_...`. The lookbehind tries each word only once.
+  /()\beyJ(?<!\beyJ[\w-]*?-eyJ)[\w-]+\.[\w-]+\.[\w-]*/g,
   /()\b[a-z]{2}_(?:live|test)_\w+/g,
 ];
 
@@ -65,13 +65,21 @@ export function withoutUrlPasswords(text: string): string {
 
 function withoutNamedValues(text: string, isSecret: (name: string) => boolean): string {
   let [result, copied] = ['', 0];
+  // The names inside one unquoted value all share its end, which must not be searched for each.
+  let hiddenAt = -1;
   for (const { 0: head, 1: name = '', index } of text.matchAll(NAME)) {
     // `CardError: declined` names a class of errors.
     if (index < copied || !isSecret(name) || /(Error|Exception)$/.test(name)) continue;
     const start = index + head.length;
+    if (start <= hiddenAt) continue;
     VALUE.lastIndex = start;
     const [value] = VALUE.exec(text) ?? [];
-    if (value === undefined || value.includes(HIDDEN.slice(0, -1))) continue;
+    if (value === undefined) continue;
+    const offset = value.lastIndexOf(HIDDEN.slice(0, -1));
+    if (offset >= 0) {
+      if (!/^\\?["']/.test(value)) hiddenAt = start + offset;
+      continue;
+    }
     result += text.slice(copied, start) + HIDDEN;
     copied = start + value.length;
   }

@@ -49,9 +49,9 @@ export class DefaultLog {
     this.#limiter = new ReportLimiter(host.clock, host.intervalMs);
   }
 
-  event(event: ClusterEvent, handled?: unknown): void {
+  event(event: ClusterEvent, redactor?: ErrorRedactor): void {
     const topic = topicOf(event, this.#host.hasStore);
-    if (topic !== null) this.#report(topic, event, handled);
+    if (topic !== null) this.#report(topic, event, () => redactor);
   }
 
   /**
@@ -61,8 +61,9 @@ export class DefaultLog {
   deadLetter(letter: DeadLetter): void {
     if (letter.reason !== 'entity') return;
     const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
+    const event = { type: 'letter.dead', suppressed: 0, ...letter } as const;
     const refused = LETTER_EVENTS.get(letter);
-    this.#report(topic, { type: 'letter.dead', suppressed: 0, ...letter }, refused);
+    this.#report(topic, event, () => new ErrorRedactor(event, this.#host.isSecret, refused));
   }
 
   /** Prints the pending counts. Later reports set no timer, which would keep the process alive. */
@@ -71,8 +72,8 @@ export class DefaultLog {
     this.#summarize();
   }
 
-  /** Prints one report. The error may quote the secrets of `handled`, such as a message. */
-  #report(topic: Topic, event: ClusterEvent, handled: unknown): void {
+  /** Prints one report. `redactorOf` is called only if the report is not suppressed. */
+  #report(topic: Topic, event: ClusterEvent, redactorOf: () => ErrorRedactor | undefined): void {
     const { code, scope, subject, remedy } = topic;
     const { clock, intervalMs, print, isSecret } = this.#host;
     const key = `${code} ${scope}`;
@@ -83,7 +84,7 @@ export class DefaultLog {
       return;
     }
     if (suppressed > 0) this.#printSuppressed(key, suppressed);
-    const redact = new ErrorRedactor(event, isSecret, handled).text;
+    const redact = (redactorOf() ?? new ErrorRedactor(event, isSecret)).text;
     const text = `${describe(event, redact)}${remedy ? `. ${remedy}` : ''}`;
     print(`chartmesh [${code}] ${withLocation(text, bugLocationOf(event))}`);
   }

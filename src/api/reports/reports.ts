@@ -165,7 +165,7 @@ export class Reports implements CoreOwner {
   event(event: ClusterEvent, handled?: unknown): void {
     const redactor = new ErrorRedactor(event, this.#isSecret, handled);
     logEvent(this.#logger, event, redactor);
-    this.#defaultLog?.event(event, handled);
+    this.#defaultLog?.event(event, redactor);
     this.#alarms.check(event);
     this.troubles.note(event);
     if (event.type === 'entity.troubled')

@@ -7,7 +7,8 @@ import { ServiceError } from '../../errors/service.ts';
 import { namedText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { thrownLocationOf } from '../../inspect/bug-location.ts';
-import { isSecretName, redactedError } from '../../inventory/redaction.ts';
+import { FailureSecrets } from '../../inventory/failure-secrets.ts';
+import { isSecretName, secretsIn } from '../../inventory/redaction.ts';
 import { SERVICES } from '../../limits/services.ts';
 import type { MeasuredCall } from '../../ports.ts';
 import { callArgument } from './call-argument.ts';
@@ -34,6 +35,7 @@ export class IncomingCall {
   readonly #measured: MeasuredCall | undefined;
   /** Whether the outcome of the call is decided. The method may still be running. */
   #isOver = false;
+  #knownSecrets: FailureSecrets | null = null;
 
   constructor(host: CallHost, request: CallRequest, replyTo: ReplyTo, trace?: string) {
     this.request = request;
@@ -104,11 +106,7 @@ export class IncomingCall {
     if (ServiceError.is(error)) return this.#reply(writeError(error), error);
     if (this.#isOver) return isCancellation(error) ? undefined : this.#log(error);
     this.#isOver = true;
-    this.#replyTo.fail(
-      'failed',
-      'yes',
-      sentError(error, (text) => this.#redacted(text)),
-    );
+    this.#replyTo.fail('failed', 'yes', sentError(error, this.#secrets.hide));
     this.#reportBug('failed', error);
   }
 
@@ -129,7 +127,7 @@ export class IncomingCall {
   }
 
   #reportBug(reason: string, error: unknown): void {
-    const text = namedText(error, (whole) => this.#redacted(whole));
+    const text = namedText(error, this.#secrets.hide);
     const { counts } = this.#host;
     const location = thrownLocationOf(error) ?? null;
     // The replica of the nested call reports that bug, with the line that has caused it.
@@ -139,13 +137,15 @@ export class IncomingCall {
     this.#measured?.end(reason);
   }
 
-  #redacted(text: string): string {
-    return redactedError(text, this.request, this.#host.node.inventory?.isSecret ?? isSecretName);
+  get #secrets(): FailureSecrets {
+    const isSecret = this.#host.node.inventory?.isSecret ?? isSecretName;
+    this.#knownSecrets ??= new FailureSecrets(() => secretsIn(this.request, isSecret), isSecret);
+    return this.#knownSecrets;
   }
 
   #log(error: unknown): void {
-    const { method, input, meta } = this.request;
-    this.#host.node.reporter.serviceThrew(this.#host.service, method, error, { input, meta });
+    const { method } = this.request;
+    this.#host.node.reporter.serviceThrew(this.#host.service, method, error, this.#secrets);
   }
 }
 

@@ -42,7 +42,7 @@ export function failureOf(
     const field = v.getDotPath(error.issues[0]) ?? 'body';
     return { status: 400, error: { message: `the request has an invalid ${field}` } };
   }
-  const message = hide(unquotedText(explainedText(error), error));
+  const message = explainedText(error, '', (text) => hide(unquotedText(text, error)));
   if (error instanceof InvalidEntityOptionError) return { status: 400, error: { message } };
   if (!(error instanceof EntityError || error instanceof RepairError)) {
     return { status: 503, error: { message } };

@@ -149,10 +149,10 @@ test('an error that quotes 20,000 secrets is traced in truncated form, with the 
   expect(tracedError(secrets.join(', '), secrets)).toBe(expected);
 });
 
-test('no part of a secret is stored if a long message is cut within it', () => {
+test('secrets are hidden before a long message is shortened', () => {
   const secrets = ['a', 'b', 'c', 'd'].map((letter) => letter.repeat(900));
   expect(tracedError(`${secrets.join(' ')} are refused`, secrets)).toBe(
-    'Error: [hidden] [hidden] [hidden] [hidden]...',
+    'Error: [hidden] [hidden] [hidden] [hidden] are refused',
   );
 });
 

@@ -98,7 +98,10 @@ export class ReopenCommand implements Command {
       const cause = (error instanceof UnreadableRecordError && error.cause) || error;
       outcome = refuse(
         'bad_target',
-        notedError(withoutQuoted(explainedText(cause), secrets), host),
+        notedError(
+          explainedText(cause, '', (text) => withoutQuoted(text, secrets)),
+          host,
+        ),
       );
     }
     if (outcome) runner.discard();

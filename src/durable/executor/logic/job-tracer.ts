@@ -21,12 +21,6 @@ const MAX_BYTES = { steps: 1_850, by: 100, name: 100, key: 1_030, error: 500, fr
 const STEP_OVERHEAD_BYTES = 40;
 /** Older errors are shortened to this size before a step is dropped. */
 const OLD_ERROR_BYTES = 100;
-/**
- * Roughly the maximum number of characters of an error message that are searched for secrets. Far
- * fewer are stored. Without a limit, an error that quotes a thousand secret values of its job would
- * block the event loop for seconds.
- */
-const MAX_SEARCHED_LENGTH = 2_000;
 
 export type TracedFailure = Pick<FailedAttempt, 'step' | 'key' | 'attempt' | 'error'>;
 
@@ -49,8 +43,7 @@ export class JobTracer {
    * because the step's input is gone later, and a shortened secret would not be recognized.
    */
   failed({ step, key, attempt, error }: TracedFailure, at: number, secrets: readonly string[]) {
-    const hide = (text: string) =>
-      redactedText(withoutQuoted(searchedPart(text, secrets), secrets), this.#isSecret);
+    const hide = (text: string) => redactedText(withoutQuoted(text, secrets), this.#isSecret);
     const frame = applicationFrameOf(error);
     const added: TracedStep = {
       ...identityOf(step, key),
@@ -75,29 +68,6 @@ export class JobTracer {
     );
     this.trace = { ...this.trace, steps };
   }
-}
-
-/**
- * Truncates a string to the part that is searched for secrets. The cut never falls inside a secret,
- * because half a secret would not be recognized and would stay visible. Some text after such a
- * secret is kept too, since it may explain the error.
- */
-function searchedPart(text: string, secrets: readonly string[]): string {
-  if (text.length <= MAX_SEARCHED_LENGTH) return text;
-  const cut = endOfSecretsAt(MAX_SEARCHED_LENGTH, text, secrets);
-  const end = endOfSecretsAt(cut + MAX_BYTES.error, text, secrets);
-  return end < text.length ? text.slice(0, end) + ELLIPSIS : text;
-}
-
-/** The end of the secrets that cross this index of the text, or the index if there are none. */
-function endOfSecretsAt(index: number, text: string, secrets: readonly string[]): number {
-  let end = index;
-  for (const secret of secrets) {
-    const from = Math.max(0, index - secret.length + 1);
-    const at = text.slice(from, index + secret.length - 1).lastIndexOf(secret);
-    if (at >= 0) end = Math.max(end, from + at + secret.length);
-  }
-  return end;
 }
 
 type Identity = Pick<TracedStep, 'name' | 'key'>;

@@ -40,7 +40,10 @@ const CHANGED_INTERNALS: Record<string, string> = {};
  * Tests that expect a wrong result, whose correction is in the changelog, and tests that list all
  * options. Each has its reason.
  */
-const EXEMPTIONS: Record<string, string> = {};
+const EXEMPTIONS: Record<string, string> = {
+  'test/actors/association/dead-letters.test.ts > a dead letter results from a reply that does not fit into the queue':
+    'expects that an ask runs although its reply must be dropped, and it is now refused as `busy`',
+};
 
 /**
  * Files that assume that a millisecond passes between two reads of the clock. On a fast host they

@@ -9,7 +9,9 @@ import type { Ports } from '../../ports.ts';
 import { DATA, SERVICE, writeAsk } from '../../wire/data.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { Deadlines } from './deadlines.ts';
-import { closeMessage, openMessage, ThrownText, writeFailure } from './message-writing.ts';
+import { ThrownText, tooLarge, writeFailure, writePayload } from './message-writing.ts';
+import type { PayloadWarnings } from './payload-warnings.ts';
+import { ReplyOverflow, type ReplyReserve } from './reply-overflow.ts';
 import type { Asker, ReplyTo } from './reply-to.ts';
 
 export interface AnswerHost {
@@ -18,6 +20,17 @@ export interface AnswerHost {
   readonly deadlines: Deadlines;
   readonly foreign: Foreign;
   readonly deadLetters: DeadLetters;
+  readonly payloadWarnings?: PayloadWarnings;
+  /** Without it, a large reply must fit into the send queue. */
+  readonly replyReserve?: ReplyReserve;
+}
+
+/** What replies to an ask: a method by its full name, or else an actor by its number. */
+type Source = string | number;
+
+function nameOf(source: Source): string {
+  if (typeof source === 'string') return `the method ${source}`;
+  return source === SERVICE ? 'the node itself' : `the actor #${source}`;
 }
 
 /** The outbox is null once the association is closed. */
@@ -31,6 +44,8 @@ export class IncomingAsks implements Asker {
   readonly open = new Map<number, ReplyTo>();
   /** The number of refusals that were added to a full outbox since it last had room. */
   #refusalsBeyondLimit = 0;
+  /** Null until replies have filled the outbox for the first time. */
+  #overflow: ReplyOverflow | null = null;
 
   constructor(peer: Peer, host: AnswerHost) {
     this.nodeId = peer.nodeId;
@@ -38,31 +53,45 @@ export class IncomingAsks implements Asker {
     this.#host = host;
   }
 
-  reply(by: number, ask: number, value: unknown): unknown {
+  /** Whether earlier replies of the source overflow the outbox, so its asks should not run. */
+  overflows(source: Source): boolean {
+    if (this.#overflow === null || !this.#overflow.hasSources) return false;
+    return this.#overflow.overflows(nameOf(source), this.#peer.outbox?.freeBytes ?? 0);
+  }
+
+  reply(by: number, ask: number, value: unknown, method?: string): unknown {
     // Most asks are answered synchronously, and `delete` hashes its key even if the map is empty.
     if (this.open.size > 0) this.open.delete(ask);
     try {
-      this.#put(DATA.reply, by, ask, value);
+      this.#put(DATA.reply, by, ask, value, method ?? by);
       return undefined;
     } catch (error) {
       if (error instanceof OverloadedError) {
         this.#dropped(ask, value);
+        this.#host.payloadWarnings?.replyDropped(nameOf(method ?? by), this.nodeId);
         this.#refuse(by, ask, 'overloaded', 'yes');
-      } else this.fail(by, ask, 'not_serializable', 'yes', error);
+      } else this.fail(by, ask, 'not_serializable', 'yes', error, method);
       return error;
     }
   }
 
-  fail(by: number, ask: number, reason: AskReason, delivered: Delivered, error?: unknown): void {
+  fail(
+    by: number,
+    ask: number,
+    reason: AskReason,
+    delivered: Delivered,
+    error?: unknown,
+    method?: string,
+  ): void {
     this.open.delete(ask);
     const failure = writeFailure(reason, delivered, error);
     try {
-      this.#put(DATA.fail, by, ask, failure);
+      this.#put(DATA.fail, by, ask, failure, method ?? by);
     } catch (problem) {
       if (problem instanceof OverloadedError) return this.#refuse(by, ask, reason, delivered);
       if (error instanceof ThrownText) return this.#dropped(ask, failure);
       // The error cannot be serialized, so send only its message.
-      this.fail(by, ask, reason, delivered, new ThrownText(error));
+      this.fail(by, ask, reason, delivered, new ThrownText(error), method);
     }
   }
 
@@ -78,6 +107,10 @@ export class IncomingAsks implements Asker {
     const replyTo = this.open.get(ask);
     this.open.delete(ask);
     replyTo?.cancel();
+    const source = this.#overflow?.remove(ask);
+    if (source === undefined) return;
+    this.#host.ports.counters.add('replies.dropped');
+    this.#host.payloadWarnings?.replyDropped(source, this.nodeId);
   }
 
   /**
@@ -120,15 +153,48 @@ export class IncomingAsks implements Asker {
     outbox?.close();
   }
 
-  #put(code: number, by: number, ask: number, value: unknown): void {
+  /** @throws NotSerializableError, OverloadedError */
+  #put(code: number, by: number, ask: number, value: unknown, source: Source): void {
     const { outbox } = this.#peer;
     if (outbox === null) return;
-    const writer = openMessage(outbox, this.nodeId);
-    this.#refusalsBeyondLimit = 0;
+    const { foreign, limits } = this.#host;
+    const { isFull } = outbox;
+    // An answer of the service must not overtake earlier messages of the service, which may wait
+    // outside a full outbox.
+    const target = by === SERVICE ? SERVICE : null;
+    const isUrgent =
+      isFull &&
+      target === null &&
+      !outbox.exceedsLimitBy(limits.maxPendingAsks, FIXED.smallReplyBytes);
+    const writer = outbox.open(isUrgent);
+    if (writer === null) throw new OverloadedError(this.nodeId);
+    if (!isFull) this.#refusalsBeyondLimit = 0;
     writer.number(code);
     writeAsk(writer, ask);
-    // An answer of the service must not overtake earlier messages of the service.
-    const target = by === SERVICE ? SERVICE : null;
-    closeMessage(outbox, writer, value, this.#host.foreign, target);
+    writePayload(outbox, writer, value, foreign);
+    const isLarge = outbox.messageBytes > FIXED.smallReplyBytes;
+    if (isLarge && isFull) return this.#borrow(outbox, ask, nameOf(source));
+    if (!outbox.close(target)) throw tooLarge();
+    if (isLarge && target === null && outbox.freeBytes <= 0) this.#mark(nameOf(source));
+  }
+
+  /** Moves the open message of a full outbox to the reserve. Throws as `#put` does. */
+  #borrow(outbox: Outbox, ask: number, source: string): void {
+    const overflow = this.#mark(source);
+    const now = this.#host.ports.clock.now();
+    if (!overflow.mayBorrow(source, outbox.messageBytes, now)) {
+      outbox.undo();
+      throw new OverloadedError(this.nodeId);
+    }
+    const padded = outbox.detach();
+    if (padded === null) throw tooLarge();
+    overflow.borrow(ask, source, padded, now);
+    outbox.spare = overflow;
+  }
+
+  #mark(source: string): ReplyOverflow {
+    this.#overflow ??= new ReplyOverflow(this.#host.replyReserve ?? { freeBytes: 0 });
+    this.#overflow.mark(source);
+    return this.#overflow;
   }
 }

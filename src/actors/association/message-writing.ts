@@ -39,13 +39,23 @@ export function closeMessage(
   target: number | null,
   isOneWay = false,
 ): void {
+  writePayload(outbox, writer, payload, foreign);
+  if (!outbox.close(target, isOneWay)) throw tooLarge();
+}
+
+/** As `closeMessage`, but leaves the message open unless it throws. */
+export function writePayload(
+  outbox: Outbox,
+  writer: Writer,
+  payload: unknown,
+  foreign: Foreign,
+): void {
   try {
     writer.payload(payload);
   } catch (error) {
     outbox.undo();
     throw refusalOf(error, payload, foreign, writer);
   }
-  if (!outbox.close(target, isOneWay)) throw tooLarge();
 }
 
 /** The error for the caller, after the writer has thrown on a payload. */

@@ -12,8 +12,17 @@ export interface Sender {
 /** The caller's side of an ask, to which the reply is sent. */
 export interface Asker extends Sender {
   /** `by` is the number of the asked actor. May return the error that has prevented the reply. */
-  reply(by: number, ask: number, value: unknown): unknown;
-  fail(by: number, ask: number, reason: AskReason, delivered: Delivered, error?: unknown): void;
+  reply(by: number, ask: number, value: unknown, method?: string): unknown;
+  fail(
+    by: number,
+    ask: number,
+    reason: AskReason,
+    delivered: Delivered,
+    error?: unknown,
+    method?: string,
+  ): void;
+  /** Whether earlier replies of the method overflow the send queue to the caller. */
+  overflows?(method: string): boolean;
   /** Registers an ask that the actor did not answer synchronously. */
   hold(ask: number, replyTo: ReplyTo): void;
 }
@@ -28,6 +37,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   /** The tracing state of the ask, or null if it is not traced. @internal */
   work: Work | null = null;
   readonly #association: Asker;
+  #method: string | undefined;
   /** The number of the asked actor. @internal */
   readonly by: number;
   readonly #ask: number;
@@ -85,7 +95,16 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   answer(value: TReply): unknown {
     if (this.#isDone) return undefined;
     this.#finish();
-    return this.#association.reply(this.by, this.#ask, value);
+    return this.#association.reply(this.by, this.#ask, value, this.#method);
+  }
+
+  /**
+   * Declares the ask a call of `service.method`. Returns false if the call should not run, because
+   * its reply would find no room. @internal
+   */
+  admit(method: string): boolean {
+    this.#method = method;
+    return !this.#association.overflows?.(method);
   }
 
   /** Called by XState for `sendTo`. */
@@ -101,7 +120,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     if (this.#isDone) return;
     this.work?.end(true, reason);
     this.#finish();
-    this.#association.fail(this.by, this.#ask, reason, delivered, error);
+    this.#association.fail(this.by, this.#ask, reason, delivered, error, this.#method);
     this.#giveUp();
   }
 

@@ -49,8 +49,8 @@ export class IncomingCall {
     else this.#run(method);
   }
 
-  refuse(): void {
-    this.#end('busy', 'the method has as many running calls as `limits.maxMailbox` allows');
+  refuse(cause: string): void {
+    this.#end('busy', cause);
     this.#replyTo.fail('busy', 'no');
   }
 

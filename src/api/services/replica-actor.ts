@@ -54,8 +54,11 @@ export class ReplicaActor implements LocalActor, CallHost {
     this.counts.calls += 1;
     const call = new IncomingCall(this, request, replyTo, trace);
     // Each method has its own limit, so that one which hangs does not block the others.
-    if (this.#running.countOf(method) >= this.node.limits.maxMailbox) call.refuse();
-    else call.run(run);
+    if (this.#running.countOf(method) >= this.node.limits.maxMailbox) {
+      call.refuse('the method has as many running calls as `limits.maxMailbox` allows');
+    } else if (!replyTo.admit(`${this.service}.${method}`)) {
+      call.refuse('the replies of the method exceed `limits.maxDataQueueBytes`');
+    } else call.run(run);
   }
 
   waiting(call: IncomingCall, isWaiting: boolean): void {

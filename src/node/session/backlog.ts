@@ -14,7 +14,7 @@ import { TargetCounts } from './target-counts.ts';
 
 const ROOM_BYTES = RECORD_HEAD_BYTES + TAG_BYTES;
 /** The overhead counted for each entry, or tiny entries would far exceed the queue's limit. */
-const ENTRY_BYTES = 256;
+export const ENTRY_BYTES = 256;
 
 interface BacklogItem {
   /** The body, with free bytes before it for the head of a record and after it for a tag. */

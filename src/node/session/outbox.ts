@@ -8,7 +8,7 @@ import { Slab } from '../../codec/slabs.ts';
 import type { Writer } from '../../codec/writer.ts';
 import { FIXED } from '../../limits.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
-import { Backlog } from './backlog.ts';
+import { Backlog, ENTRY_BYTES, type Piece } from './backlog.ts';
 import { LeavingSlabs } from './leaving-slabs.ts';
 
 /** Smaller copies get their own buffer, since small slabs would evict large ones from the pool. */
@@ -37,6 +37,14 @@ export interface OutboxLimits {
   readonly maxMessageBytes: number;
 }
 
+/** Messages that wait outside the queue and its limit, and leave only when nothing else waits. */
+export interface SpareMessages {
+  readonly isEmpty: boolean;
+  /** Removes the next message, which `Outbox.detach` has returned. */
+  take(): Buffer | undefined;
+  clear(): void;
+}
+
 /** Thrown when a getter in a user's message sends a message while the first is being encoded. */
 export class ReentryError extends Error {
   constructor() {
@@ -61,6 +69,7 @@ export class Outbox {
   readonly #leaving: LeavingSlabs;
   /** Called at the end of a tick if `isBusy` has changed. */
   onBusy: ((isBusy: boolean) => void) | null = null;
+  spare: SpareMessages | null = null;
   #isBusy = false;
   #wasReportedBusy = false;
   /** Called when the outbox is empty. */
@@ -80,12 +89,12 @@ export class Outbox {
   }
 
   get isEmpty(): boolean {
-    return !this.#isBegun && this.#waiting.isEmpty;
+    return !this.#isBegun && !this.hasRest;
   }
 
   /** Whether earlier records still wait. */
   get hasRest(): boolean {
-    return !this.#waiting.isEmpty;
+    return !this.#waiting.isEmpty || (this.spare !== null && !this.spare.isEmpty);
   }
 
   /** Whether there is nothing to write, no memory to release and no change to report. */
@@ -106,6 +115,24 @@ export class Outbox {
     // Check the backlog even while a record is open, since one tick may fill many records.
     const bytes = this.#isBegun ? this.#waiting.bytes : this.queuedBytes;
     return bytes >= this.#limits.maxDataQueueBytes;
+  }
+
+  /** The bytes that are left until the limit. If it is positive, the queue is not full. */
+  get freeBytes(): number {
+    return this.#limits.maxDataQueueBytes - this.queuedBytes;
+  }
+
+  /** The length of the message that is being written. */
+  get messageBytes(): number {
+    return this.#writer.length - this.#mark;
+  }
+
+  /** Whether the queue exceeds its limit by more than `count` urgent messages of `bytes` explain. */
+  exceedsLimitBy(count: number, bytes: number): boolean {
+    const { maxDataQueueBytes, maxMessageBytes } = this.#limits;
+    // The last ordinary message, and the record before it, may have crossed the limit.
+    const ordinary = maxDataQueueBytes + maxMessageBytes + FULL_BYTES;
+    return this.#waiting.bytes > ordinary + count * (bytes + ENTRY_BYTES);
   }
 
   /** Whether the peer can decode strings with lone surrogates. */
@@ -162,13 +189,21 @@ export class Outbox {
     this.#writer.truncate(this.#mark);
   }
 
+  /** Like `undo`, but returns the message for `spare`. Returns null if it is too large. */
+  detach(): Buffer | null {
+    const fits = this.messageBytes <= this.#limits.maxMessageBytes;
+    const padded = fits ? this.#writer.cutTail(this.#mark, RECORD_HEAD_BYTES, TAG_BYTES) : null;
+    this.undo();
+    return padded;
+  }
+
   /** Writes as much as the link may hold, up to `maxBytes`. With `isLast`, writes everything. */
   flush(isLast = false, maxBytes = Number.POSITIVE_INFINITY): void {
     this.#leaving.releaseIfLeft();
     this.#cut();
     let bytes = 0;
     while (bytes < maxBytes && (isLast || this.#host.queuedBytes() < FIXED.maxDataAheadBytes)) {
-      const piece = this.#waiting.next();
+      const piece = this.#waiting.next() ?? this.#nextSpare();
       if (piece === null) break;
       bytes += piece.bytes.length;
       if (piece.isPadded) this.#host.write(piece.type, piece.bytes);
@@ -181,6 +216,13 @@ export class Outbox {
     this.#leaving.releaseIfLeft();
     this.#updateBusy();
     this.#notifyIfEmpty();
+  }
+
+  #nextSpare(): Piece | null {
+    const padded = this.spare?.take();
+    if (padded === undefined) return null;
+    this.#waiting.putLarge(padded, 0, null, null);
+    return this.#waiting.next();
   }
 
   /**
@@ -205,6 +247,8 @@ export class Outbox {
     this.#waiting.moveTo(to.#waiting);
     to.#emptied.push(...this.#emptied);
     this.#emptied = [];
+    to.spare = this.spare;
+    this.spare = null;
     to.onBusy = this.onBusy;
     to.#isBusy = this.#isBusy;
     to.#wasReportedBusy = this.#wasReportedBusy;
@@ -217,6 +261,8 @@ export class Outbox {
   abandon(): number {
     this.#cut();
     const oneWayMessages = this.#waiting.abandon();
+    this.spare?.clear();
+    this.spare = null;
     this.#notifyIfEmpty();
     return oneWayMessages;
   }

@@ -191,16 +191,16 @@ describe('a dead letter', () => {
     expect(letters).toEqual([[], []]);
   });
 
-  test('results from a reply that does not fit into the queue', async () => {
+  test('results from a reply that fits neither into the queue nor into the reserve', async () => {
     const limits = { maxDataQueueBytes: 150_000, maxMessageBytes: 400_000 };
     const { here, there } = await startPair({ limits });
     const letters = lettersOf(there);
-    const ref = await spawnOn(here, there, () => new Uint8Array(100_000));
-    const asked = ['a', 'b', 'c'].map((type) => ref.ask({ type }));
+    const ref = await spawnOn(here, there, async () => new Uint8Array(100_000));
+    const asked = [...'abcdefgh'].map((type) => ref.ask({ type }));
     const outcomes = await Promise.allSettled(asked);
-    expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected']);
+    expect(outcomes.findIndex(({ status }) => status === 'rejected')).toBe(7);
     // The ask fails at once, and the caller learns that it was delivered.
-    expect(outcomes[2]).toMatchObject({ reason: { reason: 'overloaded', delivered: 'yes' } });
+    expect(outcomes[7]).toMatchObject({ reason: { reason: 'overloaded', delivered: 'yes' } });
     expect(letters).toMatchObject([{ from: there.id, reason: 'overloaded', message: 'object' }]);
     expect(letters[0]?.target).toMatch(new RegExp(`^${here.id}/ask/\\d+$`));
   });

@@ -3,6 +3,7 @@ import {
   type Advice,
   type Cause,
   ClusterError,
+  ConnectError,
   preview,
   ReasonError,
   reasonIn,
@@ -170,7 +171,19 @@ export class AskError extends ReasonError<AskReason> {
     super(message, reason, ASK_ADVICE, options);
     this.target = target;
     this.delivered = delivered;
+    if (!isDialFailure(this)) return;
+    const hint = `${this.cause.message.replace(/\.$/, '')}. ${DIAL_REMEDY}`;
+    Object.assign(this, { hint, message: `No answer from ${target} (${reason}): ${hint}` });
   }
+}
+
+const DIAL_REMEDY =
+  'A guest connects to each node that it calls, at the address in its id, so check that this host can reach that address, or set `advertiseHost` and `advertisePort` on that node.';
+
+/** Whether an ask has failed because this guest could not connect to a node that may be running. */
+export function isDialFailure(error: AskError): error is AskError & { cause: ConnectError } {
+  const isLost = error.reason === 'node_down' || error.reason === 'timeout';
+  return isLost && error.cause instanceof ConnectError;
 }
 
 const SPAWN_ADVICE = {

@@ -119,6 +119,8 @@ export class GroupTable {
   readonly #random: () => number;
   /** Groups with changes not yet emitted to the listeners. */
   readonly changed = new Set<string>();
+  /** Increases whenever a service or a method gets its first replica, or loses its last one. */
+  servicesVersion = 0;
 
   /** `random`: uniform in [0, 1). */
   constructor(random: () => number) {
@@ -145,7 +147,10 @@ export class GroupTable {
     const members = this.#groups.get(group);
     if (!members?.byId.delete(ref.id)) return;
     members.sorted = null;
-    if (members.byId.size === 0) this.#groups.delete(group);
+    if (members.byId.size === 0) {
+      this.#groups.delete(group);
+      if (parseServiceGroup(group)) this.servicesVersion += 1;
+    }
     this.changed.add(group);
   }
 
@@ -169,9 +174,11 @@ export class GroupTable {
    * Creates a group. Round-robin starts at random, or all nodes would begin with the same member.
    */
   #create(group: string): Members {
+    const isOfService = parseServiceGroup(group) !== null;
+    if (isOfService) this.servicesVersion += 1;
     // The large factor always gives an odd number. Plain groups keep it, so that a seeded
     // simulation chooses the same members as in earlier releases.
-    const turns = parseServiceGroup(group) ? 2 ** 30 : Number.MAX_SAFE_INTEGER;
+    const turns = isOfService ? 2 ** 30 : Number.MAX_SAFE_INTEGER;
     const turn = Math.floor(this.#random() * turns);
     const members: Members = { byId: new Map(), sorted: null, turn };
     this.#groups.set(group, members);

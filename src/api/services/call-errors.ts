@@ -1,16 +1,17 @@
 /** The errors that the caller of a service gets. Each names the service and the method. */
 import type { GroupTable } from '../../actors/names/registry.ts';
-import { servicesIn } from '../../actors/names/service-groups.ts';
+import { serviceGroup } from '../../actors/names/service-groups.ts';
 import type { Ref } from '../../actors/refs/ref.ts';
 import {
   AskError,
   type AskReason,
   EmptyGroupError,
+  isDialFailure,
   NotSerializableError,
 } from '../../errors/actors.ts';
-import { mistyped } from '../../errors/unknown-name.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { withArgumentName } from './protocol.ts';
+import { suggestionFor } from './suggestions.ts';
 
 const NO_OTHER = 'and no other replica could take the call.';
 const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call.';
@@ -44,7 +45,7 @@ export function namedError(given: unknown, name: string, replica: Ref): unknown 
   const start = `The call of ${name} on ${replica.nodeId} failed`;
   if (error instanceof AskError) {
     if (error.reason === 'failed') errorsOfThrows.add(error);
-    const hint = HINTS[error.reason] ?? error.hint;
+    const hint = isDialFailure(error) ? error.hint : (HINTS[error.reason] ?? error.hint);
     const reason = error.reason === 'failed' ? '' : ` (${error.reason})`;
     Object.assign(error, { hint, message: `${start}${reason}: ${hint.replace(/\.$/, '')}` });
   } else error.message = `${start}: ${error.message}`;
@@ -60,12 +61,11 @@ export function noReplicaError(
   method: string,
   waitedMs?: number,
 ): EmptyGroupError {
-  const services = servicesIn(groups);
-  const methods = services.get(service)?.methods;
-  const meant = mistyped(methods ? method : service, [...(methods ?? services).keys()]);
-  const problem = methods
-    ? `No replica of the service ${preview(service)} has the method ${preview(method)}`
-    : `The service ${preview(service)} has no replica for the method ${preview(method)}`;
+  const meant = suggestionFor(groups, service, method);
+  const problem =
+    groups.members(serviceGroup(service)).length > 0
+      ? `No replica of the service ${preview(service)} has the method ${preview(method)}`
+      : `The service ${preview(service)} has no replica for the method ${preview(method)}`;
   const waited = waitedMs === undefined ? '' : ` after ${waitedMs} ms`;
   const message = `${problem}${waited}${meant === null ? '' : `; did you mean ${preview(meant)}?`}`;
   const hint =

@@ -222,6 +222,18 @@ describe('errors', () => {
     expect(error).toMatchObject({ code, delivered: 'no', message: expect.stringContaining(text) });
   });
 
+  test('the suggested name follows the services as they come and go', async () => {
+    const { on, outcome, users } = await simulated(1);
+    const suggestion = async () => (await outcome(users.ask('gte'))).message.split('; ')[1];
+    expect(await suggestion()).toBeUndefined();
+    const replica = await outcome(on(1).serve('user', { get: () => 1 }));
+    expect([await suggestion(), await suggestion()]).toEqual(Array(2).fill('did you mean "user"?'));
+    await outcome(replica.stop());
+    expect(await suggestion()).toBeUndefined();
+    await outcome(on(1).serve('users', { get: () => 1 }));
+    expect(await suggestion()).toBe('did you mean "get"?');
+  });
+
   test('a call before the start of the node fails with `ClusterNotStartedError`', async () => {
     await expect(createCluster().actors.service('users').ask('get')).rejects.toMatchObject({
       code: 'CLUSTER_NOT_STARTED',

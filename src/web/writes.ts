@@ -1,7 +1,11 @@
 /** The requests that change an entity: an event, and a creation. */
 import { hash } from 'node:crypto';
 import type { EventObject } from 'xstate';
-import { plainIssues, type StandardSchema } from '../actors/running/standard-schema.ts';
+import {
+  plainIssues,
+  type StandardSchema,
+  validatorOf,
+} from '../actors/running/standard-schema.ts';
 import { copyOf } from '../codec/copy.ts';
 import type { Seen } from '../durable/live.ts';
 import { keyFault } from '../durable/store/storable.ts';
@@ -195,7 +199,7 @@ async function resultOf(
   data: unknown,
   settings: Settings,
 ): Promise<unknown> {
-  const result = await inTime(schema['~standard'].validate(data), 'A schema', settings);
+  const result = await inTime(validatorOf(schema)(data), 'A schema', settings);
   if (result.issues === undefined) return result.value;
   throw new Refusal('invalid', { issues: plainIssues(result.issues, WEB.maxIssues) });
 }

@@ -2,6 +2,7 @@
 
 import { isThenable } from '../../codec/realm.ts';
 import { shortened, textOf } from '../../errors/short-text.ts';
+import { isZodSchema, type Validate, zodValidator } from './zod-validator.ts';
 
 export interface StandardSchema {
   readonly '~standard': {
@@ -40,10 +41,25 @@ export function isSchema(value: unknown): value is StandardSchema {
   return version === 1 && typeof validate === 'function';
 }
 
+const validators = new WeakMap<StandardSchema, Validate>();
+
+/** The function that runs a schema. It returns a promise only if the schema does. */
+export function validatorOf(schema: StandardSchema): Validate {
+  const known = validators.get(schema);
+  if (known) return known;
+  // Some libraries build this object again at each access.
+  const standard = schema['~standard'];
+  const validate: Validate = isZodSchema(schema)
+    ? zodValidator(schema)
+    : (value) => standard.validate(value);
+  validators.set(schema, validate);
+  return validate;
+}
+
 /** Validates a message. Never throws. */
 export function check(schema: StandardSchema, message: unknown): Checked {
   try {
-    const result = schema['~standard'].validate(message);
+    const result = validatorOf(schema)(message);
     if (isThenable(result)) {
       result.then(undefined, () => {});
       // Later messages would overtake this message while the node waits for the promise.

@@ -3,6 +3,7 @@ import {
   issuesText,
   plainIssues,
   type StandardSchema,
+  validatorOf,
 } from '../../actors/running/standard-schema.ts';
 import { isThenable } from '../../codec/realm.ts';
 import { InvalidArgumentError } from '../../errors/actors.ts';
@@ -49,10 +50,9 @@ export function validated<TInput, TOutput, TReply, TMeta extends object = Record
   if (typeof run !== 'function') {
     throw new InvalidArgumentError(`run must be a function, got ${preview(run)}`, 'run');
   }
-  // Some libraries build this object again at each access.
-  const standard = schema['~standard'];
+  const validate = validatorOf(schema);
   return async function (this: unknown, input, call) {
-    let result = standard.validate(input);
+    let result = validate(input);
     if (isThenable(result)) {
       result = await result;
       // A test that calls the method directly may pass no call, or one without a signal.

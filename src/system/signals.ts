@@ -123,6 +123,7 @@ class Shutdown {
   }
 
   async #exit(): Promise<void> {
+    await this.#warnOfLate(await this.#requests.awaitDownloads(), true);
     const count = this.#requests.uncertainCount;
     if (count > 0) {
       await warnOfCutOff(
@@ -172,14 +173,18 @@ class Shutdown {
   /** Resolves to whether all requests have finished in time. */
   async #drainRequests(endsProcess: boolean): Promise<boolean> {
     const count = await this.#requests.drain({ closesServers: endsProcess });
-    if (count === 0) return true;
+    await this.#warnOfLate(count, endsProcess);
+    return count === 0;
+  }
+
+  async #warnOfLate(count: number, endsProcess: boolean): Promise<void> {
+    if (count === 0) return;
     const outcome = endsProcess ? 'will be cut off' : 'will find the node stopped';
     const message = this.#requests.isHurried
       ? `${httpRequests(count)} ${outcome}, because of a second signal. ${NPM_ADVICE}`
       : `${httpRequests(count)} did not finish within ${FIXED.httpDrainMs} ms of the signal, and ${outcome}. ` +
         'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
     await warnOfCutOff(message);
-    return false;
   }
 
   #close(): void {

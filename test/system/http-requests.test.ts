@@ -4,6 +4,7 @@ import * as http from 'node:http';
 import * as http2 from 'node:http2';
 import * as https from 'node:https';
 import * as net from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import * as tls from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Clock } from '../../src/ports.ts';
@@ -261,6 +262,41 @@ describe.for([
     stream.end(LARGE.subarray(0, 2_000_000));
     expect([await at(2_000), await at(3_999)]).toEqual(['waits', 'waits']);
     expect([Buffer.concat(await request.toArray()).length, await drain()]).toEqual([2_000_000, 0]);
+  });
+
+  /** A client that has received a response of this size, and does not close its connection. */
+  async function lingering(bytes: number) {
+    const [stop, server] = [shutdown(), create()];
+    const target = await listen(server);
+    const far = net.connect({ port: target, host: HOST, allowHalfOpen: true }).on('error', ignore);
+    onTestFinished(() => void far.destroy());
+    const proxy = net.createServer((near) => {
+      near.on('error', ignore).pipe(far, { end: false }).pipe(near);
+    });
+    const session = sessionOver(plain(await listen(proxy))).on('error', ignore);
+    const received = session.request().toArray();
+    const [stream] = await once(server, 'stream');
+    stream.end(LARGE.subarray(0, bytes));
+    await Promise.all([received, stop.drain(), once(far, 'end')]);
+    return { ...stop, far };
+  }
+
+  test('the exit waits until the client of a download has closed its connection', async () => {
+    const { requests, far } = await lingering(200_000);
+    const awaited = requests.awaitDownloads();
+    expect(await Promise.race([awaited, setImmediate('waits')])).toBe('waits');
+    far.end();
+    expect(await awaited).toBe(0);
+  });
+
+  test.for([
+    [200_000, 1],
+    [1_000, 0],
+  ] as const)('if a client of %i bytes never closes, %i is reported', async ([bytes, count]) => {
+    const { requests, advance } = await lingering(bytes);
+    const awaited = requests.awaitDownloads();
+    advance(4_000);
+    expect(await awaited).toBe(count);
   });
 
   test.for([

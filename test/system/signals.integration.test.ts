@@ -275,6 +275,24 @@ test('an HTTP/2 server closes after the last asks of its node, and its requests 
   expect(result).toEqual([true, 'done', 'stopped', 0]);
 });
 
+test('an HTTP/2 request can still ask after a `terminate` has used up `leaveTimeoutMs`', async () => {
+  const code = `const session = http.connect(url);
+    const call = async () => (session.request().resume(), (await once(server, 'stream'))[0]);
+    (await call()).respond({}, { endStream: true });
+    await cluster.actors.serve('stock', { count: () => 7 });
+    let stream;
+    const terminate = async () => ((stream = await call()), new Promise(() => {}));
+    const handleCast = () => 0;
+    cluster.actors.behaviors.register('cache', { init: () => 0, handleCall: () => [0, 0], handleCast, terminate });
+    await cluster.actors.spawn('cache');
+    signal();
+    await closed;
+    result.push(await cluster.actors.service('stock').ask('count'));
+    stream.respond({}, { endStream: true });`;
+  const { result } = await outcomeOf(stoppingServer(code, 'http2'));
+  expect(result).toEqual([7, 'CHARTMESH_DRAIN_TIMEOUT', 'stopped', 0]);
+});
+
 test('an HTTP/2 request that outlasts `leaveTimeoutMs` finds the node stopped, but is answered before the exit', async () => {
   const code = `${LATE_HTTP2_REQUEST}
     while (cluster.getStatus() !== 'stopped') await sleep(5);

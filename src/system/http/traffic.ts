@@ -12,6 +12,9 @@ import { type HttpServer, httpServerOf } from './undocumented.ts';
 const REQUESTS = 'http.server.request.start';
 const SOCKETS = 'net.server.socket';
 
+/** The initial window of HTTP/2. A smaller response leaves the host within a round trip or two. */
+const LARGE_RESPONSE_BYTES = 65_535;
+
 interface RequestStart {
   readonly response: ServerResponse;
   readonly socket: Socket;
@@ -27,9 +30,12 @@ export class HttpTraffic {
    * HTTP/2 request. The key is its addresses, because later events name another socket object.
    */
   readonly handshakes = new Map<string, number>();
-  readonly sessions = new Set<Http2Session>();
+  /** The HTTP/2 sessions that have had a request, with their sockets. */
+  readonly sessions = new Map<Http2Session, Socket>();
   /** The running HTTP/2 requests, with their headers. */
   readonly streams = new Map<ServerHttp2Stream, IncomingHttpHeaders>();
+  /** When each HTTP/2 socket has last handed a large response to the operating system. */
+  readonly downloads = new Map<Socket, number>();
   /** How many connections and HTTP/1 requests have arrived so far. */
   arrivals = 0;
   readonly #http1Servers = new Set<HttpServer>();
@@ -77,7 +83,7 @@ export class HttpTraffic {
   refuseReuse(): void {
     this.#refusesReuse = true;
     for (const connection of this.connections.values()) connection.refuseReuse();
-    for (const session of this.sessions) {
+    for (const session of this.sessions.keys()) {
       if (session.destroyed || (this.#expectsOwnCalls && mayBeOwn(session.socket))) continue;
       // This sends GOAWAY, and lets the running requests finish.
       session.close();
@@ -130,15 +136,23 @@ export class HttpTraffic {
     const { session } = stream;
     if (!session || session.destroyed) return;
     this.streams.set(stream, headers);
-    stream.on('close', () => this.streams.delete(stream));
-    if (!this.sessions.has(session)) this.#addSession(session);
+    const socket = this.sessions.get(session) ?? this.#addSession(session);
+    const { bytesWritten } = socket;
+    stream.on('close', () => {
+      this.streams.delete(stream);
+      if (!socket.destroyed && socket.bytesWritten - bytesWritten > LARGE_RESPONSE_BYTES)
+        this.downloads.set(socket, this.#clock.now());
+    });
     if (this.#refusesReuse && this.#expectsOwnCalls) this.#deferred.add(stream);
   };
 
-  #addSession(session: Http2Session): void {
+  #addSession(session: Http2Session): Socket {
     this.handshakes.delete(addressesOf(session.socket));
-    this.sessions.add(session);
+    // `session.socket` is a proxy that ends with the session, but `on` returns the socket itself.
+    const socket: Socket = session.socket.on('close', () => this.downloads.delete(socket));
+    this.sessions.set(session, socket);
     session.on('close', () => this.sessions.delete(session));
+    return socket;
   }
 
   #addHandshake(socket: Socket): void {

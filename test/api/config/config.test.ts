@@ -183,6 +183,7 @@ it('`parseConfig` accepts port 0 only with `allowPortZero`', () => {
   expect(refusal({ nodeName: 'a', port: 0 })).toBe(
     'port must be an integer from 1 to 65535, got 0',
   );
+  expect(() => parseConfig({ nodeName: 'a', port: 0 })).toThrow('`createTestCluster()`');
 });
 
 it('`parseConfig` also reads options that the object inherits from its prototype', () => {

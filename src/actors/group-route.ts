@@ -67,7 +67,7 @@ export class GroupRoute {
     // `busy` allows the caller to repeat the ask, whereas the timeout of a frozen node would not.
     if (healthy || this.#busyCount > 0) return healthy;
     const isWilling = (member: Ref) => this.#isWilling(member);
-    const isHeard = (member: Ref) => isWilling(member) && !this.#run.isSuspect(member.nodeId);
+    const isHeard = (member: Ref) => isWilling(member) && this.#isResponsive(member);
     const hasSkipped = this.#rules.skippedOf !== undefined && typeof this.#by !== 'object';
     return (
       (hasSkipped ? this.#chooseIn(groups, isHeard) : undefined) ??
@@ -103,13 +103,17 @@ export class GroupRoute {
     return refusing === NONE || !(refusing.includes(member.uid) || refusing.includes(member.id));
   }
 
+  #isResponsive({ nodeId }: Ref): boolean {
+    return !this.#run.isSuspect(nodeId) && !this.#run.links?.isUnreachable(nodeId);
+  }
+
   #chooseHealthy(): Ref | undefined {
     const { groups } = this.#run.node.directory;
     const skipped = this.#rules.skippedOf?.(groups.members(this.#group)) ?? NONE;
     return this.#chooseIn(
       groups,
       (member) =>
-        this.#isWilling(member) && !this.#run.isSuspect(member.nodeId) && !skipped.includes(member),
+        this.#isWilling(member) && this.#isResponsive(member) && !skipped.includes(member),
     );
   }
 

@@ -35,6 +35,35 @@ describe('a guest', () => {
     expect(await settled(guest.actors.whereis('echo')?.ask(2))).toBe(2);
   });
 
+  it('names the address that it cannot reach, and avoids that replica until it can', async () => {
+    const { world, network, clusters, settled, visit } = await cluster([A, B]);
+    for (const [at, { actors }] of clusters.entries()) {
+      await settled(actors.serve('both', { get: () => at }));
+      await settled(actors.serve(`only${at}`, { get: () => at }));
+    }
+    const guest = await visit();
+    const ask = (name: string, timeoutMs: number) =>
+      settled(guest.actors.service(name).ask('get', null, { timeoutMs }));
+    const twoCalls = async () => [await ask('both', 100), await ask('both', 100)].sort();
+    network.cut(G, B);
+    await expect(ask('only1', 100)).rejects.toMatchObject({
+      reason: 'timeout',
+      message: expect.stringContaining(`Could not connect to b@${B}:4369 (timeout): `),
+    });
+    await expect(ask('only1', 8_000)).rejects.toMatchObject({
+      ...{ reason: 'node_down', delivered: 'no', cause: { code: 'CONNECT_FAILED' } },
+      message: expect.stringMatching(/Could not connect to b@.*:4369 .*`advertiseHost`/),
+    });
+    expect(await twoCalls()).toEqual([0, 0]);
+    await world.advance(35_000);
+    expect(await twoCalls()).toEqual([0, 0]);
+    network.heal(G, B);
+    await world.advance(40_000);
+    await twoCalls();
+    await world.advance(100);
+    expect(await twoCalls()).toEqual([0, 1]);
+  });
+
   it.each(['any', 'least'] as const)(
     'starts an actor with `on: %s` after the node has restarted',
     async (on) => {

@@ -37,7 +37,7 @@ export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQue
   introduced(nodeId: NodeId, uid: string): Association | null;
   forget(association: Association): void;
   /** Fails the asks and drops the messages that are queued for the node. */
-  unlink(association: Association, delivered: 'no'): void;
+  unlink(association: Association, delivered: 'no', cause?: Error): void;
   /** Whether this guest has actors of its own, to which any node may send. */
   readonly hasActors: boolean;
 }
@@ -99,9 +99,9 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     return isUsed || association === this.#home || this.node.service.needs(association);
   }
 
-  unreachable(id: NodeId): void {
+  unreachable(id: NodeId, cause: Error): void {
     const association = this.node.association(id);
-    if (association && !this.node.isLinked(association)) this.node.unlink(association, 'no');
+    if (association && !this.node.isLinked(association)) this.node.unlink(association, 'no', cause);
   }
 
   alone(): void {

@@ -3,6 +3,7 @@
  * The link to its home node, which sends it the updates about all nodes, stays open. Every other
  * link is opened for a message, and closed when it is idle.
  */
+import { ConnectError, mostInformative } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { longestDelayMs } from '../charts/lifecycle.ts';
@@ -25,6 +26,8 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
   readonly #waiting = new Set<(id: NodeId) => void>();
   /** The nodes that could not be reached, with the time at which their dial failed or timed out. */
   readonly #missed = new Map<NodeId, number>();
+  /** The live nodes whose last dial has failed, however long ago. */
+  readonly #failed = new Set<NodeId>();
   /** Nodes that were dialled since the last link was lost. */
   readonly #tried = new Set<NodeId>();
   /**
@@ -40,13 +43,17 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
     if (sessionLifecycle.isLeaving || this.#dials.has(id) || sessions.with(id)) return;
     const slots = dialling.slots.calls;
     const request = { expectedPeer: id, purpose: 'join', isCall: true, slots } as const;
-    const abort = reachFirst(dialling.reachPorts, dialAddresses.of(id), request, ({ met }) => {
+    const abort = reachFirst(dialling.reachPorts, dialAddresses.of(id), request, (reached) => {
       const now = this.parts.clock.now();
       this.#dials.delete(id);
-      if (met.length > 0) this.#missed.delete(id);
-      else {
+      if (reached.met.length > 0) {
+        this.#missed.delete(id);
+        this.#failed.delete(id);
+      } else {
         this.#missed.set(id, now);
-        dataPlane.guest?.unreachable(id);
+        this.#failed.add(id);
+        const reason = mostInformative(reached.failures) ?? 'unreachable';
+        dataPlane.guest?.unreachable(id, new ConnectError(id, reason, reached.details[0]));
       }
       for (const ended of [...this.#waiting]) ended(id);
       if (this.#dials.size === 0) this.sweep(now);
@@ -81,6 +88,13 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
     return likelyReachable.length > 0 ? likelyReachable : this.#alive();
   }
 
+  isUnreachable(id: NodeId): boolean {
+    if (!this.#failed.has(id) || this.parts.sessions.with(id)) return false;
+    // No call waits for this dial, which would probably time out again.
+    if (!this.#missed.has(id)) this.open(id);
+    return true;
+  }
+
   /** The live nodes, except those that could not be reached recently. */
   #likelyReachable(): readonly NodeId[] {
     const { sessions } = this.parts;
@@ -100,6 +114,8 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
     for (const [id, at] of this.#missed) {
       if (now - at >= FIXED.guestSkipMissingMs) this.#missed.delete(id);
     }
+    const alive = new Set(this.#failed.size > 0 ? this.#alive() : []);
+    for (const id of this.#failed) if (!alive.has(id)) this.#failed.delete(id);
     if (!guest || sessionLifecycle.isLeaving) return;
     if (sessions.ofNodes.length === 0) return this.#seek(now);
     this.#tried.clear();

@@ -48,7 +48,7 @@ export interface GuestPlane {
   /** Whether the link was used since the last call, or is needed. */
   uses(id: NodeId): boolean;
   /** Called when a dial to the node has failed. */
-  unreachable(id: NodeId): void;
+  unreachable(id: NodeId, cause: Error): void;
   /** Called when no node can be reached any more. */
   alone(): void;
 }
@@ -64,6 +64,8 @@ export interface LinkMaker {
   openAll(done: () => void, ids?: readonly NodeId[]): void;
   /** The default nodes of `openAll`. If there are none, all live nodes, since one may be back. */
   reachable(): readonly NodeId[];
+  /** Whether the last dial to the node has failed. If that was long ago, it is dialled again. */
+  isUnreachable(id: NodeId): boolean;
   /** Closes links that nothing uses at this moment. */
   closeUnused(): void;
 }

@@ -36,13 +36,19 @@ export function unquotedText(text: string, error: unknown): string {
  * or a stored one. The ids of children are no field names: `chargeCard` is not a secret.
  */
 export function secretsOfActor(snapshot: unknown, isSecret: IsSecret): readonly string[] {
+  // Children often have the same input, which is searched only once.
+  return [...new Set(secretsIn([...new Set(dataOfActor(snapshot))], isSecret))];
+}
+
+/** Adds the contexts and inputs of an actor and its descendants to `data`. */
+export function dataOfActor(snapshot: unknown, data: unknown[] = []): readonly unknown[] {
   const { context, input, children } = fieldsOf(snapshot);
-  const inner = Object.values(fieldsOf(children)).flatMap((child) => {
+  data.push(context, input);
+  for (const child of Object.values(fieldsOf(children))) {
     const { getSnapshot, snapshot: stored } = fieldsOf(child);
-    const own = typeof getSnapshot === 'function' ? getSnapshot.call(child) : stored;
-    return secretsOfActor(own, isSecret);
-  });
-  return [...new Set([...secretsIn([context, input], isSecret), ...inner])];
+    dataOfActor(typeof getSnapshot === 'function' ? getSnapshot.call(child) : stored, data);
+  }
+  return data;
 }
 
 /** Redacts each string of a value that `shown` has returned. */

@@ -4,6 +4,7 @@ import { FailureSecrets } from '../../src/inventory/failure-secrets.ts';
 import { withoutQuoted } from '../../src/inventory/quotations.ts';
 import { redactedText } from '../../src/inventory/redacted-text.ts';
 import { hidden, isSecretName, shown } from '../../src/inventory/redaction.ts';
+import { secretsAtFailure } from '../../src/inventory/step-secrets.ts';
 import { StringSearch } from '../../src/inventory/string-search.ts';
 
 const RUNS = { seed: 1, numRuns: 2_000 };
@@ -115,4 +116,22 @@ test('the secrets of a failure are collected once for all its texts', () => {
     'no [hidden]',
   ]);
   expect(searches).toBe(1);
+});
+
+test('steps that fail together search only the data that is new, until 100 ms have passed', () => {
+  let [now, reads] = [0, 0];
+  const user = {
+    get password() {
+      reads += 1;
+      return now === 0 ? 'walrus' : 'narwhal';
+    },
+  };
+  let token = 'first';
+  const root = { getSnapshot: () => ({ context: { user, token } }) };
+  const find = () => secretsAtFailure(root, isSecretName, { now: () => now });
+  expect(find()).toBe(find());
+  token = 'second';
+  expect([find(), reads]).toEqual([['walrus', 'first', 'second'], 1]);
+  now = 100;
+  expect(find()).toEqual(['narwhal', 'second']);
 });

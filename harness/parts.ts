@@ -11,6 +11,7 @@ export { openDatabase } from '../src/durable/store/sqlite/driver.ts';
 export { TOPICS } from '../src/limits/topics.ts';
 export { systemKeys } from '../src/system/keys.ts';
 export { encode } from '../src/wire/codec.ts';
+export { readData } from '../src/wire/data.ts';
 export { FRAME, FrameReader, frame, HEADER_BYTES } from '../src/wire/framing/frame.ts';
 export { AcceptorHandshake, DialerHandshake, STATUS } from '../src/wire/handshake/handshake.ts';
 export { SUITE } from '../src/wire/handshake/terms.ts';

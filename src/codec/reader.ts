@@ -9,6 +9,7 @@ import { lengthOf } from './bytes.ts';
 import { Collections } from './collections.ts';
 import { EXT, type Foreign } from './foreign.ts';
 import { MalformedError } from './malformed.ts';
+import { maxObjectsIn } from './message-size.ts';
 import { forceDictionaryMode, isNumbered } from './numbered-keys.ts';
 import { errorOf, storedErrorOf, wideInteger } from './special.ts';
 import { checkKey, keyAt, textAt } from './texts.ts';
@@ -33,6 +34,9 @@ export class Reader {
   #restBytes = 0;
   /** The number of values still allowed. A list or a map claims all its values at its start. */
   #left = 0;
+  /** The objects still allowed, and the errors and references among them. */
+  #objectsLeft = 0;
+  #costlyLeft = 0;
   #isStored = false;
 
   /**
@@ -59,9 +63,23 @@ export class Reader {
       this.#restBytes = lengthOf(bytes);
       this.#read(this.#next());
     }
-    this.#left = maxValues;
+    this.#allow(maxValues, maxValues, maxValues);
     this.#isStored = false;
     this.#collections.begin();
+  }
+
+  /** Like `begin`, for data messages, whose limits are those of `Writer.message`. */
+  beginMessages(bytes: Bytes): void {
+    this.begin(bytes);
+    const length = this.#unreadBytes();
+    // A record with several messages is too short to reach the limit of objects.
+    this.#allow(length + 1, maxObjectsIn(length), FIXED.maxCostlyObjects);
+  }
+
+  #allow(values: number, objects: number, costly: number): void {
+    this.#left = values;
+    this.#objectsLeft = objects;
+    this.#costlyLeft = costly;
   }
 
   /**
@@ -70,7 +88,8 @@ export class Reader {
   beginStored(bytes: Uint8Array): void {
     this.begin(bytes);
     // Each value takes at least one byte.
-    this.#left = bytes.length + 1;
+    const values = bytes.length + 1;
+    this.#allow(values, values, values);
     this.#isStored = true;
   }
 
@@ -233,6 +252,12 @@ export class Reader {
       throw new MalformedError('a declared length exceeds the remaining bytes');
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     this.#claim(values);
+    this.#claimObject();
+  }
+
+  #claimObject(): void {
+    this.#objectsLeft -= 1;
+    if (this.#objectsLeft < 0 || this.#costlyLeft < 0) throw new MalformedError('too many objects');
   }
 
   #claim(values: number): void {
@@ -265,6 +290,7 @@ export class Reader {
   }
 
   #binary(length: number): Uint8Array {
+    this.#claimObject();
     const next = this.#at === this.#end ? this.#pieces[this.#begun] : undefined;
     const isWhole = next?.length === length && next.buffer.byteLength === length;
     if (isWhole && !Buffer.isBuffer(next)) return this.#next();
@@ -290,6 +316,8 @@ export class Reader {
     }
     if (this.#foreign === null)
       throw new MalformedError('a value has an unsupported MessagePack extension');
+    if (code === EXT.error || code === EXT.foreign) this.#costlyLeft -= 1;
+    if (code !== EXT.brokenText) this.#claimObject();
     switch (code) {
       case EXT.noDate:
         this.#skip(1);

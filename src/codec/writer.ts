@@ -8,6 +8,7 @@ import { FIXED } from '../limits.ts';
 import { ERROR_FIELDS, errorFields, storedErrorParts } from './error-fields.ts';
 import { fieldAt } from './field-at.ts';
 import { EXT, type Foreign } from './foreign.ts';
+import { maxObjectsIn } from './message-size.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { RecordMemory } from './record-memory.ts';
 import { MAX_CAUSES, MAX_PAYLOAD_DEPTH, REFUSED } from './refusal.ts';
@@ -32,6 +33,9 @@ export interface SizeLimits {
   readonly maxBytes: number;
 }
 
+/** What a message has too many of. Errors and references are `costly`. */
+export type Excess = 'bytes' | 'objects' | 'costly';
+
 type Plain = Readonly<Record<string, unknown>>;
 
 export class Writer extends RecordMemory {
@@ -39,8 +43,12 @@ export class Writer extends RecordMemory {
   /** Whether the receiver can decode strings with lone surrogates. */
   readonly takesBrokenText: boolean;
   #values = 0;
+  /** Counted as the reader does, which ends the link if it finds more than `message` allows. */
+  #objects = 0;
+  #costly = 0;
+  #hasBuffer = false;
   #maxValues: number = FIXED.maxPayloadValues;
-  /** The record length at which the current stored value exceeds its limit. */
+  /** The record length at which the current stored value or message exceeds its limit. */
   #maxLength = NO_LIMIT;
   #isStored = false;
 
@@ -55,6 +63,11 @@ export class Writer extends RecordMemory {
     return this.#values;
   }
 
+  /** Whether the last payload had a `Buffer`, which is read as a plain `Uint8Array`. */
+  get hasBuffer(): boolean {
+    return this.#hasBuffer;
+  }
+
   /** Writes a non-negative integer. */
   number(value: number): void {
     this.ensure(9);
@@ -64,6 +77,9 @@ export class Writer extends RecordMemory {
   /** Writes a user's value. Throws `REFUSED` for an unsendable value, and leaves partial bytes. */
   payload(value: unknown): void {
     this.#values = 0;
+    this.#objects = 0;
+    this.#costly = 0;
+    this.#hasBuffer = false;
     this.#value(value, 0);
   }
 
@@ -74,6 +90,29 @@ export class Writer extends RecordMemory {
       this.payload(value);
     } finally {
       this.#maxValues = FIXED.maxPayloadValues;
+    }
+  }
+
+  /**
+   * As `payload`, for a receiver with `FEATURE.manyValues`. Returns the limit that the value
+   * exceeds, and then leaves partial bytes. It gives up early on a value far above `maxBytes`, but
+   * the caller must check the exact length.
+   */
+  message(value: unknown, maxBytes: number): Excess | null {
+    const start = this.length;
+    // Each value takes at least one byte.
+    this.#maxValues = Math.min(maxBytes, NO_LIMIT);
+    this.#maxLength = Math.min(start + maxBytes, NO_LIMIT);
+    try {
+      this.payload(value);
+      if (this.#costly > FIXED.maxCostlyObjects) return 'costly';
+      return this.#objects > maxObjectsIn(this.length - start) ? 'objects' : null;
+    } catch (error) {
+      if (error === TOO_LONG || this.#values > this.#maxValues) return 'bytes';
+      throw error;
+    } finally {
+      this.#maxValues = FIXED.maxPayloadValues;
+      this.#maxLength = NO_LIMIT;
     }
   }
 
@@ -102,7 +141,8 @@ export class Writer extends RecordMemory {
   /** Checks the byte limit only when the buffer has to grow, which keeps it off the hot path. */
   protected override ensure(bytes: number): void {
     if (this.at + bytes <= this.bytes.length) return;
-    if (this.#isStored && this.length + bytes - SPARE_BYTES > this.#maxLength) throw TOO_LONG;
+    const isLimited = this.#isStored || this.#maxLength < NO_LIMIT;
+    if (isLimited && this.length + bytes - SPARE_BYTES > this.#maxLength) throw TOO_LONG;
     super.ensure(bytes);
   }
 
@@ -198,6 +238,7 @@ export class Writer extends RecordMemory {
 
   #object(value: object, depth: number): void {
     if (depth >= MAX_PAYLOAD_DEPTH) throw REFUSED;
+    this.#objects += 1;
     if (Array.isArray(value)) return this.#list(value, depth);
     if (isPlainPrototype(Object.getPrototypeOf(value))) this.#plain(value as Plain, depth);
     else this.#special(value, depth);
@@ -250,6 +291,7 @@ export class Writer extends RecordMemory {
     if (value instanceof Error) return this.#error(value, depth, 0);
     const parts = this.#foreign.toParts(value);
     if (parts === null) return this.#fromOtherRealm(value, depth);
+    this.#costly += 1;
     this.#parts(EXT.foreign, parts.length, parts, depth);
   }
 
@@ -282,6 +324,9 @@ export class Writer extends RecordMemory {
   /** `causes` is the number of errors above this one in its chain of causes. */
   #error(error: Error, depth: number, causes: number): void {
     const { name, message, code, cause } = errorFields(error);
+    // A cause that is an error has not passed through `#object`.
+    if (causes > 0) this.#objects += 1;
+    this.#costly += 1;
     this.#extension(EXT.error, depth, () => {
       this.#count(ERROR_FIELDS);
       this.#value(name, depth + 1);
@@ -311,6 +356,7 @@ export class Writer extends RecordMemory {
 
   #binary(value: Uint8Array): void {
     const { length } = value;
+    this.#hasBuffer ||= Buffer.isBuffer(value);
     this.ensure(length + 5);
     if (length < 0x1_00) this.#tagged8(0xc4, length);
     else if (length < 0x1_0000) this.#tagged16(0xc5, length);
@@ -345,6 +391,7 @@ export class Writer extends RecordMemory {
     }
     // The reader counts the digits as a separate value.
     this.#count(1);
+    this.#objects += 1;
     this.#extension(EXT.bigint, 0, () => this.#value(value.toString(16), 0));
   }
 

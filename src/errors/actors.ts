@@ -68,7 +68,12 @@ const SENDABLE_HINT =
  * error keeps its `name`. -0 arrives as 0, and an object that occurs twice arrives as two objects.
  *
  * A message has at most `limits.maxMessageBytes` including its header, so a file of 1 MiB does not
- * fit the default. It also has at most 65,000 values and a depth of 64: send large tables as bytes.
+ * fit the default. Because decoding them is costly, it also has at most 22,000 errors and
+ * references, a depth of 64, and 65,000 objects and arrays plus one for each 8 bytes.
+ *
+ * Topics, the input of a spawn, snapshots of actors, `post`, and messages to a node of release 1.1.0
+ * or earlier allow only 65,000 values. Field names count, so that is about 1,500 rows of 20 fields.
+ * Send longer lists in pages.
  */
 export class NotSerializableError extends ClusterError {
   readonly code = 'NOT_SERIALIZABLE';

@@ -61,7 +61,7 @@ function readAsk(reader: Reader): number {
 
 /** Passes each message to the sink, in order. Returns null, or why the record is malformed. */
 export function readData(body: Bytes, reader: Reader, sink: DataSink): string | null {
-  reader.begin(body);
+  reader.beginMessages(body);
   try {
     while (!reader.isAtEnd && !sink.isClosed) readMessage(reader, sink);
     return null;

@@ -171,7 +171,10 @@ export class IncomingAsks implements Asker {
     if (!isFull) this.#refusalsBeyondLimit = 0;
     writer.number(code);
     writeAsk(writer, ask);
-    writePayload(outbox, writer, value, foreign);
+    writePayload(outbox, writer, value, foreign, target);
+    if (writer.hasBuffer && typeof source === 'string') {
+      this.#host.payloadWarnings?.bufferSent(source, 'reply');
+    }
     const isLarge = outbox.messageBytes > FIXED.smallReplyBytes;
     if (isLarge && isFull) return this.#borrow(outbox, ask, nameOf(source));
     if (!outbox.close(target)) throw tooLarge();

@@ -64,5 +64,6 @@ export function loopback(
     limits,
     new Writer(foreign, true),
   );
+  outbox.takesManyValues = true;
   return outbox;
 }

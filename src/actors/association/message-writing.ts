@@ -3,7 +3,7 @@
 import type { Foreign } from '../../codec/foreign.ts';
 import { payloadFault } from '../../codec/payload-fault.ts';
 import { REFUSED } from '../../codec/refusal.ts';
-import type { Writer } from '../../codec/writer.ts';
+import type { Excess, Writer } from '../../codec/writer.ts';
 import {
   type AskReason,
   type Delivered,
@@ -12,12 +12,25 @@ import {
   OverloadedError,
 } from '../../errors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
+import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
+import { SERVICE } from '../../wire/data.ts';
 
 const TOO_LARGE_HINT =
   "Send it in parts, or raise that limit on all nodes. The limit covers the message's " +
   'headers as well as its data.';
+
+/** Each reason has its remedy, because the caller of a failed reply gets only the message. */
+const TOO_MANY = {
+  values: `holds more than ${FIXED.maxPayloadValues} values (about 1,500 rows of 20 fields), so send it in pages`,
+  objects: `holds more than ${FIXED.maxPayloadValues} tiny objects or arrays, so send it in pages or as one flat array`,
+  costly: `holds more than ${FIXED.maxCostlyObjects} errors or references, so send it in pages`,
+};
+
+const VALUES_HINT =
+  'Field names count as values, and no option raises this limit. It applies to topics, the input ' +
+  'of a spawn, snapshots of actors, and nodes of release 1.1.0 or earlier.';
 
 /** Begins a message. @throws OverloadedError if the outbox for the node is full */
 export function openMessage(outbox: Outbox, nodeId: NodeId): Writer {
@@ -39,7 +52,7 @@ export function closeMessage(
   target: number | null,
   isOneWay = false,
 ): void {
-  writePayload(outbox, writer, payload, foreign);
+  writePayload(outbox, writer, payload, foreign, target);
   if (!outbox.close(target, isOneWay)) throw tooLarge();
 }
 
@@ -49,13 +62,28 @@ export function writePayload(
   writer: Writer,
   payload: unknown,
   foreign: Foreign,
+  target: number | null,
 ): void {
+  // Messages of the service keep the limit of values, as their receivers copy them or pass them on.
+  const takesMany = outbox.takesManyValues && target !== SERVICE;
+  let excess: Excess | null = null;
   try {
-    writer.payload(payload);
+    if (takesMany) excess = writer.message(payload, outbox.maxMessageBytes);
+    else writer.payload(payload);
   } catch (error) {
     outbox.undo();
-    throw refusalOf(error, payload, foreign, writer);
+    throw refusalOf(
+      error,
+      payload,
+      foreign,
+      writer,
+      takesMany ? outbox.maxMessageBytes : undefined,
+    );
   }
+  if (excess === null) return;
+  outbox.undo();
+  if (excess === 'bytes') throw tooLarge();
+  throw new NotSerializableError('', TOO_MANY[excess], 'No option raises this limit.');
 }
 
 /** The error for the caller, after the writer has thrown on a payload. */
@@ -64,9 +92,13 @@ export function refusalOf(
   payload: unknown,
   foreign: Foreign,
   writer: Writer,
+  maxValues: number = FIXED.maxPayloadValues,
 ): unknown {
   if (thrown !== REFUSED) return thrown;
-  const { path, reason } = payloadFault(payload, foreign, writer.takesBrokenText);
+  const isTooLong = writer.valueCount > maxValues;
+  const { path, reason } = payloadFault(payload, foreign, writer.takesBrokenText, maxValues);
+  // A cycle also exceeds the limit if it is wide enough, but has a path.
+  if (isTooLong && path === '') return new NotSerializableError('', TOO_MANY.values, VALUES_HINT);
   return new NotSerializableError(path, reason);
 }
 

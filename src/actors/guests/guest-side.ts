@@ -58,8 +58,11 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     about: ([runKey, message], from) => {
       const association = typeof runKey === 'string' ? this.#announced.get(runKey) : undefined;
       const [name]: readonly unknown[] = Array.isArray(message) ? message : [];
-      if (from === this.#home && association && NEWS.has(name))
-        this.node.service.receive(message, association);
+      if (from !== this.#home || !association?.outbox) return;
+      if (NEWS.has(name)) this.node.service.receive(message, association);
+      else if (name === 'many.values' && !this.node.isLinked(association)) {
+        association.outbox.takesManyValues = true;
+      }
     },
   } satisfies SendHandlers;
 

@@ -97,8 +97,13 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       const asked: Ref = replica;
       const attempt = health.begin(asked, deadline - timeoutMs);
       try {
-        const answer = await asked.askUnmeasured(request, { timeoutMs, signal }, measured?.trace);
-        const result = readReply(answer);
+        const { payloadWarnings } = run.node;
+        const { asksWithBuffers } = payloadWarnings;
+        const answer = asked.askUnmeasured(request, { timeoutMs, signal }, measured?.trace);
+        if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
+          payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
+        }
+        const result = readReply(await answer);
         health.succeeded(attempt);
         measured?.end();
         return result;

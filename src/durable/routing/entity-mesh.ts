@@ -191,7 +191,8 @@ export class EntityMesh implements EndpointHandler {
   copy(value: unknown): unknown {
     this.#codec ??= new RecordCodec(this.#node.foreign);
     try {
-      return this.#codec.read(this.#codec.writeAsMessage(value));
+      // Each value takes at least one byte.
+      return this.#codec.read(this.#codec.writeAsMessage(value, this.#node.limits.maxMessageBytes));
     } catch {
       return undefined;
     }

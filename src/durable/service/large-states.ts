@@ -11,6 +11,7 @@ import type { RecordForm } from '../executor/record-form.ts';
  * change the machine.
  */
 const WARNING_SHARE = 0.5;
+const OF_OLD_NODES = 'to a node of release 1.1.0 or earlier';
 
 export class LargeStates {
   readonly #form: RecordForm;
@@ -36,7 +37,10 @@ export class LargeStates {
     this.#warnedKinds.add(kind);
     const [size, limit] = inBytes
       ? [kB(bytes), `limits.maxMessageBytes (${kB(this.#maxMessageBytes)})`]
-      : [valuesText(values), `the ${valuesText(FIXED.maxPayloadValues)} of a message`];
+      : [
+          valuesText(values),
+          `the ${valuesText(FIXED.maxPayloadValues)} of a message ${OF_OLD_NODES}`,
+        ];
     const message =
       `The entity ${preview(stored.id)} stores ${size}${this.#largestField(stored, inBytes)}. ` +
       `Each write stores all of it, and snapshot() and pages fail once its state exceeds ${limit}. ` +

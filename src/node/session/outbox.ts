@@ -70,6 +70,8 @@ export class Outbox {
   /** Called at the end of a tick if `isBusy` has changed. */
   onBusy: ((isBusy: boolean) => void) | null = null;
   spare: SpareMessages | null = null;
+  /** Whether the peer is known to have `FEATURE.manyValues`. */
+  takesManyValues = false;
   #isBusy = false;
   #wasReportedBusy = false;
   /** Called when the outbox is empty. */
@@ -120,6 +122,10 @@ export class Outbox {
   /** The bytes that are left until the limit. If it is positive, the queue is not full. */
   get freeBytes(): number {
     return this.#limits.maxDataQueueBytes - this.queuedBytes;
+  }
+
+  get maxMessageBytes(): number {
+    return this.#limits.maxMessageBytes;
   }
 
   /** The length of the message that is being written. */

@@ -74,5 +74,6 @@ test('a state with over half of the 65,000 values of a message is reported', asy
   await sim.settle(meter.ask({ type: 'add' }));
   expect((await sim.settle(meter.snapshot()))?.context.readings).toHaveLength(49_500);
   await sim.settle(meter.ask({ type: 'add' }));
-  await expect(sim.settle(meter.snapshot())).rejects.toMatchObject({ reason: 'too_large' });
+  // Only a node of an earlier release cannot read the state any more.
+  expect((await sim.settle(meter.snapshot()))?.context.readings).toHaveLength(66_000);
 });

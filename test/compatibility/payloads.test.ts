@@ -6,7 +6,14 @@ import { describeReleases } from './release.ts';
 
 /** A node with an actor of its name, which answers a number with as many rows, and else counts. */
 async function start(build: Build, nodeName: string, seeds: string[] = []) {
-  const config = { nodeName, seeds, joinTimeoutMs: 30_000, heartbeatMissThreshold: 60 };
+  const clusterSecret = 'a secret of both builds';
+  const config = {
+    nodeName,
+    seeds,
+    clusterSecret,
+    joinTimeoutMs: 30_000,
+    heartbeatMissThreshold: 60,
+  };
   const member = await Member.start(build, config);
   onTestFinished(() => member.kill());
   await member.run(async ({ actors }, name) => {
@@ -52,6 +59,26 @@ function testPayloads(release: Release): void {
       expect(await exchange(from, to, 5_000)).toEqual(['NOT_SERIALIZABLE', 'not_serializable']);
       expect(await exchange(from, to, 1_585)).toEqual([1_585, 1_585]);
     }
+  });
+
+  test('the first call of a guest with a long list is refused only for the old node', async () => {
+    const home = await start('today', 'home');
+    await start(release, 'old', [home.id]);
+    await start('today', 'new', [home.id]);
+    for (const name of ['old', 'new']) await exchange(home, name, 1);
+    const outcomes = await home.run(async ({ chartmesh }, seed) => {
+      const guest = await chartmesh.createGuest({
+        seeds: [seed],
+        clusterSecret: 'a secret of both builds',
+      });
+      const ask = (name: string, count: number) =>
+        guest.actors
+          .whereis(name)
+          ?.ask(new Array(count).fill(1), { timeoutMs: 60_000 })
+          .catch((error) => error.code);
+      return [await ask('old', 100_000), await ask('old', 60_000), await ask('new', 100_000)];
+    }, home.id);
+    expect(outcomes).toEqual(['NOT_SERIALIZABLE', 60_000, 100_000]);
   });
 
   test('an old caller gets all replies of a burst that fits into the send queue', async () => {

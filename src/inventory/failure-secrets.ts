@@ -2,7 +2,7 @@ import type { Secrets } from './quotations.ts';
 import { redactedText } from './redacted-text.ts';
 import { type IsSecret, withoutQuoted } from './redaction.ts';
 
-/** The secrets of one failure. Its reply and its reports share them, so they are found only once. */
+/** The secrets of one failure. Its reply and its reports share one search for them. */
 export class FailureSecrets {
   readonly #isSecret: IsSecret;
   #values: Secrets;

@@ -1,25 +1,11 @@
-/** The used part of Standard Schema v1 (https://standardschema.dev), as in valibot and zod. */
+/** Runs a Standard Schema, and describes its issues. */
 
 import { isThenable } from '../../codec/realm.ts';
 import { shortened, textOf } from '../../errors/short-text.ts';
+import type { SchemaIssue, SchemaResult, StandardSchema } from './schema-types.ts';
 import { isZodSchema, type Validate, zodValidator } from './zod-validator.ts';
 
-export interface StandardSchema {
-  readonly '~standard': {
-    readonly version: 1;
-    readonly vendor: string;
-    readonly validate: (value: unknown) => SchemaResult | Promise<SchemaResult>;
-  };
-}
-
-export type SchemaResult =
-  | { readonly value: unknown; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
-
-export interface SchemaIssue {
-  readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-}
+export type { SchemaIssue, SchemaResult, StandardSchema };
 
 export type Checked =
   | { readonly ok: true; readonly value: unknown }

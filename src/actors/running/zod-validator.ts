@@ -4,7 +4,7 @@
  * unhandled rejection, which ends the process. zod's asynchronous parser runs each check once.
  */
 import { isThenable } from '../../codec/realm.ts';
-import type { SchemaIssue, SchemaResult, StandardSchema } from './standard-schema.ts';
+import type { SchemaIssue, SchemaResult, StandardSchema } from './schema-types.ts';
 
 export type Validate = (value: unknown) => SchemaResult | Promise<SchemaResult>;
 

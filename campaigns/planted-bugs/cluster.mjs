@@ -539,8 +539,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/dialling/rotation.ts',
-        'if (!members.initiates(session)) return;',
-        "if (members) return this.parts.sessionLifecycle.retire(session, 'secret_retired');",
+        'if (now < plan.renewAt) return;',
+        "if (plan) return this.parts.sessionLifecycle.retire(session, 'secret_retired');",
       ),
     ],
   },
@@ -564,7 +564,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/actors/association/inbound.ts',
-        'if (session === this.#first) return',
+        'if (this.#isCaughtUp) return',
         'if (body) return',
       ),
     ],

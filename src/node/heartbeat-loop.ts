@@ -116,9 +116,10 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     if (!this.#isRunning) return;
     const now = this.#clock.now();
     const wasPaused = this.#creditIfPaused(now - askedAt);
-    if (wasPaused && polls < MAX_POLLS)
-      this.#clock.afterPoll(() => this.#sweepAfterPoll(now, polls + 1));
-    else this.#sweep();
+    if (!wasPaused || polls >= MAX_POLLS) return this.#sweep();
+    // On a busy node these polls take seconds, in which its peers must still get heartbeats.
+    if (now >= this.#beatAt) this.#beat(now, wasPaused);
+    this.#clock.afterPoll(() => this.#sweepAfterPoll(now, polls + 1));
   }
 
   #creditIfPaused(lagMs: number): boolean {

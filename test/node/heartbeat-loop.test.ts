@@ -280,6 +280,16 @@ describe('the heartbeat loop', () => {
     expect(silenceMs).toBeLessThanOrEqual(3 * T);
   });
 
+  it('sends a heartbeat between two polls, if each poll takes a whole interval', () => {
+    const { a, clock, beats } = loop();
+    a.clock.afterPoll = (run) => void a.clock.setTimeout(run, BEAT_MS);
+    a.clock.freeze();
+    clock.advance(1_000);
+    a.clock.thaw();
+    clock.advance(3_500);
+    expect(beats).toEqual([1_000, 2_000, 3_000, 4_000]);
+  });
+
   it('does not make up for heartbeats missed in a pause', () => {
     const { clock, a, hear, beats } = loop();
     a.clock.freeze();

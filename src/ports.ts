@@ -132,6 +132,11 @@ export interface Link {
   writePieces?(pieces: readonly Uint8Array[]): boolean;
   /** Applies backpressure: while paused, the peer can send only a bounded amount. */
   setPaused?(isPaused: boolean): void;
+  /**
+   * Lets the link deliver without waiting for other links, as long as its handlers are quick. A
+   * replaced link needs this to close in time on a busy node.
+   */
+  hurry?(): void;
   /** Whether data has arrived that the handlers have not seen yet. The peer is not silent then. */
   readonly hasUnread: boolean;
   /** Bytes written and not yet taken by the network. */

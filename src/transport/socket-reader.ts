@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { countRead, mayReadNow, type ScheduledReader, scheduleRead } from './read-scheduler.ts';
 import { retained } from './shared-buffer.ts';
+import { SLICE_MS } from './time-slices.ts';
 
 // Captured at import, so that fake timers installed later have no effect here.
 const { performance, setImmediate } = globalThis;
@@ -11,6 +12,7 @@ export class SocketReader implements ScheduledReader {
   readonly #stream: Duplex;
   readonly #deliver: (chunk: Uint8Array) => void;
   #waiting: Uint8Array | null = null;
+  #isHurried = false;
   #onDelivered: (() => void) | null = null;
 
   constructor(stream: Duplex, isUnauthenticated: boolean, deliver: (chunk: Uint8Array) => void) {
@@ -24,10 +26,18 @@ export class SocketReader implements ScheduledReader {
   }
 
   #take(chunk: Uint8Array): void {
-    if (!mayReadNow(this)) return this.#wait(chunk);
+    if (!this.#isHurried && !mayReadNow(this)) return this.#wait(chunk);
     const since = performance.now();
     this.#deliver(chunk);
     countRead(since);
+    if (this.#isHurried && performance.now() - since >= SLICE_MS) this.#pauseForTurn();
+  }
+
+  /** From now on, only a slow read ends the turn of this stream. */
+  hurry(): void {
+    this.#isHurried = true;
+    // Leave the queue of the scheduler, in which each link may take long.
+    if (this.hasUnread) setImmediate(() => this.read());
   }
 
   get hasUnread(): boolean {
@@ -43,6 +53,10 @@ export class SocketReader implements ScheduledReader {
 
   /** Lets timers and other links run, or Node.js would read up to 2 MiB from one link first. */
   yieldTurn(): void {
+    if (!this.#isHurried) this.#pauseForTurn();
+  }
+
+  #pauseForTurn(): void {
     this.#stream.pause();
     setImmediate(() => this.#resume());
   }
@@ -53,14 +67,15 @@ export class SocketReader implements ScheduledReader {
 
   read(): void {
     const chunk = this.#waiting;
+    if (chunk === null) return;
     this.#waiting = null;
     try {
-      if (chunk) this.#deliver(chunk);
+      this.#deliver(chunk);
     } finally {
       if (this.#onDelivered) this.#onDelivered();
       else if (this.isUnauthenticated) this.#stream.resume();
       // Yield, or further data in the stream would be read at once, before any timer.
-      else this.yieldTurn();
+      else this.#pauseForTurn();
     }
   }
 

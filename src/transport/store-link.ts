@@ -2,15 +2,16 @@
  * A link over numbered packets. A duplicate packet is dropped, and a missing one resets the link.
  */
 import { STORE_LINKS } from '../limits.ts';
-import type { Link, LinkHandlers, SocketAddress } from '../ports.ts';
+import type { Clock, Link, LinkHandlers, SocketAddress } from '../ports.ts';
 import { READ_BYTES } from './shared-buffer.ts';
 import { NO_DATA, PACKET, type Packet } from './store-packet.ts';
-import type { TimeSlices } from './time-slices.ts';
+import { TimeSlices } from './time-slices.ts';
 
 export interface LinkOwner {
   /** Called when the link has something to send. */
   wake(): void;
-  later(run: () => void): void;
+  readonly clock: Clock;
+  /** Shared by all links of the network. */
   readonly slices: TimeSlices;
 }
 
@@ -22,6 +23,7 @@ export class StoreLink implements Link {
   flushedBytes = 0;
   isClosed = false;
   readonly #owner: LinkOwner;
+  #slices: TimeSlices;
   /** The type of a packet that must be sent even without data. */
   #due: number | null;
   #handlers: LinkHandlers | null = null;
@@ -51,6 +53,7 @@ export class StoreLink implements Link {
     this.remote = remote;
     this.#due = first;
     this.#owner = owner;
+    this.#slices = owner.slices;
   }
 
   get hasUnread(): boolean {
@@ -65,14 +68,20 @@ export class StoreLink implements Link {
     return null;
   }
 
+  hurry(): void {
+    const { clock } = this.#owner;
+    this.#slices = new TimeSlices(clock);
+    clock.endOfTurn(() => this.#slices.read(this.#callNext));
+  }
+
   keep(): void {
     // There is no socket to configure.
   }
 
   open(handlers: LinkHandlers): void {
-    this.#owner.later(() => {
+    this.#owner.clock.endOfTurn(() => {
       this.#handlers = handlers;
-      this.#owner.slices.read(this.#callNext);
+      this.#slices.read(this.#callNext);
     });
   }
 
@@ -117,7 +126,7 @@ export class StoreLink implements Link {
     if (ends && this.#hasPeerEnded) this.#close(null);
     if (this.#needsDrain && this.queuedBytes === 0) {
       this.#needsDrain = false;
-      this.#owner.later(() => this.isClosed || this.#handlers?.drain());
+      this.#owner.clock.endOfTurn(() => this.isClosed || this.#handlers?.drain());
     }
     return { type, sequence: this.#sentPackets++, readBytes: this.#consumedBytes, data };
   }
@@ -173,7 +182,7 @@ export class StoreLink implements Link {
 
   #call(call: (handlers: LinkHandlers) => void): void {
     this.#calls.push(call);
-    this.#owner.slices.read(this.#callNext);
+    this.#slices.read(this.#callNext);
   }
 
   #reset(error: Error | null): void {
@@ -189,7 +198,7 @@ export class StoreLink implements Link {
     this.#due = null;
     this.#queue = [];
     this.queuedBytes = 0;
-    this.#owner.later(() => this.#call((handlers) => handlers.closed(error)));
+    this.#owner.clock.endOfTurn(() => this.#call((handlers) => handlers.closed(error)));
   }
 }
 

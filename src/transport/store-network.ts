@@ -129,8 +129,7 @@ export class StoreNetwork implements Network {
 
   #add(peer: string, linkId: string, first: number): LinkEntry {
     const { clock } = this.#ports;
-    const later = (run: () => void) => clock.endOfTurn(run);
-    const owner = { wake: this.#wake, later, slices: this.#slices };
+    const owner = { wake: this.#wake, clock, slices: this.#slices };
     const link = new StoreLink(storeAddressOf(this.#uid), storeAddressOf(peer), first, owner);
     const entry = { peer, linkId, link, dialled: null };
     this.#links.set(peer + linkId, entry);

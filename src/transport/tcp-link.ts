@@ -89,6 +89,10 @@ class TcpLink implements Link {
     return this.#reader.hasUnread;
   }
 
+  hurry(): void {
+    this.#reader.hurry();
+  }
+
   keep(): void {
     this.#reader.isUnauthenticated = false;
     this.#isKept = true;
@@ -142,6 +146,8 @@ export function writeTo(stream: Duplex, bytes: Bytes): boolean {
 export type RawSocket = Duplex & {
   setKeepAlive(isOn: boolean): unknown;
   resetAndDestroy(): unknown;
+  /** Set if the stream is itself a link. */
+  hurry?(): void;
 };
 
 export function resetSocket(socket: RawSocket): void {

@@ -76,6 +76,11 @@ export class TlsLink implements Link, TlsEnd {
     return this.#reader?.hasUnread ?? false;
   }
 
+  hurry(): void {
+    this.#reader?.hurry();
+    this.#input.raw.hurry?.();
+  }
+
   keep(): void {
     this.#input.raw.setKeepAlive(true);
   }

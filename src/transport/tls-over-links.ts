@@ -116,6 +116,10 @@ class LinkStream extends Duplex {
     done(error);
   }
 
+  hurry(): void {
+    this.#link.hurry?.();
+  }
+
   setKeepAlive(): void {
     this.#link.keep();
   }

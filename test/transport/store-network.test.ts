@@ -174,3 +174,17 @@ test('a slow reader gets a full window in time slices, and then the end of the l
   await until(() => seen.includes('closed'));
   expect(seen).toEqual([...Array(16).fill(65_536), 'closed']);
 });
+
+test('a hurried link is read to its end while a slow reader has used up the time slice', async () => {
+  const { near, far, time, connect, turns } = pair();
+  const [[slowNear, slowFar], [quickNear, quickFar]] = [await connect(), await connect()];
+  const data = () => {
+    time.nowMs += 1_000;
+  };
+  slowFar.link.open({ data, drain() {}, closed() {} });
+  quickFar.link.hurry?.();
+  await turns(2);
+  for (const { link } of [slowNear, quickNear]) link.write(new Uint8Array(MIB / 4));
+  far.receive(near.collect().map(({ body }) => body));
+  expect([slowFar.link.hasUnread, quickFar.size()]).toEqual([true, 262_144]);
+});

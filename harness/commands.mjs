@@ -4,6 +4,7 @@
 /** @type {Record<string, Record<string, string>>} */
 export const COMMANDS = {
   campaign: {
+    busy: 'campaigns/busy/run.mjs',
     'endurance-asks': '--expose-gc --no-opt --no-maglev campaigns/endurance/asks.mjs',
     'endurance-cycles':
       '--expose-gc --no-opt --no-maglev --no-sparkplug campaigns/endurance/cycles.mjs',

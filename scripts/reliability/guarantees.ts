@@ -280,6 +280,9 @@ start at once and saturate its cores, live nodes may be reported as down and the
         about: 'Five hosts with 5 % packet loss, 2 % duplicates and 40 to 60 ms latency',
         shown: [['false reports', 'nodeDown of the living']],
       },
+      busy: {
+        about: 'A slow node is flooded on each kind of link, through renewals and a new secret',
+      },
       flap: {
         about: 'After kills, restarts and goodbyes, no node goes up or down for two minutes',
       },

@@ -1,0 +1,42 @@
+/** The programs for 1.1.0 that are closest to today's handling of zod and of HTTP/2 in a stop. */
+import { expect, test } from 'vitest';
+import { stoppingServer } from '../support/stopping-server.ts';
+import { outputsOf, resultsOf } from './outputs.ts';
+import { describeRelease } from './release.ts';
+
+const OLD = '1.1.0';
+
+describeRelease(OLD, 'programs for release', () => {
+  test('a method with a synchronous zod schema starts before a later plain method', () => {
+    const program = `
+      import { validated } from 'chartmesh';
+      import { createTestCluster } from 'chartmesh/testing';
+      import { z } from ${JSON.stringify(import.meta.resolve('zod'))};
+      const cluster = createTestCluster();
+      await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0 });
+      const result = [];
+      const add = validated(z.string().trim(), (name) => result.push(name));
+      await cluster.actors.serve('users', { add, count: () => result.push('count') });
+      const users = cluster.actors.service('users');
+      await Promise.all([users.ask('add', ' ann '), users.ask('count')]);
+      await cluster.stop();`;
+    expect(resultsOf(OLD, program)).toEqual(Array(2).fill(['ann', 'count']));
+  });
+
+  test('a late HTTP/2 request that waits for the node to stop is answered', () => {
+    const code = `const session = http.connect(url);
+      const call = async () => (session.request().resume(), (await once(server, 'stream'))[0]);
+      (await call()).respond({}, { endStream: true });
+      const terminate = async () => {
+        const stream = await call();
+        cluster.status$.subscribe((status) => {
+          if (status === 'stopped') stream.end('bye', () => result.push('answered'));
+        });
+      };
+      cluster.actors.behaviors.register('cache', { init: () => 0, handleCall: () => [0, 0], handleCast: () => 0, terminate });
+      await cluster.actors.spawn('cache');
+      signal();`;
+    const outputs = outputsOf(OLD, stoppingServer(code, 'http2'));
+    expect(outputs).toEqual(Array(2).fill(['answered', 'stopped', 0]));
+  });
+});

@@ -133,7 +133,7 @@ export class Outbox {
     return this.#writer.length - this.#mark;
   }
 
-  /** Whether the queue exceeds its limit by more than `count` urgent messages of `bytes` explain. */
+  /** Whether the queue exceeds its limit by more than `count` urgent messages of `bytes`. */
   exceedsLimitBy(count: number, bytes: number): boolean {
     const { maxDataQueueBytes, maxMessageBytes } = this.#limits;
     // The last ordinary message, and the record before it, may have crossed the limit.

@@ -13,6 +13,7 @@ import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { LIMITS } from '../limits.ts';
 import type { Timer } from '../ports.ts';
+import { runWithoutContext } from '../system/no-context.ts';
 import { Mirror } from './mirror.ts';
 import { failure, UPDATE, type Update } from './protocol.ts';
 import type { RoomClient } from './room-client.ts';
@@ -85,7 +86,7 @@ export class Followers {
 
   enqueue(follower: Follower): void {
     this.#queued.add(follower);
-    if (this.#lookups < ROOMS.maxLookups) void this.#lookUp();
+    if (this.#lookups < ROOMS.maxLookups) void runWithoutContext(() => this.#lookUp());
   }
 
   remove(follower: Follower): void {

@@ -21,6 +21,7 @@ import { Call } from '../sharding/transport/call.ts';
 import { adopters } from '../sharding/transport/moving-parts.ts';
 import type { Adopter, ShardSubscription } from '../sharding/transport/shard-subscription.ts';
 import type { HandlerContext, ServerHandler } from '../sharding/transport/transport.ts';
+import { runWithoutContext } from '../system/no-context.ts';
 import { INIT_EVENT, isInternalEvent } from '../xstate/logic.ts';
 import { askIf } from './conditional-ask.ts';
 import type { Journals } from './journal.ts';
@@ -98,7 +99,7 @@ export class RoomServer implements RoomHost, Adopter {
   adopt(key: string, state: SavedState, subscription: ShardSubscription): void {
     const room = this.rooms.get(key) ?? this.#add(key, subscription);
     try {
-      room.adopt(state);
+      runWithoutContext(() => room.adopt(state));
     } catch (error) {
       room.carrier.lost(key, error);
       room.removeIfVacant();

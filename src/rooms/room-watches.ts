@@ -7,6 +7,7 @@ import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import type { Timer } from '../ports.ts';
 import { isStopping, type LiveSink, type LiveState } from '../sharding/live/live-kind.ts';
+import { runWithoutContext } from '../system/no-context.ts';
 import type { Followers } from './followers.ts';
 import { stateIn, type Update } from './protocol.ts';
 import type { RoomClient } from './room-client.ts';
@@ -53,7 +54,7 @@ export class RoomWatches {
 
   enqueue(watch: RoomWatch): void {
     this.#due.add(watch);
-    if (this.#polls < ROOMS.maxPolls) void this.#poll();
+    if (this.#polls < ROOMS.maxPolls) void runWithoutContext(() => this.#poll());
   }
 
   delete(watch: RoomWatch): void {

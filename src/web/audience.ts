@@ -1,6 +1,7 @@
 /** Watches and polls the keys of a kind for pages, and notes which callers are present. */
 import type { Seen } from '../durable/live.ts';
 import { PRESENCE } from '../limits/presence.ts';
+import { keepContext } from '../system/no-context.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
 import { quickContext } from './own-context.ts';
@@ -42,7 +43,8 @@ export class Audience {
   watch(caller: Caller, key: string, sink: Sink): () => void {
     const { live } = this.#exposure;
     const visit = { caller, key };
-    const mayRead = (seen: Seen) => this.#isReader(visit, seen);
+    const inRequest = keepContext();
+    const mayRead = (seen: Seen) => inRequest(() => this.#isReader(visit, seen));
     const reports = this.#reports;
     if (!reports) return live.watch(key, { ...sink, mayRead });
     let isAvailable = false;
@@ -59,7 +61,7 @@ export class Audience {
       next: (seen, progress) => {
         isAvailable = seen === null || seen.version === live.version;
         try {
-          if (isAvailable) isPresent = this.#note(visit, seen);
+          if (isAvailable) isPresent = inRequest(() => this.#note(visit, seen));
         } catch (cause) {
           isPresent = false;
           reports.leave(key, caller.id, visit);

@@ -9,6 +9,7 @@ import type { Seen } from '../durable/live.ts';
 import type { LiveReport } from '../durable/machine/live-reports.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
+import { keepContext } from '../system/no-context.ts';
 import { type Caller, remainingMs } from './caller.ts';
 import type { FrameSink, FrameSource } from './exchange.ts';
 import type { Settings } from './options.ts';
@@ -80,6 +81,8 @@ export class Stream {
   readonly #settings: Settings;
   readonly #memory: Memory;
   readonly #ended: () => void;
+  /** The rules run in the async context of this request, whoever has caused the change. */
+  readonly #inRequest = keepContext();
   /**
    * For each entity with an unsent state, a function that computes what the caller may see of the
    * newest one. Null is a placeholder for an initial state that has not arrived yet, so that a slow
@@ -209,7 +212,8 @@ export class Stream {
       }
       unfollow();
       // A caller without the right to read must not learn that the entity exists.
-      this.#queueUnwatched(wanted, views.stateFor(this.#caller, key, seen) === MISSING);
+      const state = this.#inRequest(() => views.stateFor(this.#caller, key, seen));
+      this.#queueUnwatched(wanted, state === MISSING);
     };
     const next = (seen: Seen | null, reports: readonly LiveReport[] = []) => {
       isViewDue = true;
@@ -278,7 +282,7 @@ export class Stream {
     for (const [wanted, make] of this.#waiting) {
       if (!make) continue;
       this.#waiting.delete(wanted);
-      const frame = this.#frameOf(wanted, make());
+      const frame = this.#frameOf(wanted, this.#inRequest(make));
       if (frame) return frame;
     }
     if (this.#isOver) return BYE;

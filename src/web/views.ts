@@ -10,6 +10,7 @@ import { withSteps } from '../durable/machine/no-attempt.ts';
 import { textOf as textOfError } from '../errors/short-text.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { WEB } from '../limits/web.ts';
+import { runWithoutContext } from '../system/no-context.ts';
 import { Audience } from './audience.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
@@ -44,6 +45,8 @@ export interface Reported extends Omit<Shown, 'looks'> {
 export type Encode = (view: object) => Shown['looks'];
 
 type Reports = readonly LiveReport[];
+
+type CallerEvent = { readonly type: string; readonly by: string };
 
 export const MISSING: Shown = { looks: '{"status":"missing"}' };
 export const UNAVAILABLE: Shown = { looks: '{"status":"unavailable"}' };
@@ -282,11 +285,19 @@ export class Views {
     return fields;
   }
 
-  /** Whether the machine may take this caller's event. Throws if a guard does. */
-  #takes({ seen, takes }: Delivery, known: { type: string; by: string }, hasData: boolean) {
+  /**
+   * Whether the machine may take this caller's event. Throws if a guard does. Other callers get the
+   * same result, so the guards run without the context of this request, as for a real event.
+   */
+  #takes(delivery: Delivery, known: CallerEvent, hasData: boolean): boolean {
+    return (
+      delivery.takes.get(known.type) ??
+      runWithoutContext(() => this.#runGuards(delivery, known, hasData))
+    );
+  }
+
+  #runGuards({ seen, takes }: Delivery, known: CallerEvent, hasData: boolean): boolean {
     const { type, by } = known;
-    const shared = takes.get(type);
-    if (shared !== undefined) return shared;
     const forGuards = hasData ? known : { ...this.exposure.live.withDefaults(type), by };
     const snapshot = this.#snapshotOf(seen, type);
     // A web request cannot wait, so the entity refuses an event that its state defers.

@@ -7,7 +7,16 @@ import { partOf } from './layers.ts';
  * modules, or shared helpers and fixtures.
  */
 const OWN_FOLDERS = [
-  ...['architecture', 'campaigns', 'compatibility', 'contract', 'examples', 'manual', 'package'],
+  ...[
+    'architecture',
+    'campaigns',
+    'compatibility',
+    'contexts',
+    'contract',
+    'examples',
+    'manual',
+    'package',
+  ],
   ...['processes', 'seeds', 'simulation', 'support', 'types'],
   ...['durable/entities', 'durable/executor/machines', 'durable/store/format-1'],
   'durable/store/format-2',

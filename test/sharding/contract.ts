@@ -112,6 +112,18 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       },
     );
 
+    test('does not pass an async context that one request has entered to the next', async () => {
+      const user = new AsyncLocalStorage<string>();
+      const seen: unknown[] = [];
+      const { ask } = await serving(() => {
+        seen.push(user.getStore());
+        user.enterWith('ann');
+        return 'x';
+      });
+      await Promise.all([ask(), ask(), ask()]);
+      expect(seen).toEqual([undefined, undefined, undefined]);
+    });
+
     test('runs in no async context of the code that opened the transport or sent the request', async () => {
       const user = new AsyncLocalStorage<string>();
       const seen: unknown[] = [];

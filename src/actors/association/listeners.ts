@@ -1,3 +1,5 @@
+import { runContained } from '../../system/no-context.ts';
+
 /** Functions that are called with each new value. A listener must not throw. */
 export class Listeners<T> {
   readonly #listeners = new Set<{ readonly call: (value: T) => void }>();
@@ -13,9 +15,14 @@ export class Listeners<T> {
     return () => void this.#listeners.delete(entry);
   }
 
-  /** A listener is not called any more once an earlier listener has removed it. */
+  /**
+   * A listener is not called any more once an earlier listener has removed it. The listeners of one
+   * value share an async context, as those of an `EventEmitter` do.
+   */
   notify(value: T): void {
     if (this.#listeners.size === 0) return;
-    for (const entry of [...this.#listeners]) if (this.#listeners.has(entry)) entry.call(value);
+    runContained(() => {
+      for (const entry of [...this.#listeners]) if (this.#listeners.has(entry)) entry.call(value);
+    });
   }
 }

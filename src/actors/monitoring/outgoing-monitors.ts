@@ -1,6 +1,7 @@
 /** Monitors of this node for actors on any node. */
 import { ActorLimitError } from '../../errors/actors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
+import { runWithoutContext } from '../../system/no-context.ts';
 import type { Association } from '../association/association.ts';
 import {
   NodePart,
@@ -117,7 +118,8 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   #reportNodeDown(monitors: ReadonlyMap<number, OutgoingMonitor>): void {
     if (monitors.size === 0) return;
     this.node.ports.clock.endOfTurn(() => {
-      for (const { handler } of monitors.values()) handler.down('node_down');
+      for (const { handler } of monitors.values())
+        runWithoutContext(() => handler.down('node_down'));
     });
   }
 

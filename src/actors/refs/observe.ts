@@ -1,4 +1,5 @@
 import { Observable } from 'rxjs';
+import { runContained } from '../../system/no-context.ts';
 
 /** Gets any number of values, then at most an error or a completion. */
 export interface Sink<T> {
@@ -7,9 +8,18 @@ export interface Sink<T> {
   complete(): void;
 }
 
-/** Makes an observable. Each subscription calls `open`, and its end calls the returned function. */
+/**
+ * Makes an observable. Each subscription calls `open`, and its end calls the returned function. One
+ * cause often ends many subscriptions, so each end gets its own async context.
+ */
 export function stream<T>(open: (sink: Sink<T>) => () => void): Observable<T> {
-  return new Observable((subscriber) => open(subscriber));
+  return new Observable((subscriber) =>
+    open({
+      next: (value) => subscriber.next(value),
+      error: (error) => runContained(() => subscriber.error(error)),
+      complete: () => runContained(() => subscriber.complete()),
+    }),
+  );
 }
 
 /** An observable of all values after the subscription. */

@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject, StateValue } from 'xstate';
 import { failed } from '../../inventory/tap.ts';
+import { runContained } from '../../system/no-context.ts';
 import { STOP_EVENT } from '../../xstate/logic.ts';
 import type { ActorHost, ActorState, EndReason, LocalActor } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
@@ -113,7 +114,7 @@ export class LogicActor implements LocalActor {
 
   stop(error?: unknown): void {
     this.#fatal = error;
-    this.actor.stop();
+    runContained(() => this.actor.stop());
     this.end('stopped');
   }
 

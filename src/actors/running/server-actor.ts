@@ -1,6 +1,6 @@
 import { isThenable } from '../../codec/realm.ts';
 import { Fifo } from '../../node/session/fifo.ts';
-import { runWithoutContext } from '../../system/no-context.ts';
+import { runContained, runWithoutContext } from '../../system/no-context.ts';
 import type { ActorHost, ActorState, EndReason, LocalActor } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import type { Server } from '../refs/behavior.ts';
@@ -132,7 +132,7 @@ export class ServerActor implements LocalActor, Terminable {
       // This may run as the previous message completes, and must not inherit its async context.
       const handle = () => this.#handle(job);
       const { work } = job.replyTo ?? {};
-      const result = work ? work.run(handle) : runWithoutContext(handle);
+      const result = runWithoutContext(work ? () => work.run(handle) : handle);
       if (!isThenable(result)) return this.#done(job, result);
       const later = Promise.resolve(result).then((value) => this.#done(job, value));
       later.then(() => this.#next(), failed);
@@ -200,7 +200,7 @@ export class ServerActor implements LocalActor, Terminable {
   #terminate(reason: EndReason): void {
     const threw = (error: unknown) => this.#host.threw(error);
     try {
-      const terminate = () => this.#server.terminate?.(reason, this.#state);
+      const terminate = () => runContained(() => this.#server.terminate?.(reason, this.#state));
       const result = this.#terminations ? this.#terminations.run(this, terminate) : terminate();
       if (isThenable(result)) this.#terminated = Promise.resolve(result).then(() => {}, threw);
     } catch (error) {

@@ -6,6 +6,7 @@ import type { Observable } from 'rxjs';
 import { TOPICS } from '../../limits/topics.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { ClusterStatus } from '../../membership/node-info.ts';
+import { runWithoutContext } from '../../system/no-context.ts';
 import { Listeners } from '../association/listeners.ts';
 import { eventsOf } from '../refs/observe.ts';
 
@@ -55,9 +56,9 @@ export class TopicSubscribers {
    */
   statusChanged(status: ClusterStatus): void {
     this.#status = status;
-    for (const held of this.#heldMessages.splice(0)) this.deliver(...held);
+    for (const held of this.#heldMessages.splice(0)) runWithoutContext(() => this.deliver(...held));
     const gaps = [...this.#heldGaps];
     this.#heldGaps.clear();
-    for (const from of gaps) this.gap(from);
+    for (const from of gaps) runWithoutContext(() => this.gap(from));
   }
 }

@@ -17,6 +17,7 @@ import type { ClusterStatus, NodeDownReason, NodeInfo } from '../../membership/n
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { CoreOwner } from '../../node/core.ts';
 import type { Logger } from '../../ports.ts';
+import { runContained } from '../../system/no-context.ts';
 import type { ClusterPorts } from '../config/cluster-ports.ts';
 import type { ResolvedConfig } from '../config/config.ts';
 import { Callbacks } from './callbacks.ts';
@@ -130,8 +131,10 @@ export class Reports implements CoreOwner {
   }
 
   status(status: ClusterStatus): void {
-    this.streams.status.next(status);
-    this.onStatus.call(status);
+    runContained(() => {
+      this.streams.status.next(status);
+      this.onStatus.call(status);
+    });
   }
 
   up(info: NodeInfo): void {
@@ -163,6 +166,10 @@ export class Reports implements CoreOwner {
 
   /** `handled` is the data whose secrets the event's error may quote, such as a message. */
   event(event: ClusterEvent, handled?: unknown): void {
+    runContained(() => this.#report(event, handled));
+  }
+
+  #report(event: ClusterEvent, handled: unknown): void {
     const redactor = new ErrorRedactor(event, this.#isSecret, handled);
     logEvent(this.#logger, event, redactor);
     this.#defaultLog?.event(event, redactor);
@@ -221,7 +228,7 @@ export class Reports implements CoreOwner {
     while (!this.#isHeld) {
       const announce = this.#queue.shift();
       if (!announce) break;
-      announce();
+      runContained(announce);
     }
     this.#isAnnouncing = false;
   }

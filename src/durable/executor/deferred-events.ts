@@ -18,6 +18,7 @@ import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Work } from '../../ports.ts';
+import { runWithoutContext } from '../../system/no-context.ts';
 import { defers } from '../machine/defer.ts';
 import { withReceivedAt } from '../machine/now.ts';
 import { REFUSED_QUEUE } from '../record/deferred-queue.ts';
@@ -77,6 +78,7 @@ interface Execution {
   readonly isFull: boolean;
   invalidation: Refusal | null;
   take(event: EventObject, work: Work | undefined, mustGoOn: true): Refusal | null;
+  asEvent<T>(run: () => T): T;
   withClock<T>(run: () => T): T;
   shown(value: unknown): unknown;
   markDirty(): void;
@@ -250,7 +252,7 @@ export class DeferredEvents {
       const next = this.#next();
       if (next === undefined || (execution.isDirty && execution.isFull)) return;
       this.#waiting = this.#waiting.filter((each) => each !== next);
-      this.#run(next);
+      execution.asEvent(() => this.#run(next));
     }
   }
 
@@ -259,7 +261,8 @@ export class DeferredEvents {
     const snapshot: unknown = this.#execution.root.getSnapshot();
     if (snapshot === this.#deferringAll) return undefined;
     const next = this.#waiting.find(
-      ({ event, storedAt }) => !withReceivedAt(storedAt, () => this.defers(event)),
+      ({ event, storedAt }) =>
+        !runWithoutContext(() => withReceivedAt(storedAt, () => this.defers(event))),
     );
     if (next === undefined) this.#deferringAll = snapshot;
     return next;

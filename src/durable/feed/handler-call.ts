@@ -3,6 +3,7 @@ import { FeedError, type FeedErrorReason } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Clock } from '../../ports.ts';
+import { runContained } from '../../system/no-context.ts';
 import type { FeedTransaction } from '../store/feed-session.ts';
 import type { HandlerTransaction, Transaction } from '../store/transaction.ts';
 import { watchCalls } from './open-calls.ts';
@@ -69,7 +70,7 @@ export class HandlerCall {
     const tx: HandlerTransaction = { query: (query, values) => this.#query(query, values) };
     const calls = watchCalls(tx);
     try {
-      await handle(tx);
+      await runContained(() => handle(tx));
     } catch (cause) {
       return { reason: 'threw', cause };
     }

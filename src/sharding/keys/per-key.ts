@@ -1,6 +1,6 @@
-import { AsyncResource } from 'node:async_hooks';
 import { onAbort } from '../../actors/association/on-abort.ts';
 import { HandlerClosedError } from '../../errors/handlers.ts';
+import { type InContext, keepContext } from '../../system/no-context.ts';
 
 export interface PerKeyOptions {
   /** Maximum number of queued tasks per key. Default: no limit. */
@@ -58,13 +58,13 @@ export class PerKey {
       if (this.#closed) throw new HandlerClosedError();
       if (signal?.aborted) throw signal.reason;
       const jobs = this.#queues.get(key);
-      let context: AsyncResource | null = null;
+      let inContext: InContext | null = null;
       let removeAbortListener = () => {};
       const job: Job = {
         run: async () => {
           removeAbortListener();
           try {
-            resolve(await (context ? context.runInAsyncScope(task) : task()));
+            resolve(await (inContext ? inContext(task) : task()));
           } catch (error) {
             reject(error);
           }
@@ -77,7 +77,7 @@ export class PerKey {
       };
       if (jobs === undefined) return void this.#runQueue(key, job);
       // Keep the caller's async context: the queue itself runs in that of its first task.
-      context = new AsyncResource('CHARTMESH');
+      inContext = keepContext();
       jobs.add(job);
       if (signal) removeAbortListener = onAbort(signal, () => job.refuse(signal.reason));
     });

@@ -3,6 +3,7 @@ import { isSignal } from '../../actors/association/deadlines.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { FIXED } from '../../limits.ts';
+import { runContained } from '../../system/no-context.ts';
 
 /** `functions` are the options that must be functions. @throws InvalidShardingOptionError */
 export function checkOptionNames(
@@ -62,7 +63,7 @@ export function timeOption<K extends string>(
 export function safeListener<T>(what: string, listener: (value: T) => void): (value: T) => void {
   return (value) => {
     try {
-      listener(value);
+      runContained(() => listener(value));
     } catch (error) {
       const code = 'CHARTMESH_OBSERVER_FAILED';
       process.emitWarning(`${what} callback threw: ${String(error)}`, { code });

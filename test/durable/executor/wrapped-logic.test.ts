@@ -45,6 +45,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     countLateCalls: () => {},
     isSecret: () => false,
     releaseDeferred: () => {},
+    asEvent: (run) => run(),
     transitions: null,
     wasHalted: false,
     jobTrace: null,

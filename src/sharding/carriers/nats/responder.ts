@@ -168,7 +168,7 @@ export class NatsResponder {
     const deliver = (bytes: Uint8Array, waitedMs: number) =>
       this.#deliver(subscriber, message, readRequest(shard, bytes, waitedMs));
     if (data[0] === KIND.offer) return this.#accept(shard, reply, data, deliver);
-    // Leave the async context of whoever opened the connection, so the handler does not inherit it.
+    // Leave the async context of whoever opened the connection, so that reports do not inherit it.
     runWithoutContext(() => deliver(data, 0));
   }
 

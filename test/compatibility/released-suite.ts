@@ -65,8 +65,8 @@ export class ReleasedSuite {
     rmSync(report, { force: true });
     const inherited = Object.entries(process.env).filter(([name]) => !/^(VITEST|CI$)/.test(name));
     const env = { ...Object.fromEntries(inherited), ...variables, CHARTMESH_REPORT: report };
-    const args = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit', ...paths];
-    const vitest = new Program([...args, '--tagsFilter=!slow && !full'], { cwd: this.folder, env });
+    const args = ['node_modules/vitest/vitest.mjs', 'run', '--project=quick', ...paths];
+    const vitest = new Program(args, { cwd: this.folder, env });
     await vitest.exit(RUN_LIMIT_MS).finally(() => vitest.dispose());
     const { log } = vitest;
     // The JSON report omits unhandled errors, so they are read from the log.

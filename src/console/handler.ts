@@ -4,6 +4,7 @@ import { InvalidConsoleOptionError } from '../errors/console.ts';
 import { explainedText } from '../errors/short-text.ts';
 import { WEB_LIMITS } from '../limits/web.ts';
 import type { Clock } from '../ports.ts';
+import { runContained } from '../system/no-context.ts';
 import { bodyOf } from '../web/body.ts';
 import { checkForm } from '../web/cross-site.ts';
 import { inTime } from '../web/in-time.ts';
@@ -122,7 +123,9 @@ export class ConsoleServer {
   async handle(request: Request, extra: unknown): Promise<Response> {
     const url = new URL(request.url);
     const isApi = url.pathname.startsWith(`${this.#base}/api/`);
-    const response = await this.#route(request, url, extra).catch((thrown: unknown) => {
+    // On Node.js 20, a context that `user` enters would otherwise stay with the connection.
+    const routed = runContained(() => this.#route(request, url, extra));
+    const response = await routed.catch((thrown: unknown) => {
       const { status, error } = failureOf(thrown, this.#shared.world.hide);
       return isApi ? json({ error }, status) : respond(`${error.message}\n`, 'text/plain', status);
     });

@@ -8,6 +8,7 @@ import { ClusterError } from '../errors.ts';
 import { withoutRequests } from '../inventory/http-requests.ts';
 import { redactedText } from '../inventory/redacted-text.ts';
 import { isSecretName } from '../inventory/redaction.ts';
+import { runContained } from '../system/no-context.ts';
 import { Answers } from './answers.ts';
 import { bodyOf } from './body.ts';
 import { type Caller, checkCaller, remainingMs } from './caller.ts';
@@ -141,7 +142,12 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     return { status: 200, headers: JSON_HEADERS, body: outcome };
   }
 
-  async function serve(incoming: Incoming, extra: unknown): Promise<Reply> {
+  /** On Node.js 20, a context that `caller` enters would otherwise stay with the connection. */
+  function serve(incoming: Incoming, extra: unknown): Promise<Reply> {
+    return runContained(() => replyTo(incoming, extra));
+  }
+
+  async function replyTo(incoming: Incoming, extra: unknown): Promise<Reply> {
     const { request } = incoming;
     const origin = request.headers.get('origin') ?? '';
     const isListed = origins.has(origin);
@@ -199,7 +205,10 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
   }
 
   cores.set(handler, { limits, clock: live.clock, serve });
-  return Object.assign(handler, { read, close });
+  return Object.assign(handler, {
+    read: (...args: Parameters<typeof read>) => runContained(() => read(...args)),
+    close,
+  });
 }
 
 function preflight({ headers }: Request): Reply {

@@ -1,10 +1,13 @@
 /** The code of one event shares an `AsyncLocalStorage` context, and no other event sees it. */
+import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { assign, createMachine, setup } from 'xstate';
+import { assign, createMachine, fromCallback, setup } from 'xstate';
+import { consoleHandler } from '../../src/console/index.ts';
 import { EffectQueue } from '../../src/durable/executor/effect-queue.ts';
 import type { Effect } from '../../src/durable/executor/logic/effects.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { step } from '../../src/machine.ts';
+import { limit, step } from '../../src/machine.ts';
+import { expose, web } from '../../src/web/index.ts';
 import { CALLERS, LONG, worlds } from './world.ts';
 
 const startWorld = worlds();
@@ -99,4 +102,62 @@ test('a subscriber of `status$` sees the store of the code that stops the node',
   world.there.status$.subscribe((status) => status === 'stopping' && world.see());
   await world.users.run('ann', () => world.there.stop());
   expect(world.seen).toEqual(['ann']);
+});
+
+test('the actions and steps of a callback’s event share a store, but not that of the code that emits it', async () => {
+  const world = await startWorld(false);
+  const listeners: (() => void)[] = [];
+  const machine = setup({
+    actors: {
+      bus: fromCallback(({ sendBack }) => void listeners.push(() => sendBack({ type: 'go' }))),
+      work: step(async () => world.see()),
+    },
+  }).createMachine({
+    invoke: { id: 'bus', src: 'bus' },
+    initial: 'idle',
+    states: {
+      idle: { on: { go: { target: 'busy', actions: world.see } } },
+      busy: { invoke: { id: 'work', src: 'work' } },
+    },
+  });
+  await entities(world.there, defineKind({ name: 'things', machine })).create('k');
+  await expect.poll(() => listeners).toHaveLength(1);
+  world.users.run('ann', () => listeners[0]?.());
+  await world.stores(2);
+  expect(world.seen).toEqual(['none', 'leaked']);
+});
+
+test('a store that `caller` or `user` enters does not stay with the server’s connection', async () => {
+  const world = await startWorld(false);
+  const nobody = () => void world.see();
+  const things = entities(world.there, defineKind({ name: 'things', machine: createMachine({}) }));
+  const kinds = { things: expose(things, { read: () => true, view: () => ({}) }) };
+  const api = web({ caller: nobody, kinds });
+  const ops = consoleHandler(world.there, { basePath: '/ops', user: nobody });
+  const headers = { 'content-type': 'application/json' };
+  const request = (path: string) =>
+    new Request(`http://127.0.0.1${path}`, { method: 'POST', headers, body: '{}' });
+  const replies = world.users.run('connection', () => [
+    api(request('/watch')),
+    api.read(request('/'), 'things', 'k'),
+    ops(request('/ops')),
+    api(request('/watch')),
+  ]);
+  await Promise.all(replies);
+  expect(world.seen).toEqual(Array(4).fill('connection'));
+});
+
+test('after a restart, the `group` of a queued job does not see the store of another job', async () => {
+  const world = await startWorld(false);
+  const group = () => String(world.see());
+  const run = ({ signal }: { signal: AbortSignal }) => once(signal, 'abort');
+  const work = step(run, { timeoutMs: 100, limit: limit('one', { perNode: 1 }), group });
+  const machine = setup({ actors: { work } }).createMachine({ invoke: { id: 'w', src: 'work' } });
+  const kind = defineKind({ name: 'jobs', machine });
+  const jobs = entities(world.there, kind);
+  await Promise.all(Array.from({ length: 40 }, (_, key) => jobs.create(`${key}`)));
+  await world.there.stop();
+  world.seen.length = 0;
+  entities(await world.node('next'), kind);
+  expect(new Set(await world.stores(20))).toEqual(new Set(['none']));
 });

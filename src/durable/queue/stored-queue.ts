@@ -5,6 +5,7 @@
  */
 import type { AnyActorLogic } from 'xstate';
 import { PERMITS } from '../../limits/steps.ts';
+import { runWithoutContext } from '../../system/no-context.ts';
 import { coreOf, isMachine, logicIn } from '../../xstate/machines.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import type { StoredEntity } from '../entity/storage/stored-entity.ts';
@@ -82,8 +83,11 @@ function ticketsIn(
     const rules = logic && rulesOf(logic);
     const { queuedAt } = snapshot.step;
     if (rules === undefined || !isLimited(rules) || queuedAt === undefined) return [null];
-    const position = positionOf(rules, snapshot.input, queuedAt);
     const path = JSON.stringify([...parents, id]);
-    return [{ path, name: src, rules: rulesFor(rules, snapshot.input), position }];
+    // One scan calls `limit`, `group` and `priority` for the jobs of many users.
+    return runWithoutContext(() => {
+      const position = positionOf(rules, snapshot.input, queuedAt);
+      return [{ path, name: src, rules: rulesFor(rules, snapshot.input), position }];
+    });
   });
 }

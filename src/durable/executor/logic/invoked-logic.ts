@@ -90,7 +90,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         // Drop the event if the actor has ended or the entity accepts no more input. The invoked
         // code that sent the event is then about to be stopped.
         else if (!host.isInputStopped && self.getSnapshot().status === 'active') {
-          host.asEvent(() => host.tracing.continuing(state, () => relay(system, ...message)));
+          const send = () => host.tracing.continuing(state, () => relay(system, ...message));
+          host.asEvent(send, isPromise);
           host.releaseDeferred();
         }
       }),

@@ -3,6 +3,7 @@
  * never looks at the machine; `reconcile.ts` checks the result against it.
  */
 import { fieldsOf } from '../../../fields.ts';
+import { runContained } from '../../../system/no-context.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
 import { watchReferences } from './copied-references.ts';
 import { failedMigration, IncompatibilityError, noMigration } from './incompatibilities.ts';
@@ -199,7 +200,7 @@ function guarded(from: number, old: unknown, run: () => unknown): unknown {
   const hasCopiedReference = watchReferences(old);
   let result: unknown;
   try {
-    result = run();
+    result = runContained(run);
   } catch (cause) {
     throw new IncompatibilityError(failedMigration(from, 'has thrown', cause));
   }

@@ -1,5 +1,10 @@
 /** Chooses the member of a group for an ask, and another member if that one refuses it. */
-import { AskError, InvalidArgumentError } from '../errors/actors.ts';
+import {
+  AskError,
+  type AskReason,
+  InvalidArgumentError,
+  OverloadedError,
+} from '../errors/actors.ts';
 import { preview } from '../errors.ts';
 import type { NodeRun } from './actors.ts';
 import { leastOf, memberFor, nextOf } from './names/choice.ts';
@@ -30,8 +35,13 @@ export function checkChoice(by: MemberChoice): void {
 export interface RouteRules {
   /** Whether an ask goes to another member after `no_actor`. */
   readonly passesEndedMembers: boolean;
-  /** The number of this node's pending asks to the member, for 'leastPending'. */
-  pendingOf(member: Ref): number;
+  /** Whether an ask without a key goes to another member if it cannot be queued for the first. */
+  readonly passesFullNodes?: boolean;
+  /**
+   * The number of this node's pending asks to the member, for 'leastPending'. `hasTurn` says
+   * whether round robin would choose the member.
+   */
+  pendingOf(member: Ref, hasTurn: boolean): number;
   /** The members that get no ask without a key, unless no other member can take it. */
   skippedOf?(members: readonly Ref[]): readonly Ref[];
 }
@@ -78,12 +88,19 @@ export class GroupRoute {
 
   /** The member to ask after `asked` has failed with `error`. Undefined if the ask must fail. */
   chooseAfter(asked: Ref, error: unknown): Ref | undefined {
-    if (!(error instanceof AskError) || !this.#isRefusal(asked, error)) return undefined;
-    if (error.reason === 'busy') this.#busyCount += 1;
+    const reason = this.#refusalOf(asked, error);
+    if (reason === undefined) return undefined;
+    if (reason === 'busy') this.#busyCount += 1;
     if (this.#busyCount === MAX_BUSY_MEMBERS) return undefined;
-    const isOfNode = error.reason === 'stopping' || error.reason === 'node_down';
+    const isOfNode = reason === 'stopping' || reason === 'node_down';
     this.#refusing = [...this.#refusing, isOfNode ? asked.uid : asked.id];
     return this.choose();
+  }
+
+  #refusalOf(asked: Ref, error: unknown): AskReason | undefined {
+    if (error instanceof AskError) return this.#isRefusal(asked, error) ? error.reason : undefined;
+    const mayPass = this.#rules.passesFullNodes && typeof this.#by !== 'object';
+    return mayPass && error instanceof OverloadedError ? 'busy' : undefined;
   }
 
   #isRefusal(asked: Ref, { delivered, reason }: AskError): boolean {
@@ -122,8 +139,11 @@ export class GroupRoute {
     const members = table.members(this.#group);
     if (typeof by === 'object') return memberFor(by.key, members.filter(isEligible));
     if (by === 'roundRobin') return nextOf(members, () => table.turn(this.#group), isEligible);
+    const turn = table.turn(this.#group);
     const count = (member: Ref) =>
-      isEligible(member) ? this.#rules.pendingOf(member) : Number.POSITIVE_INFINITY;
-    return leastOf(members, table.turn(this.#group), count);
+      isEligible(member)
+        ? this.#rules.pendingOf(member, member === members[turn])
+        : Number.POSITIVE_INFINITY;
+    return leastOf(members, turn, count);
   }
 }

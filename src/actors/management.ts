@@ -16,11 +16,19 @@ export interface NodeManager {
   leave(): Promise<void>;
 }
 
+interface LocalReplica {
+  report(): ReplicaReport;
+  /** Returns to their callers the waiting calls that another replica can take. */
+  beginStop(): void;
+  /** Returns all waiting calls to their callers. */
+  handBack(): void;
+}
+
 export interface ManagedNode {
   readonly directory: Directory;
   readonly emptyAsks: EmptyAsks;
   /** The replicas that this node serves, by the names of their services. */
-  readonly replicas: Map<string, { report(): ReplicaReport }>;
+  readonly replicas: Map<string, LocalReplica>;
 }
 
 function diagnoseServices(node: ManagedNode): Pick<Diagnosis, 'replicas' | 'emptyTargets'> {

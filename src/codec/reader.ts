@@ -71,7 +71,7 @@ export class Reader {
   /** Like `begin`, for data messages, whose limits are those of `Writer.message`. */
   beginMessages(bytes: Bytes): void {
     this.begin(bytes);
-    const length = this.#unreadBytes();
+    const length = this.unreadBytes();
     // A record with several messages is too short to reach the limit of objects.
     this.#allow(length + 1, maxObjectsIn(length), FIXED.maxCostlyObjects);
   }
@@ -103,11 +103,10 @@ export class Reader {
   }
 
   get isAtEnd(): boolean {
-    return this.#unreadBytes() === 0;
+    return this.unreadBytes() === 0;
   }
 
-  /** A method, because V8 leaves optimized code for each call of a private getter. */
-  #unreadBytes(): number {
+  unreadBytes(): number {
     return this.#end - this.#at + this.#restBytes;
   }
 
@@ -248,7 +247,7 @@ export class Reader {
 
   /** Each value takes at least one byte, so a claimed length cannot exceed the remaining bytes. */
   #enter(values: number, depth: number): void {
-    if (values > this.#unreadBytes())
+    if (values > this.unreadBytes())
       throw new MalformedError('a declared length exceeds the remaining bytes');
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     this.#claim(values);
@@ -300,10 +299,10 @@ export class Reader {
 
   #extension(length: number, depth: number): unknown {
     const code = this.#byte();
-    const behind = this.#unreadBytes() - length;
+    const behind = this.unreadBytes() - length;
     if (behind < 0) throw new MalformedError('a declared length exceeds the remaining bytes');
     const value = this.#extended(code, length, behind, depth);
-    if (this.#unreadBytes() !== behind)
+    if (this.unreadBytes() !== behind)
       throw new MalformedError('a MessagePack extension does not have its declared length');
     return value;
   }
@@ -349,7 +348,7 @@ export class Reader {
   #parts(behind: number, depth: number): unknown[] {
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     const parts: unknown[] = [];
-    while (this.#unreadBytes() > behind) {
+    while (this.unreadBytes() > behind) {
       this.#claim(1);
       parts.push(this.#value(depth + 1));
     }

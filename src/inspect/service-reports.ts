@@ -14,14 +14,41 @@ export interface CallFailure {
 }
 
 /**
+ * Why a method does not keep up:
+ *
+ * - `overloaded`: calls have waited for too long, so those that cannot start soon are refused.
+ * - `full`: the calls that wait for a slot of `concurrency` have reached their limit of bytes.
+ * - `overruns`: the method has no `concurrency`, and keeps finishing after its callers have left.
+ * - `self_calls`: all slots of `concurrency` seem to be held by calls that wait for this service.
+ */
+export type LoadCause = 'overloaded' | 'full' | 'overruns' | 'self_calls';
+
+export interface MethodOverload {
+  readonly method: string;
+  readonly cause: LoadCause;
+  /** The time since the cause was last observed. */
+  readonly agoMs: number;
+}
+
+/**
  * The calls of one replica. A call has failed if its method threw anything but a `ServiceError`, if
  * its reply could not be sent, if its caller gave up, or if the method had too many running calls.
+ * The optional fields are left out while they are 0 or empty, and by nodes of release 1.1.0.
  */
 export interface ReplicaReport {
   readonly service: string;
   /** The number of calls since the replica's start. */
   readonly calls: number;
   readonly running: number;
+  /** The calls that wait for a slot of `concurrency`, or for the node's thread. */
+  readonly waiting?: number;
+  /**
+   * The calls within `RECENT_MINUTES` that were refused, or have timed out, because they had to
+   * wait. They do not count as failures.
+   */
+  readonly recentRefusals?: number;
+  /** The first few causes that were observed within `RECENT_MINUTES`, newest first. */
+  readonly overloads?: readonly MethodOverload[];
   /** The number of failed calls within `RECENT_MINUTES`. */
   readonly recentFailures: number;
   /** Whether the latest calls of the replica, or of one of its methods, have all failed. */

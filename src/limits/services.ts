@@ -12,8 +12,29 @@ export const SERVICES = {
   announceMs: 1_000,
   /** After this many failures in a row, a replica or one of its methods counts as broken. */
   maxFailures: 5,
-  /** A replica counts a cancelled call as failed after this time, or after half of its timeout. */
+  /** After this time, a cancelled call counts as failed if no success has taken as long. */
   earlyCancellationMs: 1_000,
+  /** A caller that leaves after this share of its timeout counts as having timed out. */
+  lateShare: 0.5,
+  /** After calls have run for this long, the node reads its sockets and sends its replies. */
+  sliceMs: 10,
+  /** A slice grows to this many times the pause before it, up to this share of a timeout. */
+  slicePerPause: 20,
+  maxSliceShare: 0.1,
+  /** If one poll brings this many bytes of calls, more are probably waiting in a socket. */
+  backlogBytes: 32_768,
+  /** Calls that arrive within this share of their timeout are one burst, and not an overload. */
+  burstShare: 0.1,
+  /** The share of its timeout that a call of an overloaded method may wait. */
+  overloadWaitShare: 0.05,
+  /** An overload ends once no call was refused or missed for this long. */
+  calmMs: 1_000,
+  /** The line, and each queue of `concurrency`, holds this multiple of `maxDataQueueBytes`. */
+  queuesPerLine: 2,
+  /** What a waiting call counts for besides its message. */
+  waitingCallBytes: 512,
+  /** After this many calls in a row have outlasted their callers, `concurrency` is advised. */
+  maxOverruns: 10,
   /** The delay before a skipped replica gets a call again. It is short, in case the fault was. */
   firstProbeMs: 250,
   /** The delay doubles up to this limit, which is thus how late a recovery may be noticed. */

@@ -25,7 +25,7 @@ export interface DataSink {
   /** True when nothing more may be delivered. `readData` then drops the rest of the record. */
   readonly isClosed: boolean;
   sent(target: number, payload: unknown): void;
-  asked(target: number, ask: number, timeoutMs: number, payload: unknown): void;
+  asked(target: number, ask: number, timeoutMs: number, payload: unknown, bytes: number): void;
   replied(ask: number, payload: unknown): void;
   failed(ask: number, payload: unknown): void;
   cancelled(ask: number): void;
@@ -82,7 +82,9 @@ function readMessage(reader: Reader, sink: DataSink): void {
       const target = reader.number();
       const ask = readAsk(reader);
       const timeoutMs = reader.number();
-      return sink.asked(target, ask, timeoutMs, reader.value());
+      const unread = reader.unreadBytes();
+      const payload = reader.value();
+      return sink.asked(target, ask, timeoutMs, payload, unread - reader.unreadBytes());
     }
     case DATA.reply: {
       const ask = readAsk(reader);

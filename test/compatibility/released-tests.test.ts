@@ -64,6 +64,8 @@ const CHANGED_INTERNALS: Record<string, string> = {
 const EXEMPTIONS: Record<string, string> = {
   'test/actors/association/dead-letters.test.ts > a dead letter results from a reply that does not fit into the queue':
     'expects that an ask runs although its reply must be dropped, and it is now refused as `busy`',
+  "test/api/services/replicas.test.ts > a node's diagnosis counts a call that is cancelled after 1500 ms as 1 failures, and logs no bug":
+    'expects that a user who leaves a slow method makes its replica look broken',
 };
 
 /**

@@ -84,7 +84,7 @@ test('messages of every kind are decoded unchanged and in order', () => {
   expect(read(bytes, journal)).toBe(null);
   expect(journal.heard).toEqual([
     ['sent', 7, { a: 1 }],
-    ['asked', 8, LARGE_ASK, 5_000, 'question'],
+    ['asked', 8, LARGE_ASK, 5_000, 'question', 9],
     ['replied', 65_536, undefined],
     ['failed', 3, ['timeout', 'maybe']],
     ['cancelled', 4],

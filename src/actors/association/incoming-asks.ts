@@ -33,6 +33,9 @@ function nameOf(source: Source): string {
   return source === SERVICE ? 'the node itself' : `the actor #${source}`;
 }
 
+/** The fewest asks between two copies of the open asks, so that copying costs next to nothing. */
+const RENEW_AFTER = 256;
+
 /** The outbox is null once the association is closed. */
 type Peer = { readonly nodeId: NodeId; readonly uid: string; readonly outbox: Outbox | null };
 
@@ -41,7 +44,9 @@ export class IncomingAsks implements Asker {
   readonly #peer: Peer;
   readonly #host: AnswerHost;
   /** The asks that await a reply from a local actor, by number. */
-  readonly open = new Map<number, ReplyTo>();
+  open = new Map<number, ReplyTo>();
+  /** The number of asks that were added to `open` since it was created. */
+  #heldCount = 0;
   /** The number of refusals that were added to a full outbox since it last had room. */
   #refusalsBeyondLimit = 0;
   /** Null until replies have filled the outbox for the first time. */
@@ -95,11 +100,23 @@ export class IncomingAsks implements Asker {
     }
   }
 
-  hold(ask: number, replyTo: ReplyTo): void {
+  hold(ask: number, replyTo: ReplyTo, readAt = this.#host.ports.clock.now()): void {
+    this.#renewOpen();
     this.open.set(ask, replyTo);
-    replyTo.heldUntil =
-      this.#host.ports.clock.now() + Math.min(replyTo.timeoutMs, FIXED.maxTimerMs);
+    replyTo.heldUntil = readAt + Math.min(replyTo.timeoutMs, FIXED.maxTimerMs);
     this.#host.deadlines.expect(replyTo.heldUntil);
+  }
+
+  /**
+   * Replaces `open` by a copy from time to time. V8 rebuilds the table of a `Map` as entries come
+   * and go, and the discarded tables of an old `Map` keep settled asks alive until a full garbage
+   * collection.
+   */
+  #renewOpen(): void {
+    this.#heldCount += 1;
+    if (this.#heldCount < RENEW_AFTER + 4 * this.open.size) return;
+    this.#heldCount = 0;
+    this.open = new Map(this.open);
   }
 
   /** Cancels an ask whose caller no longer waits for the reply. */

@@ -3,6 +3,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import type { Work } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import { ActorRefBase } from './actor-ref-base.ts';
+import { onAbort } from './on-abort.ts';
 
 /** The node that has sent a message. */
 export interface Sender {
@@ -23,8 +24,8 @@ export interface Asker extends Sender {
   ): void;
   /** Whether earlier replies of the method overflow the send queue to the caller. */
   overflows?(method: string): boolean;
-  /** Registers an ask that the actor did not answer synchronously. */
-  hold(ask: number, replyTo: ReplyTo): void;
+  /** Registers an ask that was not answered synchronously. Its timeout counts from `readAt`. */
+  hold(ask: number, replyTo: ReplyTo, readAt?: number): void;
 }
 
 /**
@@ -46,16 +47,21 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
    * subtracted.
    */
   readonly timeoutMs: number;
+  /** The size of the encoded message, or 0 if that is unknown. @internal */
+  readonly bytes: number;
   #isDone = false;
   /** The ask ended without an answer. */
   #isGivenUp = false;
   #isHeld = false;
   #controller: AbortController | null = null;
+  /** Cancels the asks that were made for this one before `signal` was read. */
+  #nested: Set<() => void> | null = null;
   #onDone: (() => void) | null = null;
   #onClosed: (() => void) | null = null;
 
-  constructor(association: Asker, by: number, ask: number, timeoutMs: number) {
+  constructor(association: Asker, by: number, ask: number, timeoutMs: number, bytes = 0) {
     super();
+    this.bytes = bytes;
     this.#association = association;
     this.by = by;
     this.#ask = ask;
@@ -77,11 +83,30 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
 
   /** Aborted when the caller gives up or the actor ends. Created on first access. */
   get signal(): AbortSignal {
-    if (this.#controller === null) {
-      this.#controller = new AbortController();
-      if (this.#isGivenUp) this.#controller.abort();
-    }
-    return this.#controller.signal;
+    return (this.#controller ?? this.#createController()).signal;
+  }
+
+  #createController(): AbortController {
+    const controller = new AbortController();
+    const nested = this.#nested;
+    this.#controller = controller;
+    if (this.#isGivenUp) controller.abort();
+    // The asks that were made earlier are cancelled before the listeners that are added later run.
+    else if (nested?.size) onAbort(controller.signal, () => cancelAll(nested));
+    return controller;
+  }
+
+  /** As `signal.aborted`, without creating the signal. @internal */
+  get isGivenUp(): boolean {
+    return this.#isGivenUp;
+  }
+
+  /** As `onAbort(signal, cancel)`, without creating the signal. @internal */
+  onGivenUp(cancel: () => void): () => void {
+    if (this.#controller || this.#isGivenUp) return onAbort(this.signal, cancel);
+    this.#nested ??= new Set();
+    const nested = this.#nested.add(cancel);
+    return () => void nested.delete(cancel);
   }
 
   /**
@@ -125,11 +150,11 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   }
 
   /** Marks the ask as pending, because the actor did not reply during delivery. @internal */
-  hold(onDone: (() => void) | null): void {
+  hold(onDone: (() => void) | null, readAt?: number): void {
     if (this.#isDone) return;
     this.#isHeld = true;
     this.#onDone = onDone;
-    this.#association.hold(this.#ask, this);
+    this.#association.hold(this.#ask, this, readAt);
   }
 
   /** Calls `onClosed` when the ask is settled. Returns false if it is already settled. @internal */
@@ -146,8 +171,8 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   }
 
   #giveUp(): void {
+    const controller = this.#controller ?? (this.#nested?.size ? this.#createController() : null);
     this.#isGivenUp = true;
-    const controller = this.#controller;
     // Abort listeners must not inherit the async context of `cluster.stop`, `conceal` and so on.
     if (controller) runWithoutContext(() => controller.abort());
   }
@@ -158,4 +183,8 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     this.#onClosed?.();
     if (this.#isHeld) this.#onDone?.();
   }
+}
+
+function cancelAll(asks: ReadonlySet<() => void>): void {
+  for (const cancel of asks) cancel();
 }

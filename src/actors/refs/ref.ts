@@ -113,8 +113,13 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
   }
 
   /** As `ask`, for a caller that records its own span and duration. @internal */
-  askUnmeasured(message: TMessage, options: AskOptions, trace?: string): Promise<unknown> {
-    return this.#association().askUnmeasured(this.number, message, options, trace);
+  askUnmeasured(
+    message: TMessage,
+    options: AskOptions,
+    trace?: string,
+    outer?: ReplyTo,
+  ): Promise<unknown> {
+    return this.#association().askUnmeasured(this.number, message, options, trace, outer);
   }
 
   /**

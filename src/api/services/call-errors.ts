@@ -25,7 +25,7 @@ const HINTS: Partial<Record<AskReason, string>> = {
     'That node is gone. Unless `delivered` is `no`, the method may have run, so repeat only an idempotent call.',
   no_actor: `That node no longer serves the method, ${NO_OTHER}`,
   stopping: `That node is stopping, ${NO_OTHER}`,
-  busy: `That replica has too many running calls, ${NO_OTHER}`,
+  busy: `The call has not run. That replica has too many waiting calls, running calls or unsent replies, ${NO_OTHER}`,
   stopped: `The replica stopped before the method returned. ${MAY_HAVE_RUN}`,
   not_serializable:
     'The method has run, but its reply cannot be sent. A reply must be plain data, and fit in one message.',

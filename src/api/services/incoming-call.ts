@@ -1,8 +1,8 @@
 /** Runs one call on a replica, sends its reply, and reports its outcome exactly once. */
 import type { ActorNode } from '../../actors/actor-node.ts';
-import type { ReplyTo } from '../../actors/association/reply-to.ts';
+import { type Asker, ReplyTo } from '../../actors/association/reply-to.ts';
 import { isThenable } from '../../codec/realm.ts';
-import { OverloadedError } from '../../errors/actors.ts';
+import { type AskReason, OverloadedError } from '../../errors/actors.ts';
 import { ServiceError } from '../../errors/service.ts';
 import { namedText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -10,24 +10,32 @@ import { thrownLocationOf } from '../../inspect/bug-location.ts';
 import { FailureSecrets } from '../../inventory/failure-secrets.ts';
 import { isSecretName, secretsIn } from '../../inventory/redaction.ts';
 import { SERVICES } from '../../limits/services.ts';
-import type { MeasuredCall } from '../../ports.ts';
+import type { Clock, MeasuredCall } from '../../ports.ts';
 import { callArgument } from './call-argument.ts';
 import { isErrorOfThrow } from './call-errors.ts';
-import type { ServiceMethod } from './methods.ts';
+import type { LoadReports } from './load-reports.ts';
+import { afterMiss, afterStart, isLate, type TimedCall } from './overload.ts';
 import { type CallRequest, writeError, writeResult } from './protocol.ts';
 import type { ReplicaCounts } from './replica-counts.ts';
 import { sentError } from './sent-error.ts';
+import type { ServedMethod } from './served-method.ts';
 
 export interface CallHost {
   readonly node: ActorNode;
   readonly service: string;
   readonly counts: ReplicaCounts;
+  readonly loadReports: LoadReports;
+  /** Whether the method has as many running calls as `limits.maxMailbox` allows. */
+  hasFullMailbox(method: string): boolean;
   /** Called if the method has returned a promise, and again when that promise has settled. */
-  waiting(call: IncomingCall, isWaiting: boolean): void;
+  running(call: IncomingCall, isRunning: boolean): void;
 }
 
-export class IncomingCall {
+export class IncomingCall implements TimedCall {
+  readonly method: ServedMethod;
   readonly request: CallRequest;
+  readonly readAt: number;
+  readonly timeoutMs: number;
   /** Its position among the `RunningCalls`. */
   index = 0;
   readonly #host: CallHost;
@@ -36,22 +44,69 @@ export class IncomingCall {
   /** Whether the outcome of the call is decided. The method may still be running. */
   #isOver = false;
   #knownSecrets: FailureSecrets | null = null;
+  /** Set while the call waits for its start. */
+  #onAbandoned: ((now: number) => boolean) | null = null;
+  #hasStartedLate = false;
+  /** When the caller has timed out, if it has. */
+  #timedOutAt = Number.POSITIVE_INFINITY;
 
-  constructor(host: CallHost, request: CallRequest, replyTo: ReplyTo, trace?: string) {
+  constructor(
+    host: CallHost,
+    method: ServedMethod,
+    request: CallRequest,
+    replyTo: ReplyTo,
+    trace?: string,
+  ) {
+    const { clock, counters } = host.node.ports;
+    this.method = method;
     this.request = request;
+    this.readAt = clock.now();
+    this.timeoutMs = replyTo.timeoutMs;
     this.#host = host;
     this.#replyTo = replyTo;
-    this.#measured = host.node.ports.counters.probe?.serving?.(host.service, request.method, trace);
+    this.#measured = counters.probe?.serving?.(host.service, request.method, trace);
   }
 
-  run(method: ServiceMethod): void {
-    if (this.#measured) this.#measured.run(() => this.#run(method));
-    else this.#run(method);
+  get bytes(): number {
+    return this.#replyTo.bytes;
   }
 
-  refuse(cause: string): void {
-    this.#end('busy', cause);
-    this.#replyTo.fail('busy', 'no');
+  /**
+   * Notes that the call cannot start yet. If its caller gives up before the start, `onAbandoned`
+   * is called, and returns whether it has ended the call.
+   */
+  wait(onAbandoned: (now: number) => boolean): void {
+    this.#onAbandoned = onAbandoned;
+    this.#hold();
+  }
+
+  /** Runs the method. The call must have a slot, if its method has any, and releases it. */
+  start(now: number): void {
+    const { method } = this;
+    this.#onAbandoned = null;
+    const obstacle = this.#obstacle();
+    if (obstacle !== null) {
+      this.#end('busy', obstacle);
+      this.#replyTo.fail('busy', 'no');
+      return method.slots?.release();
+    }
+    this.#hasStartedLate = isLate(this, now);
+    method.load = afterStart(method.load, now - this.readAt);
+    if (this.#measured) this.#measured.run(() => this.#run());
+    else this.#run();
+  }
+
+  /** Fails a call that has not started. That shows no fault of the method. */
+  refuse(reason: AskReason): void {
+    this.#end(reason, null);
+    this.#replyTo.fail(reason, 'no');
+  }
+
+  /** Notes that the wait for its start has made the call fail. */
+  missed(now: number): void {
+    const { method } = this;
+    method.load = afterMiss(method.load, this, now);
+    this.#host.loadReports.refused(this.request.method, null);
   }
 
   cutOff(): void {
@@ -59,30 +114,64 @@ export class IncomingCall {
     this.#replyTo.fail('stopped', 'yes');
   }
 
-  #run(method: ServiceMethod): void {
+  /** Each method has its own limits, so that one which hangs does not block the others. */
+  #obstacle(): string | null {
+    if (this.#host.hasFullMailbox(this.request.method))
+      return 'the method has as many running calls as `limits.maxMailbox` allows';
+    const hasRoom = this.#replyTo.admit(this.method.fullName);
+    return hasRoom ? null : 'the replies of the method exceed `limits.maxDataQueueBytes`';
+  }
+
+  #hold(): void {
+    if (this.#replyTo.heldUntil === 0) this.#replyTo.hold(() => this.#abandoned(), this.readAt);
+  }
+
+  #run(): void {
     try {
       const { input, meta } = this.request;
-      const result = method(input, callArgument(meta, this.#replyTo, this.#host.node.ports.clock));
-      if (isThenable(result)) this.#await(result);
-      else this.#reply(writeResult(result));
+      const { clock } = this.#host.node.ports;
+      const replyTo = this.#isOver ? cancelledSoon(this.#replyTo, clock) : this.#replyTo;
+      const result = this.method.run(input, callArgument(meta, replyTo, clock, this));
+      if (isThenable(result)) return this.#await(result);
+      this.#reply(writeResult(result));
     } catch (error) {
       this.#threw(error);
     }
+    this.method.slots?.release();
   }
 
   #await(result: PromiseLike<unknown>): void {
-    this.#host.waiting(this, true);
-    this.#replyTo.hold(() => this.#abandoned());
+    this.#host.running(this, true);
+    this.#hold();
     Promise.resolve(result).then(
       (reply) => {
+        this.#noteResult();
         this.#reply(writeResult(reply));
-        this.#host.waiting(this, false);
+        this.#settled();
       },
       (error: unknown) => {
         this.#threw(error);
-        this.#host.waiting(this, false);
+        this.#settled();
       },
     );
+  }
+
+  #settled(): void {
+    this.method.slots?.release();
+    this.#host.running(this, false);
+  }
+
+  #noteResult(): void {
+    const { method } = this;
+    const now = this.#host.node.ports.clock.now();
+    if (!this.#isOver) {
+      method.longestMs = Math.max(method.longestMs ?? 0, Math.ceil(now - this.readAt));
+      method.overruns = 0;
+    } else if (!method.slots && now - this.#timedOutAt >= SERVICES.burstShare * this.timeoutMs) {
+      method.overruns += 1;
+      if (method.overruns >= SERVICES.maxOverruns)
+        this.#host.loadReports.note(this.request.method, 'overruns');
+    }
   }
 
   #reply(reply: unknown, expected?: ServiceError): void {
@@ -110,13 +199,21 @@ export class IncomingCall {
     this.#reportBug('failed', error);
   }
 
-  /** A caller that cancels early, as a search field does at each key, shows no fault. */
+  /**
+   * A caller that cancels early, as a search field does at each key, shows no fault. Nor does one
+   * that leaves a slow method after less time than that method has needed before.
+   */
   #abandoned(): void {
     if (this.#isOver) return;
-    const { heldUntil, timeoutMs } = this.#replyTo;
-    const tookMs = this.#host.node.ports.clock.now() - (heldUntil - timeoutMs);
-    const isLate = tookMs >= Math.min(timeoutMs / 2, SERVICES.earlyCancellationMs);
-    this.#end('cancelled', isLate ? 'the caller gave up before the method returned' : null);
+    const now = this.#host.node.ports.clock.now();
+    if (this.#onAbandoned?.(now)) return;
+    const { longestMs = Number.POSITIVE_INFINITY } = this.method;
+    const hasTimedOut = isLate(this, now);
+    const isUnusual = now - this.readAt >= Math.max(longestMs, SERVICES.earlyCancellationMs);
+    if (hasTimedOut) this.#timedOutAt = now;
+    if (this.#hasStartedLate) this.missed(now);
+    const isFault = !this.#hasStartedLate && (hasTimedOut || isUnusual);
+    this.#end('cancelled', isFault ? 'the caller gave up before the method returned' : null);
   }
 
   #end(reason: string, failure: string | null): void {
@@ -147,6 +244,17 @@ export class IncomingCall {
     const { method } = this.request;
     this.#host.node.reporter.serviceThrew(this.#host.service, method, error, this.#secrets);
   }
+}
+
+/**
+ * The return address for a call whose caller has left before its start. The method may wait for the
+ * event `abort`, so it must not start with a signal that is already aborted.
+ */
+function cancelledSoon({ from, by, timeoutMs }: ReplyTo, clock: Clock): ReplyTo {
+  const nobody: Asker = { nodeId: from, reply() {}, fail() {}, hold() {} };
+  const replyTo = new ReplyTo(nobody, by, 0, timeoutMs);
+  clock.afterPoll(() => replyTo.cancel());
+  return replyTo;
 }
 
 /** Whether the method has merely obeyed the aborted signal of its call. */

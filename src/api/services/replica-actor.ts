@@ -4,11 +4,15 @@ import type { ActorState, LocalActor } from '../../actors/association/actor-tabl
 import type { ReplyTo, Sender } from '../../actors/association/reply-to.ts';
 import { ActorLifecycle } from '../../actors/running/spawn-service.ts';
 import type { ReplicaReport } from '../../inspect/service-reports.ts';
+import type { Slots } from './concurrency.ts';
 import { type CallHost, IncomingCall } from './incoming-call.ts';
+import { LoadReports } from './load-reports.ts';
 import type { ServiceMethod } from './methods.ts';
 import { readRequest } from './protocol.ts';
 import { ReplicaCounts } from './replica-counts.ts';
 import { RunningCalls } from './running-calls.ts';
+import { ServedMethod } from './served-method.ts';
+import { WaitingCalls } from './waiting-calls.ts';
 
 export class ReplicaActor implements LocalActor, CallHost {
   readonly measuresAsks = true;
@@ -16,9 +20,11 @@ export class ReplicaActor implements LocalActor, CallHost {
   readonly service: string;
   readonly number: number;
   readonly counts: ReplicaCounts;
-  methods: ReadonlyMap<string, ServiceMethod> = new Map();
+  readonly loadReports: LoadReports;
+  methods: ReadonlyMap<string, ServedMethod> = new Map();
   readonly #lifecycle: ActorLifecycle;
   readonly #running = new RunningCalls();
+  readonly #waiting: WaitingCalls;
   #onIdle: (() => void) | null = null;
 
   constructor(node: ActorNode, service: string) {
@@ -26,6 +32,8 @@ export class ReplicaActor implements LocalActor, CallHost {
     this.service = service;
     this.number = node.table.nextNumber();
     this.counts = new ReplicaCounts(node.ports.clock);
+    this.loadReports = new LoadReports(node, service);
+    this.#waiting = new WaitingCalls(this);
     this.#lifecycle = new ActorLifecycle(node, service, this.number, { ready() {}, failed() {} });
     this.#lifecycle.started(this);
   }
@@ -34,8 +42,12 @@ export class ReplicaActor implements LocalActor, CallHost {
     return !this.node.table.has(this.number);
   }
 
-  replace(methods: ReadonlyMap<string, ServiceMethod>): void {
-    this.methods = methods;
+  /** Calls that are running or waiting keep their method and its slots. */
+  replace(methods: ReadonlyMap<string, ServiceMethod>, slots?: ReadonlyMap<string, Slots>): void {
+    const served = (name: string, run: ServiceMethod) =>
+      new ServedMethod(`${this.service}.${name}`, run, slots?.get(name));
+    this.methods = new Map([...methods].map(([name, run]) => [name, served(name, run)]));
+    this.loadReports.clear();
     this.counts.forgetStreaks();
     this.#running.prune();
   }
@@ -44,27 +56,41 @@ export class ReplicaActor implements LocalActor, CallHost {
     this.#lifecycle.deadLetter('invalid', message, from);
   }
 
-  receiveAsk(message: unknown, replyTo: ReplyTo, _from: Sender, trace?: string): void {
+  receiveAsk(message: unknown, replyTo: ReplyTo, from: Sender, trace?: string): void {
     const request = readRequest(message);
     if (request === null) return replyTo.fail('invalid', 'no');
-    const { method } = request;
-    const run = this.methods.get(method);
+    const method = this.methods.get(request.method);
     // The caller does not know yet that the method is gone, and will ask another replica.
-    if (!run) return replyTo.fail('no_actor', 'no');
+    if (!method) return replyTo.fail('no_actor', 'no');
     this.counts.calls += 1;
-    const call = new IncomingCall(this, request, replyTo, trace);
-    // Each method has its own limit, so that one which hangs does not block the others.
-    if (this.#running.countOf(method) >= this.node.limits.maxMailbox) {
-      call.refuse('the method has as many running calls as `limits.maxMailbox` allows');
-    } else if (!replyTo.admit(`${this.service}.${method}`)) {
-      call.refuse('the replies of the method exceed `limits.maxDataQueueBytes`');
-    } else call.run(run);
+    this.#waiting.enter(new IncomingCall(this, method, request, replyTo, trace), from);
   }
 
-  waiting(call: IncomingCall, isWaiting: boolean): void {
-    if (isWaiting) this.#running.add(call);
+  hasFullMailbox(method: string): boolean {
+    const { maxMailbox } = this.node.limits;
+    return this.#running.all.length >= maxMailbox && this.#running.countOf(method) >= maxMailbox;
+  }
+
+  running(call: IncomingCall, isRunning: boolean): void {
+    if (isRunning) this.#running.add(call);
     else this.#running.remove(call);
-    if (this.#running.all.length === 0) this.#onIdle?.();
+    this.checkIdle();
+  }
+
+  checkIdle(): void {
+    if (this.#onIdle && this.#isIdle) this.#onIdle();
+  }
+
+  get #isIdle(): boolean {
+    return this.#running.all.length + this.#waiting.all.size === 0;
+  }
+
+  beginStop(): void {
+    this.#waiting.beginStop();
+  }
+
+  handBack(): void {
+    this.#waiting.handBack();
   }
 
   /** A replica has no state. */
@@ -73,11 +99,18 @@ export class ReplicaActor implements LocalActor, CallHost {
   }
 
   report(): ReplicaReport {
-    return { service: this.service, running: this.#running.all.length, ...this.counts.report() };
+    const waiting = this.#waiting.all.size;
+    return {
+      service: this.service,
+      running: this.#running.all.length,
+      ...(waiting > 0 && { waiting }),
+      ...this.counts.report(),
+      ...this.loadReports.report(),
+    };
   }
 
   async settled(): Promise<void> {
-    if (this.#running.all.length === 0 || this.hasEnded) return;
+    if (this.#isIdle || this.hasEnded) return;
     await new Promise<void>((resolve) => {
       this.#onIdle = resolve;
     });
@@ -86,6 +119,8 @@ export class ReplicaActor implements LocalActor, CallHost {
   stop(): void {
     if (this.hasEnded) return;
     if (this.node.replicas.get(this.service) === this) this.node.replicas.delete(this.service);
+    this.handBack();
+    this.loadReports.stop();
     this.#lifecycle.ended('stopped');
     for (const call of this.#running.all) call.cutOff();
     this.#onIdle?.();

@@ -7,6 +7,7 @@ import {
 } from '../../inspect/service-reports.ts';
 import { SERVICES } from '../../limits/services.ts';
 import type { Clock } from '../../ports.ts';
+import { RecentCount } from './recent-count.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -21,8 +22,7 @@ interface Streak {
 export class ReplicaCounts {
   calls = 0;
   readonly #clock: Clock;
-  /** The number of failures in each of the recent minutes. */
-  readonly #minutes = new Map<number, number>();
+  readonly #failures: RecentCount;
   readonly #methodStreaks = new Map<string, Streak>();
   #streak: Streak | undefined;
   #lastFailure: Failure | null = null;
@@ -30,6 +30,7 @@ export class ReplicaCounts {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#failures = new RecentCount(clock);
   }
 
   succeeded(method: string): void {
@@ -40,9 +41,7 @@ export class ReplicaCounts {
   /** `error` must contain no secrets. */
   failed(method: string, error: string, location: string | null = null): void {
     const at = this.#clock.now();
-    const minute = Math.floor(at / MINUTE_MS);
-    this.#minutes.set(minute, (this.#minutes.get(minute) ?? 0) + 1);
-    this.#forgetOldMinutes();
+    this.#failures.add();
     const extended = (streak: Streak | undefined) => ({ count: (streak?.count ?? 0) + 1, at });
     this.#streak = extended(this.#streak);
     this.#methodStreaks.set(method, extended(this.#methodStreaks.get(method)));
@@ -66,7 +65,6 @@ export class ReplicaCounts {
   }
 
   report(): Omit<ReplicaReport, 'service' | 'running'> {
-    this.#forgetOldMinutes();
     const now = this.#clock.now();
     const isFailing = ({ count, at }: Streak) =>
       count >= SERVICES.maxFailures && now - at < RECENT_MINUTES * MINUTE_MS;
@@ -74,16 +72,11 @@ export class ReplicaCounts {
     const reported = ({ at, ...rest }: Failure) => ({ ...rest, agoMs: Math.round(now - at) });
     return {
       calls: this.calls,
-      recentFailures: [...this.#minutes.values()].reduce((sum, count) => sum + count, 0),
+      recentFailures: this.#failures.sum,
       isFailing: failing.length > 0 || (this.#streak !== undefined && isFailing(this.#streak)),
       failingMethods: failing.slice(0, SERVICES.maxReportedMethods).map(([method]) => method),
       lastFailure: this.#lastFailure && reported(this.#lastFailure),
       lastBug: this.#lastBug && reported(this.#lastBug),
     };
-  }
-
-  #forgetOldMinutes(): void {
-    const first = Math.floor(this.#clock.now() / MINUTE_MS) - RECENT_MINUTES;
-    for (const minute of this.#minutes.keys()) if (minute < first) this.#minutes.delete(minute);
   }
 }

@@ -19,6 +19,9 @@ import type { Clock } from '../../ports.ts';
 /** A nested call to a hanging replica ends as `cancelled`, because the outer call expires first. */
 const FAULTS: readonly AskReason[] = ['failed', 'timeout', 'cancelled', 'not_serializable'];
 
+/** More pending calls than any replica can have. Unlike `Infinity`, it can still be chosen. */
+const LAST_RESORT = 2 ** 32;
+
 const NONE: readonly Ref[] = [];
 
 /** Counts the successes in this process. It orders calls, and costs less than reading a clock. */
@@ -91,6 +94,10 @@ class ReplicaState extends Streak {
 
 class MethodState extends Streak {
   readonly replica: ReplicaState;
+  /** The calls in a row that have ended with a `ServiceError`. */
+  errors = 0;
+  /** How long the last successful call has taken. */
+  lastSuccessMs = 0;
 
   constructor(replica: ReplicaState) {
     super();
@@ -109,12 +116,14 @@ const methodStates = new WeakMap<Ref, MethodState>();
 export interface Attempt {
   readonly state: MethodState;
   readonly beganAt: number;
+  readonly sentAt: number;
   readonly isProbe: boolean;
 }
 
 /** The health of the replicas that have one method. */
 export class ReplicaHealth implements RouteRules {
   readonly passesEndedMembers = true;
+  readonly passesFullNodes = true;
   readonly #groups: GroupTable;
   readonly #clock: Clock;
   readonly #service: string;
@@ -128,8 +137,10 @@ export class ReplicaHealth implements RouteRules {
     this.#group = group;
   }
 
-  pendingOf(member: Ref): number {
-    return this.#stateOf(member).replica.pending;
+  /** A replica that only returns errors looks idle, but must get no more than its turn. */
+  pendingOf(member: Ref, hasTurn: boolean): number {
+    const { errors, replica } = this.#stateOf(member);
+    return replica.pending + (hasTurn || errors < SERVICES.maxFailures ? 0 : LAST_RESORT);
   }
 
   /** At most half of the replicas are skipped, so that the others get at most twice their load. */
@@ -151,10 +162,13 @@ export class ReplicaHealth implements RouteRules {
     const state = this.#stateOf(member);
     state.replica.pending += 1;
     const probesReplica = state.replica.calling(now);
-    return { state, beganAt: successCount, isProbe: state.calling(now) || probesReplica };
+    const isProbe = state.calling(now) || probesReplica;
+    return { state, beganAt: successCount, sentAt: now, isProbe };
   }
 
-  succeeded({ state }: Attempt): void {
+  succeeded({ state, sentAt }: Attempt): void {
+    state.errors = 0;
+    state.lastSuccessMs = Math.ceil(this.#clock.now() - sentAt);
     successCount += 1;
     state.replica.pending -= 1;
     state.succeeded();
@@ -162,10 +176,12 @@ export class ReplicaHealth implements RouteRules {
   }
 
   /** A call with a key is not counted, because no other replica gets its bad requests. */
-  failed({ state, beganAt, isProbe }: Attempt, error: unknown, hasKey: boolean): void {
+  failed(attempt: Attempt, error: unknown, hasKey: boolean): void {
+    const { state, beganAt, isProbe } = attempt;
+    if (ServiceError.is(error)) state.errors += 1;
     state.replica.pending -= 1;
     const streaks = [state, state.replica];
-    const isCounted = !hasKey && isFault(error);
+    const isCounted = !hasKey && isFault(error) && !this.#isImpatience(attempt, error);
     const others = isCounted ? this.#othersThan(state) : [];
     if (isCounted || ServiceError.is(error)) {
       for (const streak of streaks) streak.hasLastCallFailed = isCounted;
@@ -176,6 +192,13 @@ export class ReplicaHealth implements RouteRules {
       // This probe has shown nothing about the replica, so the next call replaces it.
       for (const streak of streaks) streak.probeAgain();
     }
+  }
+
+  /** A cancellation shows nothing if another replica has needed longer for its last success. */
+  #isImpatience({ state, sentAt }: Attempt, { reason }: AskError): boolean {
+    if (reason !== 'cancelled') return false;
+    const tookMs = Math.ceil(this.#clock.now() - sentAt);
+    return this.#othersThan(state).some(({ lastSuccessMs }) => lastSuccessMs > tookMs);
   }
 
   #othersThan(state: MethodState): readonly MethodState[] {
@@ -195,6 +218,12 @@ export class ReplicaHealth implements RouteRules {
   }
 }
 
-function isFault(error: unknown): boolean {
+/** The number of this node's pending calls of a service. */
+export function pendingCallsOf(groups: GroupTable, service: string): number {
+  const replicas = groups.members(serviceGroup(service));
+  return replicas.reduce((sum, replica) => sum + (replicaStates.get(replica)?.pending ?? 0), 0);
+}
+
+function isFault(error: unknown): error is AskError {
   return error instanceof AskError && error.delivered !== 'no' && FAULTS.includes(error.reason);
 }

@@ -9,6 +9,7 @@ import { ActorLimitError, InvalidArgumentError, NameError } from '../../errors/a
 import { ClusterNotStartedError, preview } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
 import { checkOptions } from '../config/arguments.ts';
+import { checkedSlots, type ReplicaOptions } from './concurrency.ts';
 import { checkedMethods, checkServiceName } from './methods.ts';
 import { ReplicaActor } from './replica-actor.ts';
 
@@ -52,9 +53,15 @@ export class ServiceReplica {
 }
 
 /** Implements `actors.serve`. */
-export async function serve(actors: Actors, name: string, given: unknown): Promise<ServiceReplica> {
+export async function serve(
+  actors: Actors,
+  name: string,
+  given: unknown,
+  options: ReplicaOptions = {},
+): Promise<ServiceReplica> {
   checkServiceName('service', name);
   const methods = checkedMethods(name, given);
+  const slots = checkedSlots(options, [...methods.keys()]);
   await actors.whenStarted();
   if (actors.isGathering) throw new ClusterNotStartedError();
   const node = actors.running();
@@ -74,7 +81,7 @@ export async function serve(actors: Actors, name: string, given: unknown): Promi
     if (!present) actor.stop();
     throw new NameError(name, 'full');
   }
-  actor.replace(methods);
+  actor.replace(methods, slots);
   node.replicas.set(name, actor);
   const replica = new ServiceReplica(actor);
   // A deploy may stop the previous replica as soon as this one reports that it is ready.
@@ -85,6 +92,7 @@ export async function serve(actors: Actors, name: string, given: unknown): Promi
 async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
   const { node, service } = actor;
   node.replicas.delete(service);
+  actor.beginStop();
   node.directory.setGroups(actor.number, []);
   const finished = announced(node).then(() => {
     actor.replace(new Map());

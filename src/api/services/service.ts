@@ -11,6 +11,8 @@ import { trackCall } from '../../errors/first-calls.ts';
 import { ClusterNotStartedError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
 import { isExiting } from '../../system/signals.ts';
+import { checkOptions } from '../config/arguments.ts';
+import { outerCallOf } from './call-argument.ts';
 import { namedError, noReplicaError } from './call-errors.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
 import { readReply, writeRequest } from './protocol.ts';
@@ -25,6 +27,17 @@ export interface ServiceAskOptions extends AskOptions {
    * to the same replica for all methods that it has, even if that replica keeps failing.
    */
   readonly by?: MemberChoice | undefined;
+}
+
+/**
+ * The defaults for the calls of a handle. The options of a call take precedence. A `ServiceCall`
+ * always has a `timeoutMs` and never a `by`, so a nested call keeps its caller's deadline.
+ */
+export interface ServiceOptions {
+  /** Which replica gets a call. Default 'roundRobin'. 'leastPending' avoids a slow replica. */
+  readonly by?: MemberChoice | undefined;
+  /** The timeout of `ask` in milliseconds. Default 5,000. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** The input may be omitted if the method accepts `undefined`. */
@@ -42,18 +55,25 @@ const MAX_CACHED_GROUPS = 1_000;
 export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, ServiceMethod>> {
   readonly name: string;
   readonly #actors: Actors;
+  readonly #by: MemberChoice;
+  readonly #timeoutMs: number;
   readonly #groups = new Map<string, string>();
 
   /** @internal */
-  constructor(name: string, actors: Actors) {
+  constructor(name: string, actors: Actors, defaults: ServiceOptions = {}) {
     checkServiceName('service', name);
+    checkOptions('service', defaults, ['by', 'timeoutMs']);
+    const { by = 'roundRobin', timeoutMs } = defaults;
+    checkChoice(by);
+    this.#by = by;
+    this.#timeoutMs = timeLimitMs(timeoutMs);
     this.name = name;
     this.#actors = actors;
   }
 
   /**
    * Calls a method on one of the replicas that have it, and resolves to a copy of its result. The
-   * default timeout is 5,000 ms.
+   * default timeout is that of the handle, or else 5,000 ms.
    *
    * A call runs at most once. If a replica refuses it before it runs, as a stopping one does, it
    * goes to another replica, so do not modify the input or `meta` until the call has settled.
@@ -71,13 +91,15 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     return trackCall(this.#ask(method, input, options ?? {}));
   }
 
-  async #ask(method: string, input: unknown, options: ServiceAskOptions): Promise<unknown> {
+  async #ask(method: string, input: unknown, given: ServiceAskOptions): Promise<unknown> {
     const group = this.#groupOf(method);
+    const outer = outerCallOf(given);
+    const options: ServiceAskOptions = outer?.withoutSignal() ?? given;
     checkAskOptions(options, 'by', 'meta');
-    const { by = 'roundRobin', meta, signal } = options;
+    const { by = this.#by, meta, signal, timeoutMs: givenMs = this.#timeoutMs } = options;
     checkChoice(by);
     const request = writeRequest(method, input, meta);
-    let timeoutMs = timeLimitMs(options.timeoutMs);
+    let timeoutMs = timeLimitMs(givenMs);
     const run = this.#actors.openLife;
     if (!run) throw new ClusterNotStartedError();
     const { clock, counters } = run.ports;
@@ -99,7 +121,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       try {
         const { payloadWarnings } = run.node;
         const { asksWithBuffers } = payloadWarnings;
-        const answer = asked.askUnmeasured(request, { timeoutMs, signal }, measured?.trace);
+        const limits = { timeoutMs, signal };
+        const answer = asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
         if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
           payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
         }

@@ -8,7 +8,20 @@ import { fail, hang, simulated } from './simulated.ts';
 const SEEDS = Array.from({ length: allOrFew(40, 3) }, (_, index) => index + 1);
 const NODES = [1, 2, 3, 4];
 
-async function scenario(seed: number) {
+/** How often a call may have run, for each way in which it can end. */
+const ALLOWED = [
+  '1 replied',
+  '1 delivered: yes',
+  '0 delivered: no',
+  '0 delivered: maybe',
+  '1 delivered: maybe',
+];
+
+/** A call of a killed node never ends, and n1 is never killed. */
+const isRight = ({ from, runs, end }: { from: number; runs: number; end?: string }) =>
+  end === undefined ? from !== 1 && runs <= 1 : ALLOWED.includes(`${runs} ${end}`);
+
+async function scenario(seed: number, concurrency?: number) {
   const world = await simulated(NODES.length, { reconnectMaxDelayMs: 2_000 }, seed);
   const { on, pause, sim } = world;
   const random = seededRandom(seed).fork('services');
@@ -29,7 +42,7 @@ async function scenario(seed: number) {
     replicas.set(
       n,
       on(n)
-        .serve('users', hasExtra ? { get, extra: get } : { get })
+        .serve('users', hasExtra ? { get, extra: get } : { get }, { concurrency })
         .catch(() => undefined),
     );
   }
@@ -66,7 +79,7 @@ async function scenario(seed: number) {
   ];
   for (const n of NODES) serve(n, true);
   await sim.advance(100);
-  return { ...world, calls, deploysOf, faults, pick, play, serve };
+  return { ...world, call, calls, deploysOf, faults, pick, play, serve };
 }
 
 test.for(SEEDS)(
@@ -98,16 +111,6 @@ test.for(SEEDS)(
     sim.restore();
     sim.thaw();
     await sim.advance(20_000);
-    const allowed = [
-      '1 replied',
-      '1 delivered: yes',
-      '0 delivered: no',
-      '0 delivered: maybe',
-      '1 delivered: maybe',
-    ];
-    // A call of a killed node never ends, and n1 is never killed.
-    const isRight = ({ from, runs, end }: (typeof calls)[number]) =>
-      end === undefined ? from !== 1 && runs <= 1 : allowed.includes(`${runs} ${end}`);
     expect(calls.filter((call) => !isRight(call))).toEqual([]);
 
     sim.start();
@@ -115,5 +118,39 @@ test.for(SEEDS)(
     for (const n of NODES) await outcome(on(n).serve('users', { get: n === 4 ? fail : () => n }));
     await tally(24, () => users.ask('get'), 10);
     expect(await tally(9, () => users.ask('get'), 0)).toEqual({ 1: 3, 2: 3, 3: 3 });
+  },
+);
+
+test.for(SEEDS)(
+  'in an overload with faults, no call runs twice or after its refusal, and no slot is lost, with seed %i',
+  async (seed) => {
+    const { call, calls, deploysOf, pause, pick, play, sim, tally, users } = await scenario(
+      seed,
+      1,
+    );
+    let overloads = 0;
+    sim.node('n1').cluster.events$.subscribe((event) => {
+      if (event.type === 'warning' && event.code === 'CHARTMESH_SERVICE_OVERLOADED') overloads += 1;
+    });
+    const peak = async () => {
+      for (let count = 0; count < 400; count += 1) {
+        call(1);
+        await pause(8);
+      }
+    };
+    const peaks = peak().then(peak).then(peak);
+    await play([0, 3, 50, 400], (n) => [
+      ...deploysOf(n),
+      () => sim.resetLinks('n1', `n${n}`),
+      () => sim.node(`n${n}`).status !== 'off' && sim[pick(['kill', 'freeze'] as const)](`n${n}`),
+      () => sim.thaw(),
+    ]);
+    await sim.settle(peaks);
+    sim.thaw();
+    await sim.advance(20_000);
+    expect([calls.filter((each) => !isRight(each)), overloads > 0]).toEqual([[], true]);
+
+    const ask = () => users.ask('get', calls.push({ from: 1, runs: 0 }) - 1).then(() => 'replied');
+    expect(await tally(8, ask, 400)).toEqual({ replied: 8 });
   },
 );

@@ -142,22 +142,25 @@ describe("a node's diagnosis", () => {
   });
 
   test.each([
-    [100, 0],
-    [1_500, 1],
+    [100, 10, 0],
+    [1_500, 10, 1],
+    [1_500, 2_000, 0],
+    [3_000, 4_000, 1],
   ])(
-    'counts a call that is cancelled after %i ms as %i failures, and logs no bug',
-    async (afterMs, recentFailures) => {
+    'counts a call that is cancelled after %i ms, if a success took %i ms, as %i failures',
+    async (afterMs, usualMs, recentFailures) => {
       const { diagnose, eventsOn, on, outcome, pause, sim, users } = await diagnosed();
       const reports = eventsOn(1, 'service.threw');
       await outcome(
         on(1).serve('users', {
-          get: (_, { signal }) => pause(2_000).then(() => signal.throwIfAborted()),
+          get: (ms: number, { signal }) => pause(ms).then(() => signal.throwIfAborted()),
         }),
       );
+      await outcome(users.ask('get', usualMs));
       const controller = new AbortController();
       sim.clock.setTimeout(() => controller.abort(), afterMs);
-      await outcome(users.ask('get', 0, { signal: controller.signal }));
-      await sim.advance(2_000);
+      await outcome(users.ask('get', 4_000, { signal: controller.signal }));
+      await sim.advance(4_000);
       expect([(await diagnose()).replicas, reports]).toMatchObject([[{ recentFailures }], []]);
     },
   );

@@ -57,8 +57,9 @@ export class CallLine {
     this.#clock.afterPoll(() => {
       const pauseMs = this.#clock.now() - pausedAt;
       // One poll reads only a part of a socket's backlog, which is few calls if they are large.
-      const hasMore = this.#queue.bytes - bytes >= SERVICES.backlogBytes;
-      if (hasMore && pauseMs < SERVICES.sliceMs) this.#pause(pausedAt);
+      const { first } = this.#queue;
+      const hasMore = first && this.#queue.bytes - bytes >= SERVICES.backlogBytes;
+      if (hasMore && pauseMs < sliceMs(pauseMs, first)) this.#pause(pausedAt);
       else this.#runSlice(pauseMs);
     });
   }

@@ -124,14 +124,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.rpc_method }} fail"
-          description: "See `chartmesh doctor`. Start the service, or fix its bug. `_OTHER` is a method that the caller has never reached."
+          description: "See `chartmesh doctor`. Start the service, add replicas, or fix its bug. `_OTHER` is a method that the caller has never reached."
 
-      # Callers skip a broken replica, so it fails too few of their calls for the rule above.
+      # Callers skip a broken replica, so it fails too few of their calls for the rule above. On a
+      # replica, a call that ends as `busy`, `timeout` or `no_actor` has never started.
       - alert: ChartmeshServiceReplicaFailing
         expr: |
           sum by (job, instance, rpc_method) (
-            rate(rpc_server_call_duration_count{rpc_system_name="chartmesh", error_type!=""}[5m])
-            or rate(rpc_server_call_duration_seconds_count{rpc_system_name="chartmesh", error_type!=""}[5m])
+            rate(rpc_server_call_duration_count{rpc_system_name="chartmesh", error_type!~"|busy|timeout|no_actor"}[5m])
+            or rate(rpc_server_call_duration_seconds_count{rpc_system_name="chartmesh", error_type!~"|busy|timeout|no_actor"}[5m])
           ) / sum by (job, instance, rpc_method) (
             rate(rpc_server_call_duration_count{rpc_system_name="chartmesh"}[5m])
             or rate(rpc_server_call_duration_seconds_count{rpc_system_name="chartmesh"}[5m])
@@ -141,3 +142,18 @@ groups:
         annotations:
           summary: "Most calls of {{ $labels.rpc_method }} fail on {{ $labels.instance }}"
           description: "See its last bug with `chartmesh doctor`. Fix the cause, or roll back."
+
+      - alert: ChartmeshServiceOverloaded
+        expr: |
+          sum by (job, instance, rpc_method) (
+            rate(rpc_server_call_duration_count{rpc_system_name="chartmesh", error_type=~"busy|timeout"}[5m])
+            or rate(rpc_server_call_duration_seconds_count{rpc_system_name="chartmesh", error_type=~"busy|timeout"}[5m])
+          ) / sum by (job, instance, rpc_method) (
+            rate(rpc_server_call_duration_count{rpc_system_name="chartmesh"}[5m])
+            or rate(rpc_server_call_duration_seconds_count{rpc_system_name="chartmesh"}[5m])
+          ) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.rpc_method }} cannot start on {{ $labels.instance }}"
+          description: "See `chartmesh doctor`. Add replicas, or check what the method waits for."

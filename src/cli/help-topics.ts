@@ -503,19 +503,24 @@ method threw anything but a ServiceError, if its reply could not be sent, if its
 if the method had too many running calls. The status is ok, failing, or unknown if the node does not
 answer.
 
+\`waiting\` counts the calls that cannot start yet, and \`refused\` those that were refused or timed
+out in the last 5 minutes because they had to wait. Only a terminal shows these columns and the
+status \`overloaded\`.
+
 \`ls services NAME\` prints a row for each method. A method may also have the status \`missing\`,
 which means that calls find no replica with that method. A replica reports at most 10 failing
 methods, and if it has that many, its other methods have the status \`unknown\`. \`ls groups\` lists
 the groups of \`actors.group\`.
 
-\`doctor\` reports the following problems, and \`ls services\` warns of the first three. The first
-three change the exit code only with --strict, and the fourth never changes it. In
+\`doctor\` reports the following problems, and \`ls services\` warns of the first four. An
+overload and an empty group never change the exit code, and the others do so only with --strict. In
 \`doctor --json\`, \`trouble\` is:
 
-  failing_replica   the latest calls of a replica, or of one of its methods, have all failed
-  no_replica        a service is called, but no node serves it
-  no_method         a method is called, but no replica that the caller reaches has it
-  empty_group       a group is asked, but has no member
+  failing_replica      the latest calls of a replica, or of one of its methods, have all failed
+  overloaded_replica   a replica has recently not kept up
+  no_replica           a service is called, but no node serves it
+  no_method            a method is called, but no replica that the caller reaches has it
+  empty_group          a group is asked, but has no member
 
 The last three are reported by the calling node, until a replica or a group member appears, or for 5
 minutes after the last call. Guests and nodes up to release 1.0.0 do not report their calls.

@@ -135,6 +135,12 @@ export const GAUGES = {
     description: 'Steps that wait for a permit on this node',
     attributes: ['queue'],
   },
+  /** Calls that wait on this node for a slot of a replica's `concurrency`, or for its thread. */
+  'chartmesh.service.waiting': {
+    unit: '{call}',
+    description: 'Calls of a service that wait for their start on this node',
+    attributes: ['service'],
+  },
   'chartmesh.entity.active': {
     unit: '{entity}',
     description: 'Entities that run on this node',

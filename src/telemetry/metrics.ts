@@ -135,6 +135,11 @@ export class Metrics {
       }
       for (const [queue, length] of lengths) report(length, { queue });
     });
+    gauge('chartmesh.service.waiting', (report) => {
+      for (const [service, replica] of this.#inside.actors.openLife?.node.replicas ?? []) {
+        report(replica.report().waiting ?? 0, { service });
+      }
+    });
     const { inventory } = this.#inside.actors;
     if (inventory === null) return;
     gauge('chartmesh.entity.active', (report) => reportActive(inventory, report));

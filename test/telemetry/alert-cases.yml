@@ -235,7 +235,7 @@ tests:
           - exp_labels: { job: shop, rpc_method: users/get, severity: warning }
             exp_annotations:
               summary: 10% of the calls of users/get fail
-              description: "See `chartmesh doctor`. Start the service, or fix its bug. `_OTHER` is a method that the caller has never reached."
+              description: "See `chartmesh doctor`. Start the service, add replicas, or fix its bug. `_OTHER` is a method that the caller has never reached."
       - alertname: ChartmeshServiceReplicaFailing
         eval_time: 10m
         exp_alerts:
@@ -243,3 +243,22 @@ tests:
             exp_annotations:
               summary: Most calls of users/get fail on b
               description: "See its last bug with `chartmesh doctor`. Fix the cause, or roll back."
+      - { alertname: ChartmeshServiceOverloaded, eval_time: 10m, exp_alerts: [] }
+  # A replica that refuses most calls is overloaded, and not broken.
+  - interval: 1m
+    input_series:
+      - series: 'rpc_server_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="ok"}'
+        values: 0+30x20
+      - series: 'rpc_server_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="busy", error_type="busy"}'
+        values: 0+60x20
+      - series: 'rpc_server_call_duration_count{job="shop", instance="a", rpc_system_name="chartmesh", rpc_method="users/get", rpc_status_code="timeout", error_type="timeout"}'
+        values: 0+10x20
+    alert_rule_test:
+      - { alertname: ChartmeshServiceReplicaFailing, eval_time: 10m, exp_alerts: [] }
+      - alertname: ChartmeshServiceOverloaded
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: shop, instance: a, rpc_method: users/get, severity: warning }
+            exp_annotations:
+              summary: 70% of the calls of users/get cannot start on a
+              description: "See `chartmesh doctor`. Add replicas, or check what the method waits for."

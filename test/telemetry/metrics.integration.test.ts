@@ -47,6 +47,7 @@ test('a node reports the metrics of the catalog, with durations in seconds and w
   void shards.run();
   await shards.started;
   await transport.request({ shard: 1, type: 'look' });
+  await actors.serve('users', { count: () => 1 });
 
   const measured = async (name: string, attributes = {}) => {
     const points = (await collected.metrics()).get(name) ?? [];

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { ServiceError } from '../../src/index.ts';
 import { RPC_HISTOGRAMS } from '../../src/telemetry/catalog.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
+import { serveOverloaded } from '../support/overloaded-replica.ts';
 import { callTimes, startServiceNodes } from '../support/service-nodes.ts';
 import { Collected } from '../support/telemetry.ts';
 
@@ -41,6 +42,16 @@ test.each(Object.entries(RPC_HISTOGRAMS))(
     expect(await series('chartmesh.ask.duration')).toEqual([]);
   },
 );
+
+test('an overloaded replica reports its waiting calls, and records those that never started', async () => {
+  const { web, series, collected } = await start();
+  await serveOverloaded(web);
+  await expect
+    .poll(async () => (await collected.metrics()).get('chartmesh.service.waiting'))
+    .toContainEqual(expect.objectContaining({ attributes: { service: 'search' }, value: 2 }));
+  const statuses = (await series('rpc.server.call.duration')).map((each) => each['error.type']);
+  expect(statuses.filter((status) => status !== 'busy')).toEqual(['timeout']);
+});
 
 test('a nested call continues the trace, with one span on each side of each call', async () => {
   const { web, actors, collected } = await start();

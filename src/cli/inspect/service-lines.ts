@@ -1,7 +1,8 @@
 /** The wording of the problems of services and groups in `doctor` and `ls`. */
 import { type CallFailure, RECENT_MINUTES } from '../../inspect/service-reports.ts';
 import {
-  SERVICE_REMEDIES,
+  isConsequence,
+  remedyOf,
   type ServiceFinding,
   someNames,
 } from '../../operations/diagnosis/service-findings.ts';
@@ -11,15 +12,20 @@ import { durationText } from '../terminal/durations.ts';
 export function serviceHeadline(found: ServiceFinding): string {
   if (found.trouble === 'empty_group') return `group ${found.group}: asks find no member`;
   const { service, methods } = found;
+  if (found.trouble === 'overloaded_replica') {
+    return `service ${service}: overloaded on ${found.node}, in ${someNames(methods)}`;
+  }
   if (found.trouble !== 'failing_replica') {
     return `service ${service}: calls of ${someNames(methods)} find no replica`;
   }
   const calls = methods.length === 1 ? `calls of ${methods[0]}` : 'calls';
-  return `service ${service}: ${calls} keep failing on ${found.node}`;
+  const outcome = isConsequence(found) ? 'time out' : 'keep failing';
+  return `service ${service}: ${calls} ${outcome} on ${found.node}`;
 }
 
 export function serviceLines(found: ServiceFinding): readonly string[] {
-  const details = [...evidenceOf(found), `${SERVICE_REMEDIES[found.trouble]}.`];
+  if (isConsequence(found)) return [];
+  const details = [...evidenceOf(found), `${remedyOf(found)}.`];
   return [serviceHeadline(found), ...details.map((line) => `  ${line}`)];
 }
 
@@ -38,6 +44,11 @@ export function occasionalFailureLines({ services }: ServiceSurvey): readonly st
 }
 
 function evidenceOf(found: ServiceFinding): readonly string[] {
+  if (found.trouble === 'overloaded_replica') {
+    const { agoMs, waiting, recentRefusals, recentFailures } = found;
+    const recent = `${recentRefusals} refused and ${recentFailures} failed in the last ${RECENT_MINUTES} min`;
+    return [`last seen ${durationText(agoMs)} ago; ${waiting} waiting, ${recent}`];
+  }
   if (found.trouble !== 'failing_replica') {
     const { count, agoMs, callers } = found;
     return [`${count} failed, the last ${durationText(agoMs)} ago, from ${someNames(callers)}`];

@@ -2,12 +2,18 @@
 import { shortened } from '../../errors/short-text.ts';
 import { ClusterError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
-import { serviceFindingsIn, someNames } from '../../operations/diagnosis/service-findings.ts';
+import {
+  conditionOf,
+  isServiceFault,
+  serviceFindingsIn,
+  someNames,
+} from '../../operations/diagnosis/service-findings.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
 import type {
   ServiceSurvey,
   SurveyedMethod,
+  SurveyedReplica,
   SurveyedService,
 } from '../../operations/inventory/service-survey.ts';
 import { membershipsOf, surveyOf } from '../../operations/inventory/services.ts';
@@ -41,8 +47,11 @@ export async function listServices(call: Call): Promise<void> {
   const services = selected((await survey(call)).services, call.kind, 'service');
   if (call.kind === '') printReplicas(call, services);
   else printMethods(call, services);
-  const problems = serviceFindingsIn({ services, groups: [] }).map(serviceHeadline);
-  for (const problem of problems) call.warn(new ServiceTroubleError(problem));
+  for (const found of serviceFindingsIn({ services, groups: [] })) {
+    const problem = new ServiceTroubleError(serviceHeadline(found));
+    if (isServiceFault(found)) call.warn(problem);
+    else call.note(problem);
+  }
 }
 
 export async function listGroups(call: Call): Promise<void> {
@@ -85,16 +94,20 @@ function selected<T extends { readonly name: string }>(
   throw new NotFoundError(`no ${what} is called ${name}`, `The nodes have ${names}.`);
 }
 
-function printReplicas({ printer }: Call, services: readonly SurveyedService[]): void {
+/** Scripts rely on the columns and the statuses, so only a terminal shows the load in the table. */
+function printReplicas({ printer, around }: Call, services: readonly SurveyedService[]): void {
+  const isForPeople = around.stdout.isTTY === true && !printer.isJson;
   const rows = services.flatMap(({ name: service, replicas, methods: all }) =>
     replicas.map(({ node, report }) => {
       const { calls, running, recentFailures, lastFailure, lastBug } = report ?? NOT_REPORTED;
-      const status = report === null ? 'unknown' : report.isFailing ? 'failing' : 'ok';
+      const status = replicaStatusOf(report, isForPeople);
       const methods = all.flatMap(({ name, nodes }) => (nodes.includes(node) ? name : []));
       const counts = { calls, running, recentFailures };
-      return { service, node, status, methods, ...counts, lastFailure, lastBug };
+      return { service, node, status, methods, ...counts, lastFailure, lastBug, ...loadOf(report) };
     }),
   );
+  // Without load these columns are left out, so that the table fits in a narrow terminal.
+  const showsLoad = isForPeople && rows.some((row) => row.waiting || row.recentRefusals);
   printer.list(
     rows,
     {
@@ -104,6 +117,10 @@ function printReplicas({ printer }: Call, services: readonly SurveyedService[]):
       methods: ({ methods }) => methods.length,
       calls: ({ calls }) => calls ?? '',
       running: ({ running }) => running ?? '',
+      ...(showsLoad && {
+        waiting: ({ waiting }) => waiting ?? '',
+        refused: ({ recentRefusals }) => recentRefusals ?? '',
+      }),
       failed: ({ recentFailures }) => recentFailures ?? '',
       'last bug': ({ lastBug }) =>
         lastBug?.location
@@ -113,6 +130,18 @@ function printReplicas({ printer }: Call, services: readonly SurveyedService[]):
     // The line number is at the end of a location, so cutting it would lose the most useful part.
     ['service', 'node', 'last bug'],
   );
+}
+
+function replicaStatusOf(report: SurveyedReplica['report'], isForPeople: boolean): string {
+  if (report === null) return 'unknown';
+  if (isForPeople) return conditionOf(report);
+  return report.isFailing ? 'failing' : 'ok';
+}
+
+function loadOf(report: SurveyedReplica['report']) {
+  if (report === null) return { waiting: null, recentRefusals: null, overloads: null };
+  const { waiting = 0, recentRefusals = 0, overloads = [] } = report;
+  return { waiting, recentRefusals, overloads };
 }
 
 /** Reduces a stack frame to its last folder, its file and its line, so that it fits in a table. */

@@ -1,7 +1,8 @@
 /** The console's wording of the problems of services and groups. */
 import { shortened } from '../../errors/short-text.ts';
 import {
-  SERVICE_REMEDIES,
+  isConsequence,
+  remedyOf,
   type ServiceFinding,
   serviceFindingsIn,
   someNames,
@@ -20,7 +21,7 @@ export function serviceProblems(
   survey: ServiceSurvey,
   names: ReadonlyMap<string, string>,
 ): readonly Problem[] {
-  const findings = serviceFindingsIn(survey);
+  const findings = serviceFindingsIn(survey).filter((found) => !isConsequence(found));
   const nameOf = (id: string) => names.get(id) ?? id;
   const problems = findings.slice(0, MAX_PROBLEMS).map((found) => problemOf(found, nameOf));
   if (findings.length === problems.length) return problems;
@@ -30,7 +31,16 @@ export function serviceProblems(
 }
 
 function problemOf(found: ServiceFinding, nameOf: (id: string) => string): Problem {
-  const remedy = SERVICE_REMEDIES[found.trouble];
+  const remedy = remedyOf(found).replaceAll('`', '');
+  if (found.trouble === 'overloaded_replica') {
+    return {
+      kind: 'overload',
+      title: `${short(found.service)} is overloaded on ${nameOf(found.node)}`,
+      detail: `In ${someNames(found.methods.map(short))}: ${remedy}`,
+      since: null,
+      place: { view: 'services', name: found.service },
+    };
+  }
   if (found.trouble === 'failing_replica') {
     const failure = found.lastBug ?? found.lastFailure;
     return {

@@ -1,4 +1,5 @@
 /** The views of services and of plain groups. */
+import { conditionOf } from '../../operations/diagnosis/service-findings.ts';
 import type { SurveyedService } from '../../operations/inventory/service-survey.ts';
 import { serviceProblems } from '../problems/services.ts';
 import type {
@@ -20,7 +21,9 @@ export async function services({ scene, place }: Call): Promise<ServicesView | S
   if (place.name === undefined) return { services: serviceSummaries(scene), failures };
   const service = scene.survey.services.find(({ name }) => name === place.name);
   return {
-    service: service ? { ...service, summary: summaryOf(service) } : null,
+    service: service
+      ? { ...service, summary: summaryOf(service), overloadedOn: overloadedOn(service) }
+      : null,
     problems: serviceProblems({ services: service ? [service] : [], groups: [] }, scene.names),
     failures,
   };
@@ -49,21 +52,34 @@ export function serviceLinks(scene: Scene): Pick<Frame, 'services' | 'groups'> {
   };
 }
 
-const hasProblems = ({ failing, missingMethods }: ServiceSummary) => failing + missingMethods > 0;
+const hasProblems = ({ failing, overloaded, missingMethods }: ServiceSummary) =>
+  failing + overloaded + missingMethods > 0;
+
+function overloadedOn({ replicas }: SurveyedService): readonly string[] {
+  return replicas.flatMap(({ node, report }) =>
+    report && conditionOf(report) === 'overloaded' ? node : [],
+  );
+}
 
 function summaryOf({ name, replicas, methods }: SurveyedService): ServiceSummary {
   const reports = replicas.flatMap(({ report }) => report ?? []);
-  const sum = (field: 'calls' | 'running' | 'recentFailures') =>
-    reports.length === 0 ? null : reports.reduce((total, report) => total + report[field], 0);
+  const sum = (field: 'calls' | 'running' | 'waiting' | 'recentRefusals' | 'recentFailures') =>
+    reports.length === 0
+      ? null
+      : reports.reduce((total, report) => total + (report[field] ?? 0), 0);
+  const conditions = reports.map(conditionOf);
   return {
     name,
     replicas: replicas.length,
-    failing: reports.filter(({ isFailing }) => isFailing).length,
+    failing: conditions.filter((each) => each === 'failing').length,
+    overloaded: conditions.filter((each) => each === 'overloaded').length,
     silent: replicas.length - reports.length,
     methods: methods.filter(({ nodes }) => nodes.length > 0).length,
     missingMethods: methods.filter(({ missed }) => missed).length,
     calls: sum('calls'),
     running: sum('running'),
+    waiting: sum('waiting'),
+    recentRefusals: sum('recentRefusals'),
     recentFailures: sum('recentFailures'),
   };
 }

@@ -2,7 +2,12 @@
  * Decides what is a problem in services and groups. `doctor` words these findings in
  * `cli/inspect/service-lines.ts`, and the console in `console/problems/services.ts`.
  */
-import { type CallFailure, RECENT_MINUTES } from '../../inspect/service-reports.ts';
+import {
+  type CallFailure,
+  type LoadCause,
+  RECENT_MINUTES,
+  type ReplicaReport,
+} from '../../inspect/service-reports.ts';
 import type { MissedCalls, ServiceSurvey, SurveyedService } from '../inventory/service-survey.ts';
 import { sumOfMissed } from '../inventory/services.ts';
 
@@ -15,6 +20,23 @@ interface FailingReplica {
   readonly lastFailure: CallFailure | null;
   /** Null unless it is recent, because an old bug does not explain the present failures. */
   readonly lastBug: CallFailure | null;
+  /** Set if an overload explains the failures. People are then shown only that overload. */
+  readonly isOverloaded?: true;
+}
+
+/** A replica has one of these findings for each cause. */
+interface OverloadedReplica {
+  readonly trouble: 'overloaded_replica';
+  readonly service: string;
+  readonly node: string;
+  readonly cause: LoadCause;
+  readonly methods: readonly string[];
+  /** The time since the cause was last observed. */
+  readonly agoMs: number;
+  /** These three count the calls of all methods of the replica. */
+  readonly waiting: number;
+  readonly recentRefusals: number;
+  readonly recentFailures: number;
 }
 
 interface MissingReplica extends MissedCalls {
@@ -29,9 +51,9 @@ interface EmptyGroup extends MissedCalls {
 }
 
 /** `doctor --json` prints these objects, so their fields must not change. */
-export type ServiceFinding = FailingReplica | MissingReplica | EmptyGroup;
+export type ServiceFinding = FailingReplica | OverloadedReplica | MissingReplica | EmptyGroup;
 
-export const SERVICE_REMEDIES = {
+const REMEDIES = {
   failing_replica:
     'Check that node and the systems that its methods call, then fix the cause or roll back',
   no_replica: 'Start a node that serves the service, or correct the name in the caller',
@@ -39,16 +61,51 @@ export const SERVICE_REMEDIES = {
   empty_group: 'Start a node with an actor that joins the group, or correct the name in the caller',
 } as const;
 
+const LOAD_REMEDIES: Record<LoadCause, string> = {
+  overloaded:
+    'Calls wait for too long. Add replicas, or make the method faster. If no call ends at all, check what the method waits for',
+  full: 'The waiting calls have reached their limit of memory. Add replicas, make the method faster, or raise `limits.maxDataQueueBytes`',
+  overruns:
+    'Calls keep running after their callers have timed out. If the method waits for a pool, pass the size of that pool as `concurrency` to `serve`. Otherwise check what it waits for, or raise `timeoutMs`',
+  self_calls:
+    'All slots of `concurrency` seem to be held by calls that wait for their own service. Give each method its own number, as in `concurrency: { page: 10, part: 10 }`',
+};
+
+/** An overload explains only the failures that follow it within this time. */
+const EXPLAINS_MS = 60_000;
+
 /** How many names a sentence lists. A service may have hundreds of methods. */
 const MAX_NAMED = 3;
 
-/** Failing replicas come first, and then whatever has missed the most calls. */
+/** Failing replicas come first, then overloaded ones, then whatever has missed the most calls. */
 export function serviceFindingsIn({ services, groups }: ServiceSurvey): readonly ServiceFinding[] {
   const empty = groups.flatMap(({ name, missed }): readonly EmptyGroup[] =>
     missed ? [{ trouble: 'empty_group', group: name, ...missed }] : [],
   );
   const missing = [...services.flatMap(missingIn), ...empty].sort((a, b) => b.count - a.count);
-  return [...services.flatMap(failingIn), ...missing];
+  return [...services.flatMap(failingIn), ...services.flatMap(overloadedIn), ...missing];
+}
+
+export function remedyOf(found: ServiceFinding): string {
+  return found.trouble === 'overloaded_replica'
+    ? LOAD_REMEDIES[found.cause]
+    : REMEDIES[found.trouble];
+}
+
+/** Whether the finding fails `--strict`. Scripts rely on it that the other two never have. */
+export function isServiceFault({ trouble }: ServiceFinding): boolean {
+  return trouble !== 'empty_group' && trouble !== 'overloaded_replica';
+}
+
+/** Whether the finding is only a consequence of an overload, which has its own finding. */
+export function isConsequence(found: ServiceFinding): boolean {
+  return found.trouble === 'failing_replica' && found.isOverloaded === true;
+}
+
+/** The state of a replica as people are shown it. */
+export function conditionOf(report: ReplicaReport): 'failing' | 'overloaded' | 'ok' {
+  if (report.isFailing && !failsFromLoad(report)) return 'failing';
+  return report.overloads?.length ? 'overloaded' : 'ok';
 }
 
 /** Formats names as `a, b, c and 7 more`. */
@@ -60,10 +117,50 @@ export function someNames(names: readonly string[]): string {
 function failingIn({ name: service, replicas }: SurveyedService): readonly FailingReplica[] {
   return replicas.flatMap(({ node, report }) => {
     if (!report?.isFailing) return [];
-    const { failingMethods: methods, recentFailures, lastFailure, lastBug: bug } = report;
-    const lastBug = bug && bug.agoMs <= RECENT_MINUTES * 60_000 ? bug : null;
-    const trouble = 'failing_replica';
-    return { trouble, service, node, methods, recentFailures, lastFailure, lastBug };
+    const { failingMethods: methods, recentFailures, lastFailure } = report;
+    const failures = { recentFailures, lastFailure, lastBug: recentBugOf(report) };
+    const load = failsFromLoad(report) && ({ isOverloaded: true } as const);
+    return { trouble: 'failing_replica', service, node, methods, ...failures, ...load };
+  });
+}
+
+function recentBugOf({ lastBug }: ReplicaReport): CallFailure | null {
+  return lastBug && lastBug.agoMs <= RECENT_MINUTES * 60_000 ? lastBug : null;
+}
+
+/**
+ * With `overruns` and `self_calls`, calls start and then time out, so the replica counts them as
+ * failures. The other causes lead to refusals, and so explain no failure.
+ */
+function failsFromLoad(report: ReplicaReport): boolean {
+  const { overloads = [], failingMethods, lastFailure } = report;
+  if (lastFailure === null || recentBugOf(report) !== null) return false;
+  const causes = overloads.filter(({ agoMs }) => agoMs <= lastFailure.agoMs + EXPLAINS_MS);
+  return [lastFailure.method, ...failingMethods].every((failing) =>
+    causes.some(
+      ({ cause, method }) => cause === 'self_calls' || (cause === 'overruns' && method === failing),
+    ),
+  );
+}
+
+function overloadedIn({ name: service, replicas }: SurveyedService): readonly OverloadedReplica[] {
+  return replicas.flatMap(({ node, report }) => {
+    if (!report?.overloads) return [];
+    const { overloads, waiting = 0, recentRefusals = 0, recentFailures } = report;
+    return [...new Set(overloads.map(({ cause }) => cause))].map((cause) => {
+      const own = overloads.filter((each) => each.cause === cause);
+      return {
+        trouble: 'overloaded_replica',
+        service,
+        node,
+        cause,
+        methods: own.map(({ method }) => method),
+        agoMs: Math.min(...own.map(({ agoMs }) => agoMs)),
+        waiting,
+        recentRefusals,
+        recentFailures,
+      };
+    });
   });
 }
 

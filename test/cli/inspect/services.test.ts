@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { callProgram } from '../../support/call-program.ts';
+import { callInTerminal, callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
+import { serveOverloaded, serveOverrunning } from '../../support/overloaded-replica.ts';
 import {
   BUG,
   BUG_LOCATION,
@@ -123,6 +124,66 @@ test('`doctor` points to occasional failures, and `ls services` shows a bug only
   expect((await run(web, 'ls services')).lines.slice(1, 3)).toEqual([
     'profiles good ok 1 1 0 1',
     'users bad ok 2 1 0 1 support/service-nodes.ts:6',
+  ]);
+});
+
+test('`doctor` calls an overloaded replica overloaded, and exits with 0 even with `--strict`', async () => {
+  const node = await LocalNode.start({ nodeName: 'a' });
+  await serveOverloaded(node.cluster);
+  expect(await run(node, 'doctor --strict')).toMatchObject({
+    code: 0,
+    lines: [
+      'service search: overloaded on a, in find',
+      ' last seen 0 s ago; 2 waiting, 3 refused and 0 failed in the last 5 min',
+      expect.stringContaining('Add replicas, or make the method faster'),
+      expect.stringMatching(/^no problem in the nodes/),
+    ],
+  });
+  expect(JSON.parse((await run(node, 'doctor --json')).lines[0] ?? '')).toMatchObject({
+    trouble: 'overloaded_replica',
+    cause: 'overloaded',
+    methods: ['find'],
+  });
+});
+
+test('`ls services` shows waiting and refused calls in a terminal and in JSON, but a pipe keeps its columns', async () => {
+  const node = await LocalNode.start({ nodeName: 'a' });
+  await serveOverloaded(node.cluster);
+  expect(await run(node, 'ls services --strict')).toMatchObject({
+    code: 0,
+    lines: ['service node status methods calls running failed last bug', 'search a ok 2 6 1 0'],
+    notes: ['chartmesh: service search: overloaded on a, in find', expect.any(String)],
+  });
+  const { stdout } = await callInTerminal('ls', 'services', '--seed', node.id);
+  expect(stdout.replace(/ +/g, ' ').split('\n')).toEqual([
+    'service node status methods calls running waiting refused failed last bug',
+    `search ${node.id} overloaded 2 6 1 2 3 0`,
+    '',
+  ]);
+  expect(JSON.parse((await run(node, 'ls services --json')).lines[0] ?? '')).toMatchObject({
+    status: 'ok',
+    waiting: 2,
+    recentRefusals: 3,
+    overloads: [{ method: 'find', cause: 'overloaded' }],
+  });
+});
+
+test('if calls outlast their callers, `doctor` advises `concurrency`, and scripts still see a failing replica', async () => {
+  const node = await LocalNode.start({ nodeName: 'a' });
+  await serveOverrunning(node.cluster);
+  expect(await run(node, 'doctor --strict')).toMatchObject({
+    code: 1,
+    lines: [
+      'service search: overloaded on a, in find',
+      ' last seen 0 s ago; 0 waiting, 0 refused and 10 failed in the last 5 min',
+      expect.stringContaining('pass the size of that pool as `concurrency`'),
+      expect.stringMatching(/^no problem in the nodes/),
+    ],
+  });
+  const { lines } = await run(node, 'doctor --json');
+  expect(lines.slice(0, 2).map((line) => JSON.parse(line))).toMatchObject([
+    { trouble: 'failing_replica', isOverloaded: true },
+    { trouble: 'overloaded_replica', cause: 'overruns' },
   ]);
 });
 

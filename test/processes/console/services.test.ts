@@ -12,6 +12,7 @@ import { describeBrowser, openBrowser } from '../../support/browser.ts';
 import { accessibilityFindings, textsOf } from '../../support/console-page.ts';
 import { freePort } from '../../support/free-port.ts';
 import { LocalNode } from '../../support/local-node.ts';
+import { serveOverloaded } from '../../support/overloaded-replica.ts';
 import { Program } from '../../support/program.ts';
 import { callTimes, joinGroups } from '../../support/service-nodes.ts';
 
@@ -41,7 +42,7 @@ describeBrowser('services in the console', () => {
       await replica.until(/serving/);
     }
     const page = await open(cluster, 1_440);
-    await expect.poll(() => textsOf(page, 'tbody tr')).toEqual(['users OK 2 2 0 0 0']);
+    await expect.poll(() => textsOf(page, 'tbody tr')).toEqual(['users OK 2 2 0 0 0 0 0']);
     await callTimes(cluster, 'users', 'list', 40);
     await callTimes(cluster, 'mail', 'send', 3);
     await expect
@@ -57,7 +58,7 @@ describeBrowser('services in the console', () => {
       .poll(() => textsOf(page, '[aria-label=Replicas] tbody tr'))
       .toEqual([
         expect.stringMatching(/^broken@\S+ Failing 2 /),
-        expect.stringMatching(/^healthy@\S+ OK 2 \d+ 0 0$/),
+        expect.stringMatching(/^healthy@\S+ OK 2 \d+ 0 0 0 0$/),
       ]);
     await expect
       .poll(() => textsOf(page, '.news .location'))
@@ -68,6 +69,27 @@ describeBrowser('services in the console', () => {
     await expect.poll(() => accessibilityFindings(page)).toEqual([]);
     await page.keyboard.press('Escape');
     await expect.poll(() => textsOf(page, 'h1')).toEqual(['Services']);
+  });
+
+  test('an overloaded replica is shown as overloaded, with its waiting and refused calls', async () => {
+    const { cluster } = await LocalNode.start({ nodeName: 'web' });
+    await serveOverloaded(cluster);
+    const page = await open(cluster, 1_440);
+    await expect
+      .poll(() => textsOf(page, 'tbody tr'))
+      .toEqual(['search 1 of 1 overloaded 1 2 6 1 2 3 0']);
+    await expect
+      .poll(() => textsOf(page, '.problems li'))
+      .toEqual([expect.stringMatching(/^search is overloaded on web In find: .* Add replicas/)]);
+    await page.getByRole('link', { name: 'search is overloaded' }).click();
+    await expect
+      .poll(() => textsOf(page, '[aria-label=Replicas] tbody tr'))
+      .toEqual([expect.stringMatching(/^web@\S+ Overloaded 2 6 1 2 3 0$/)]);
+    await expect
+      .poll(() => textsOf(page, '.methods li'))
+      .toEqual(['find overloaded on 1 of 1', 'count']);
+    await expect.poll(() => textsOf(page, 'main .alarm')).toEqual([]);
+    await expect.poll(() => accessibilityFindings(page)).toEqual([]);
   });
 
   test('200 methods and long names with markup are shown as text, and fit on a phone', async () => {

@@ -22,15 +22,18 @@ const SEVERE: readonly Problem['kind'][] = [
 ];
 
 /** A problem stays the same when its count changes. For these kinds, digits are in names. */
-const withoutCount = (kind: Problem['kind'], title: string) =>
-  kind === 'service' || kind === 'group' ? title : title.replace(/[\d,]+/, '');
+function identityOf({ kind, title, detail }: Pick<Problem, 'kind' | 'title' | 'detail'>): string {
+  // A replica may be overloaded for several causes at once.
+  if (kind === 'overload') return `${title} ${detail}`;
+  return kind === 'service' || kind === 'group' ? title : title.replace(/[\d,]+/, '');
+}
 
 export function Problems({ problems }: { problems: readonly Problem[] }) {
   if (problems.length === 0) return null;
   return (
     <ul class="card problems" aria-label="Problems">
       {problems.map(({ kind, title, detail, location, since, place, parts }) => (
-        <li key={`${kind} ${withoutCount(kind, title)} ${place.cause}`}>
+        <li key={`${kind} ${identityOf({ kind, title, detail })} ${place.cause}`}>
           <span class={`mark ${SEVERE.includes(kind) ? 'alarm' : 'warn'}`}>
             <Icon name="alert" />
           </span>

@@ -44,7 +44,7 @@ export function ServicePage({ view, name }: { view: ServiceView; name: string })
   );
 }
 
-function Replicas({ replicas, methods }: Service) {
+function Replicas({ replicas, methods, overloadedOn }: Service) {
   return (
     <Card title="Replicas">
       <Scroller label="Replicas and their calls">
@@ -66,12 +66,12 @@ function Replicas({ replicas, methods }: Service) {
                   </a>
                 </td>
                 <td>
-                  <ReplicaStatus report={report} />
+                  <ReplicaStatus report={report} isOverloaded={overloadedOn.includes(node)} />
                 </td>
                 <td class="numeric">
                   {number(methods.filter(({ nodes }) => nodes.includes(node)).length)}
                 </td>
-                <CountCells counts={report} />
+                <CountCells counts={report && { waiting: 0, recentRefusals: 0, ...report }} />
               </tr>
             ))}
           </tbody>
@@ -81,8 +81,12 @@ function Replicas({ replicas, methods }: Service) {
   );
 }
 
-function ReplicaStatus({ report }: Pick<SurveyedReplica, 'report'>) {
+function ReplicaStatus({
+  report,
+  isOverloaded,
+}: Pick<SurveyedReplica, 'report'> & { isOverloaded: boolean }) {
   if (report === null) return <Badge tone="warn">No answer</Badge>;
+  if (isOverloaded) return <Badge tone="warn">Overloaded</Badge>;
   return report.isFailing ? <Badge tone="alarm">Failing</Badge> : <Badge tone="good">OK</Badge>;
 }
 
@@ -121,9 +125,10 @@ function Failure({ node, method, error, location, agoMs }: CallFailure & { node:
 }
 
 /** The methods with a remark come first, so that they stand out among hundreds. */
-function Methods({ methods, replicas }: Service) {
+function Methods(service: Service) {
+  const { methods } = service;
   const items = methods
-    .map((method) => ({ name: method.name, remark: remarkOn(method, replicas.length) }))
+    .map((method) => ({ name: method.name, remark: remarkOn(method, service) }))
     .sort((a, b) => Number(a.remark === null) - Number(b.remark === null));
   return (
     <Card title="Methods">
@@ -138,11 +143,19 @@ function Methods({ methods, replicas }: Service) {
   );
 }
 
-function remarkOn({ nodes, failingOn, missed }: SurveyedMethod, replicas: number) {
+function remarkOn(method: SurveyedMethod, { replicas, overloadedOn }: Service) {
+  const { name, nodes, failingOn, missed } = method;
   if (missed) return <Badge tone="alarm">missing</Badge>;
-  if (failingOn.length > 0) {
-    return <Badge tone="alarm">{`failing on ${failingOn.length} of ${nodes.length}`}</Badge>;
+  const failing = failingOn.filter((node) => !overloadedOn.includes(node));
+  if (failing.length > 0) {
+    return <Badge tone="alarm">{`failing on ${failing.length} of ${nodes.length}`}</Badge>;
   }
-  if (nodes.length >= replicas) return null;
-  return <Badge tone="plain">{`on ${nodes.length} of ${replicas}`}</Badge>;
+  const overloaded = replicas.filter(({ report }) =>
+    report?.overloads?.some((each) => each.method === name),
+  );
+  if (overloaded.length > 0) {
+    return <Badge tone="warn">{`overloaded on ${overloaded.length} of ${nodes.length}`}</Badge>;
+  }
+  if (nodes.length >= replicas.length) return null;
+  return <Badge tone="plain">{`on ${nodes.length} of ${replicas.length}`}</Badge>;
 }

@@ -8,7 +8,10 @@ import { counted, number } from '../parts/words.ts';
 /** The overview must leave room for the kinds. */
 const MAX_IN_OVERVIEW = 12;
 
-type Counts = Pick<ServiceSummary, 'calls' | 'running' | 'recentFailures'>;
+type Counts = Pick<
+  ServiceSummary,
+  'calls' | 'running' | 'waiting' | 'recentRefusals' | 'recentFailures'
+>;
 
 export function ServicesPage({ view: { services, failures } }: { view: ServicesView }) {
   return (
@@ -76,11 +79,13 @@ function ServiceTable({ services }: { services: readonly ServiceSummary[] }) {
   );
 }
 
-export function ServiceStatus({ replicas, failing, silent, missingMethods }: ServiceSummary) {
+export function ServiceStatus(summary: ServiceSummary) {
+  const { replicas, failing, overloaded, silent, missingMethods } = summary;
   if (replicas === 0) return <Badge tone="alarm">No replica</Badge>;
   if (failing > 0) return <Badge tone="alarm">{`${failing} of ${replicas} failing`}</Badge>;
   if (missingMethods > 0)
     return <Badge tone="alarm">{counted(missingMethods, 'missing method')}</Badge>;
+  if (overloaded > 0) return <Badge tone="warn">{`${overloaded} of ${replicas} overloaded`}</Badge>;
   if (silent > 0) return <Badge tone="warn">{`No answer from ${silent} of ${replicas}`}</Badge>;
   return <Badge tone="good">OK</Badge>;
 }
@@ -90,6 +95,8 @@ export function CountHeadings() {
     <>
       <th class="numeric">Calls</th>
       <th class="numeric">Running</th>
+      <th class="numeric">Waiting</th>
+      <th class="numeric">Refused in {RECENT_MINUTES} min</th>
       <th class="numeric">Failed in {RECENT_MINUTES} min</th>
     </>
   );
@@ -101,6 +108,8 @@ export function CountCells({ counts }: { counts: Counts | null }) {
     <>
       <td class="numeric">{text(counts?.calls)}</td>
       <td class="numeric">{text(counts?.running)}</td>
+      <td class="numeric">{text(counts?.waiting)}</td>
+      <td class="numeric">{text(counts?.recentRefusals)}</td>
       <td class={counts?.recentFailures ? 'numeric has-failed' : 'numeric'}>
         {text(counts?.recentFailures)}
       </td>

@@ -3,7 +3,7 @@ import { Cluster, ClusterError, ServiceError } from 'chartmesh';
 import { startNode } from './node.ts';
 import type { methods } from './pricing.ts';
 
-const pricing = Cluster.actors.service<typeof methods>('pricing');
+const pricing = Cluster.actors.service<typeof methods>('pricing', { by: 'leastPending' });
 
 async function route({ url = '', headers }: IncomingMessage) {
   if (url === '/nodes') {

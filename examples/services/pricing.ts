@@ -3,7 +3,9 @@ import { Cluster, type ServiceCall } from 'chartmesh';
 import type { methods as inventoryMethods } from './inventory.ts';
 import { startNode } from './node.ts';
 
-const inventory = Cluster.actors.service<typeof inventoryMethods>('inventory');
+const inventory = Cluster.actors.service<typeof inventoryMethods>('inventory', {
+  by: 'leastPending',
+});
 
 export const methods = {
   async quote({ item }: { item: string }, call: ServiceCall<{ language: string }>) {
@@ -16,5 +18,5 @@ export const methods = {
 
 await startNode('pricing');
 await inventory.waitFor('count', { timeoutMs: 120_000 });
-await Cluster.actors.serve('pricing', methods);
+await Cluster.actors.serve('pricing', methods, { concurrency: 20 }); // The size of its pool.
 console.log('ready');

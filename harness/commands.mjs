@@ -69,6 +69,7 @@ export const COMMANDS = {
     membership: 'bench/membership/run.mjs',
     messaging: 'bench/messaging/run.mjs',
     move: 'bench/move/run.mjs',
+    overload: 'bench/overload/run.mjs',
     peers: 'bench/peers/run.mjs',
     profile: 'bench/messaging/profile.mjs',
     queues: 'bench/queues/run.mjs',

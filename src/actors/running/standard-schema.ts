@@ -3,7 +3,7 @@
 import { isThenable } from '../../codec/realm.ts';
 import { shortened, textOf } from '../../errors/short-text.ts';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './schema-types.ts';
-import { isZodSchema, type Validate, zodValidator } from './zod-validator.ts';
+import { isZodSchema, syncZodValidator, type Validate, zodValidator } from './zod-validator.ts';
 
 export type { SchemaIssue, SchemaResult, StandardSchema };
 
@@ -27,25 +27,30 @@ export function isSchema(value: unknown): value is StandardSchema {
   return version === 1 && typeof validate === 'function';
 }
 
-const validators = new WeakMap<StandardSchema, Validate>();
+/** The function that runs a schema where the result may be a promise. */
+export const validatorOf = cachedValidators(zodValidator);
+/** Like `validatorOf`, but the function returns a promise only if the schema does. */
+const syncValidatorOf = cachedValidators(syncZodValidator);
 
-/** The function that runs a schema. It returns a promise only if the schema does. */
-export function validatorOf(schema: StandardSchema): Validate {
-  const known = validators.get(schema);
-  if (known) return known;
-  // Some libraries build this object again at each access.
-  const standard = schema['~standard'];
-  const validate: Validate = isZodSchema(schema)
-    ? zodValidator(schema)
-    : (value) => standard.validate(value);
-  validators.set(schema, validate);
-  return validate;
+function cachedValidators(forZod: typeof zodValidator): (schema: StandardSchema) => Validate {
+  const validators = new WeakMap<StandardSchema, Validate>();
+  return (schema) => {
+    const known = validators.get(schema);
+    if (known) return known;
+    // Some libraries build this object again at each access.
+    const standard = schema['~standard'];
+    const validate: Validate = isZodSchema(schema)
+      ? forZod(schema)
+      : (value) => standard.validate(value);
+    validators.set(schema, validate);
+    return validate;
+  };
 }
 
 /** Validates a message. Never throws. */
 export function check(schema: StandardSchema, message: unknown): Checked {
   try {
-    const result = validatorOf(schema)(message);
+    const result = syncValidatorOf(schema)(message);
     if (isThenable(result)) {
       result.then(undefined, () => {});
       // Later messages would overtake this message while the node waits for the promise.

@@ -3,7 +3,7 @@
  * check returns a promise, it drops that promise and starts again. A check that then rejects is an
  * unhandled rejection, which ends the process. zod's asynchronous parser runs each check once.
  */
-import { isThenable } from '../../codec/realm.ts';
+import { systemClock } from '../../system/clock.ts';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './schema-types.ts';
 
 export type Validate = (value: unknown) => SchemaResult | Promise<SchemaResult>;
@@ -12,12 +12,12 @@ interface Failure {
   readonly error: { readonly issues: readonly SchemaIssue[] };
 }
 
+type Parsed =
+  { readonly success: true; readonly data: unknown } | ({ readonly success: false } & Failure);
+
 interface ZodSchema extends StandardSchema {
-  safeParseAsync(
-    value: unknown,
-  ): Promise<
-    { readonly success: true; readonly data: unknown } | ({ readonly success: false } & Failure)
-  >;
+  safeParse(value: unknown): Parsed;
+  safeParseAsync(value: unknown): Promise<Parsed>;
 }
 
 /** A schema of zod 4, but not of zod/mini. */
@@ -30,8 +30,23 @@ export function isZodSchema(schema: StandardSchema): schema is ZodSchema {
   return schema['~standard'].vendor === 'zod' && 'safeParseAsync' in schema;
 }
 
+/** With zod 3 and zod/mini, the result is always a promise. */
 export function zodValidator(schema: ZodSchema): Validate {
-  return isChained(schema) ? singleRun(schema) : asyncOnceSeen(schema);
+  if (isChained(schema)) return singleRun(schema);
+  const validate = (value: unknown) => schema.safeParseAsync(value).then(resultOf);
+  return '_zod' in schema ? validate : inOrder(validate);
+}
+
+/** For where a schema must be synchronous. No value affects the result for a later one. */
+export function syncZodValidator(schema: ZodSchema): Validate {
+  if (isChained(schema)) return singleRun(schema);
+  if ('_zod' in schema) return (value) => schema['~standard'].validate(value);
+  // The Standard Schema of zod 3 stays asynchronous once a check has returned a promise.
+  return (value) => resultOf(schema.safeParse(value));
+}
+
+function resultOf(parsed: Parsed): SchemaResult {
+  return parsed.success ? { value: parsed.data } : parsed.error;
 }
 
 /** zod documents `_zod` as the way to distinguish version 4 from version 3. */
@@ -67,22 +82,17 @@ function singleRun(schema: ChainedSchema): Validate {
 }
 
 /**
- * With zod 3 and zod/mini, the asynchronous parser would delay synchronous schemas too, and so
- * reorder calls. It is therefore used only once the schema has returned a promise.
+ * The asynchronous parser of zod 3 takes more microtasks for some inputs than for others, even in a
+ * synchronous schema. Each result therefore waits until no microtask is left, so that the calls of
+ * a method start in the order of their arrival.
  */
-function asyncOnceSeen(schema: ZodSchema): Validate {
-  let isAsync = false;
-  return (value) => {
-    if (isAsync) {
-      const parsed = schema.safeParseAsync(value);
-      return parsed.then((result) => (result.success ? { value: result.data } : result.error));
-    }
-    const result = schema['~standard'].validate(value);
-    if (!isThenable(result)) return result;
-    // zod also returns a promise, which it rejects, if a synchronous check has thrown.
-    return result.then((late) => {
-      isAsync = true;
-      return late;
-    });
+function inOrder(validate: (value: unknown) => Promise<SchemaResult>): Validate {
+  return async (value) => {
+    const result = validate(value);
+    result.catch(() => {});
+    // Only a tick that is requested from a microtask runs after all microtasks.
+    await undefined;
+    await new Promise<void>((resolve) => systemClock.endOfTurn(resolve));
+    return result;
   };
 }

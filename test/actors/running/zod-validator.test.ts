@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
 import { z as z3 } from 'zod/v3';
@@ -41,20 +41,43 @@ test.each([
   ['zod', z.strictObject({ id: z.string().trim(), count: z.number().default(1) })],
   ['zod with a default', z.object({ id: z.string() }).default({ id: 'none' })],
   ['zod with a union', z.union([z.undefined(), z.object({ id: z.email() })])],
-  ['zod/mini', mini.object({ id: mini.string() })],
-  ['zod 3', z3.object({ id: z3.string() })],
 ])('a synchronous schema of %s returns its own result at once', (_, schema) => {
   for (const value of [{ id: ' a ' }, { id: 1 }, { id: 'a', more: 1 }, undefined, null]) {
     expect(validatorOf(schema)(value)).toEqual(schema['~standard'].validate(value));
   }
 });
 
-test('once a schema of zod/mini has been asynchronous, a check that throws runs once', async () => {
-  const { state, isFree } = database();
-  const validate = validatorOf(mini.string().check(mini.refine(isFree, 'taken')));
-  expect(await validate('bob')).toEqual({ value: 'bob' });
-  expect((await validate('ann')).issues).toMatchObject([{ message: 'taken' }]);
-  Object.assign(state, { isDown: true, queries: 0 });
-  await expect(validate('bob')).rejects.toThrow('the database is down');
-  expect(state.queries).toBe(1);
+type IsFree = (name: string) => Promise<boolean>;
+
+describe.each([
+  ['zod/mini', (isFree: IsFree) => mini.optional(mini.string().check(mini.refine(isFree)))],
+  ['zod 3', (isFree: IsFree) => z3.string().refine(isFree).optional()],
+])('with %s', (_, schemaOf) => {
+  test('a check that throws in the very first call runs once, and fails only that call', async () => {
+    const { state, isFree } = database();
+    const add = validated(schemaOf(isFree), (name) => name);
+    state.isDown = true;
+    await expect(add('bob', undefined as never)).rejects.toThrow('the database is down');
+    state.isDown = false;
+    await expect(add('ann', undefined as never)).rejects.toMatchObject({ code: 'invalid' });
+    expect([await add('bob', undefined as never), state.queries]).toEqual(['bob', 3]);
+  });
+
+  test('messages that need no asynchronous check are accepted after one that did', async () => {
+    const schema = schemaOf(database().isFree);
+    expect(check(schema, 'bob').ok).toBe(false);
+    await validatorOf(schema)('bob');
+    expect(check(schema, undefined)).toEqual({ ok: true, value: undefined });
+  });
+});
+
+test.each([
+  ['zod/mini', mini.union([mini.number(), mini.array(mini.object({ id: mini.number() }))])],
+  ['zod 3', z3.optional(z3.union([z3.number(), z3.array(z3.object({ id: z3.number() }))]))],
+])('with a synchronous schema of %s, the calls of a method start in order', async (_, schema) => {
+  const started: unknown[] = [];
+  const method = validated(schema as never, (input: unknown) => started.push(input));
+  const inputs = [[{ id: 1 }, { id: 2 }], 3, [], 4];
+  await Promise.all(inputs.map((input) => method(input, undefined as never)));
+  expect(started).toEqual(inputs);
 });

@@ -201,19 +201,19 @@ export class IncomingAsks implements Asker {
   /** Moves the open message of a full outbox to the reserve. Throws as `#put` does. */
   #borrow(outbox: Outbox, ask: number, source: string): void {
     const overflow = this.#mark(source);
-    const now = this.#host.ports.clock.now();
-    if (!overflow.mayBorrow(source, outbox.messageBytes, now)) {
+    if (!overflow.mayBorrow(source, outbox.messageBytes)) {
       outbox.undo();
       throw new OverloadedError(this.nodeId);
     }
     const padded = outbox.detach();
     if (padded === null) throw tooLarge();
-    overflow.borrow(ask, source, padded, now);
+    overflow.borrow(ask, source, padded);
     outbox.spare = overflow;
   }
 
   #mark(source: string): ReplyOverflow {
-    this.#overflow ??= new ReplyOverflow(this.#host.replyReserve ?? { freeBytes: 0 });
+    const { replyReserve = { freeBytes: 0 }, ports } = this.#host;
+    this.#overflow ??= new ReplyOverflow(replyReserve, ports.clock);
     this.#overflow.mark(source);
     return this.#overflow;
   }

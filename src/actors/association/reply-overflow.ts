@@ -1,9 +1,11 @@
 /**
  * The large replies to one peer that did not fit into its send queue. Their work is done, so they
- * borrow memory from a reserve instead of being dropped, and leave when nothing else waits.
+ * borrow memory from a reserve instead of being dropped, and leave when nothing else waits. After
+ * `FIXED.replyBurstMs`, they share the link with other messages.
  */
 import { FIXED } from '../../limits.ts';
 import type { SpareMessages } from '../../node/session/outbox.ts';
+import type { Clock } from '../../ports.ts';
 
 /** The memory that all peers of a node share, so that its bound does not grow with their number. */
 export interface ReplyReserve {
@@ -18,18 +20,24 @@ interface Borrowed {
 
 export class ReplyOverflow implements SpareMessages {
   readonly #reserve: ReplyReserve;
+  readonly #clock: Pick<Clock, 'now'>;
   /** By the number of the ask, oldest first. */
   readonly #borrowed = new Map<number, Borrowed>();
   /** The sources whose replies have filled the queue, each with the bytes that it has borrowed. */
   readonly #sources = new Map<string, number>();
   #borrowsSince = 0;
 
-  constructor(reserve: ReplyReserve) {
+  constructor(reserve: ReplyReserve, clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
     this.#reserve = reserve;
   }
 
   get isEmpty(): boolean {
     return this.#borrowed.size === 0;
+  }
+
+  get isOverdue(): boolean {
+    return !this.isEmpty && this.#clock.now() - this.#borrowsSince > FIXED.replyBurstMs;
   }
 
   get hasSources(): boolean {
@@ -51,15 +59,14 @@ export class ReplyOverflow implements SpareMessages {
     return bytes !== undefined && bytes >= freeBytes;
   }
 
-  mayBorrow(source: string, bytes: number, now: number): boolean {
-    const isBurst = this.isEmpty || now - this.#borrowsSince <= FIXED.replyBurstMs;
-    return isBurst && this.#sources.has(source) && bytes <= this.#reserve.freeBytes;
+  mayBorrow(source: string, bytes: number): boolean {
+    return !this.isOverdue && this.#sources.has(source) && bytes <= this.#reserve.freeBytes;
   }
 
-  borrow(ask: number, source: string, padded: Buffer, now: number): void {
+  borrow(ask: number, source: string, padded: Buffer): void {
     // A faulty peer may use the number of an ask twice.
     this.remove(ask);
-    if (this.isEmpty) this.#borrowsSince = now;
+    if (this.isEmpty) this.#borrowsSince = this.#clock.now();
     this.#borrowed.set(ask, { source, padded });
     this.#count(source, padded.length);
   }

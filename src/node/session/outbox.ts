@@ -37,9 +37,11 @@ export interface OutboxLimits {
   readonly maxMessageBytes: number;
 }
 
-/** Messages that wait outside the queue and its limit, and leave only when nothing else waits. */
+/** Messages that wait outside the queue and its limit, and leave when nothing else waits. */
 export interface SpareMessages {
   readonly isEmpty: boolean;
+  /** Whether they have waited so long that they must share the link with the other messages. */
+  readonly isOverdue: boolean;
   /** Removes the next message, which `Outbox.detach` has returned. */
   take(): Buffer | undefined;
   clear(): void;
@@ -70,6 +72,8 @@ export class Outbox {
   /** Called at the end of a tick if `isBusy` has changed. */
   onBusy: ((isBusy: boolean) => void) | null = null;
   spare: SpareMessages | null = null;
+  /** The bytes of `spare` that may enter the queue. Negative after a larger message. */
+  #spareCredit = 0;
   /** Whether the peer is known to have `FEATURE.manyValues`. */
   takesManyValues = false;
   #isBusy = false;
@@ -114,14 +118,14 @@ export class Outbox {
 
   /** Whether `open` would refuse a message. */
   get isFull(): boolean {
-    // Check the backlog even while a record is open, since one tick may fill many records.
-    const bytes = this.#isBegun ? this.#waiting.bytes : this.queuedBytes;
-    return bytes >= this.#limits.maxDataQueueBytes;
+    return this.freeBytes <= 0;
   }
 
-  /** The bytes that are left until the limit. If it is positive, the queue is not full. */
+  /** The bytes that are left until the limit. */
   get freeBytes(): number {
-    return this.#limits.maxDataQueueBytes - this.queuedBytes;
+    // Check the backlog even while a record is open, since one tick may fill many records.
+    const bytes = this.#isBegun ? this.#waiting.bytes : this.queuedBytes;
+    return this.#limits.maxDataQueueBytes - bytes;
   }
 
   get maxMessageBytes(): number {
@@ -219,9 +223,25 @@ export class Outbox {
       else this.#leaving.releaseIfLeft();
     }
     this.#host.written?.();
+    if (this.spare?.isOverdue) this.#admitSpare(this.spare, bytes / 2);
     this.#leaving.releaseIfLeft();
     this.#updateBusy();
     this.#notifyIfEmpty();
+  }
+
+  /**
+   * Moves spare messages into the queue, which may never be empty under steady traffic. They get
+   * only a part of the room that a flush has freed, so that other messages are not refused.
+   */
+  #admitSpare(spare: SpareMessages, bytes: number): void {
+    this.#spareCredit = Math.min(this.#spareCredit, 0) + bytes;
+    while (this.#spareCredit > 0 && !this.isFull && !this.#waiting.isEmpty) {
+      const padded = spare.take();
+      if (padded === undefined) return;
+      this.#spareCredit -= padded.length;
+      if (padded.length <= FULL_BYTES + TAG_BYTES) this.#waiting.putRecord(padded, 0, null);
+      else this.#waiting.putLarge(padded, 0, null, null);
+    }
   }
 
   #nextSpare(): Piece | null {

@@ -117,3 +117,31 @@ test('a peer that has borrowed for over a second borrows again only after it has
   outbox.flush();
   expect(reply(5)).toBe(5);
 });
+
+test('after a second, borrowed replies leave although other messages always wait', async () => {
+  const { clock, peer } = node();
+  const { arrived, association, outbox, reply } = peer();
+  reply(5);
+  outbox.flush(false, 200_000);
+  const message = new Uint8Array(40_000);
+  association.send(1, message);
+  const sendSteadily = () => {
+    for (let round = 0; round < 30; round += 1) {
+      if (outbox.queuedBytes < 80_000) association.send(1, message);
+      outbox.flush(false, 30_000);
+    }
+    return arrived.filter((each) => each !== 'message');
+  };
+  expect(sendSteadily()).toEqual(['reply 1', 'reply 2']);
+  await clock.advance(1_001);
+  expect(sendSteadily()).toEqual(['reply 1', 'reply 2', 'reply 3', 'reply 4', 'reply 5']);
+});
+
+test('asks are not refused as long as the queue accepts their replies', () => {
+  const { association, outbox, reply } = node().peer();
+  for (let count = 0; count < 20 && !outbox.isFull; count += 1) {
+    expect(association.incomingAsks.overflows(1)).toBe(false);
+    reply(1, new Uint8Array(19_000));
+  }
+  expect(association.incomingAsks.overflows(1)).toBe(outbox.isFull);
+});

@@ -272,6 +272,8 @@ describe.for([
     onTestFinished(() => void far.destroy());
     const proxy = net.createServer((near) => {
       near.on('error', ignore).pipe(far, { end: false }).pipe(near);
+      // Otherwise TLS would tell the server that the client closes.
+      server.once('stream', (stream) => stream.on('close', () => near.unpipe(far)));
     });
     const session = sessionOver(plain(await listen(proxy))).on('error', ignore);
     const received = session.request().toArray();
@@ -289,8 +291,14 @@ describe.for([
     expect(await awaited).toBe(0);
   });
 
+  test('an idle client that has had time to receive its download does not delay the exit', async () => {
+    const { requests, advance } = await lingering(100_000);
+    advance(500);
+    expect(await requests.awaitDownloads()).toBe(0);
+  });
+
   test.for([
-    [200_000, 1],
+    [2_000_000, 1],
     [1_000, 0],
   ] as const)('if a client of %i bytes never closes, %i is reported', async ([bytes, count]) => {
     const { requests, advance } = await lingering(bytes);

@@ -23,8 +23,6 @@ export class HttpRequests {
   readonly #briefWaits = new WeakMap<object, number>();
   /** All calls of `drain` share this time, so that a stop has one bound however often it drains. */
   #remainingMs: number = FIXED.httpDrainMs;
-  /** When `drain` was first called. */
-  #beganAt: number | undefined;
 
   constructor(clock: Clock, openPageStreams: () => number, nodesHaveWork: () => boolean) {
     this.#nodesHaveWork = nodesHaveWork;
@@ -68,7 +66,6 @@ export class HttpRequests {
    * requests that still run when `FIXED.httpDrainMs` have been spent waiting.
    */
   async drain({ closesServers }: { readonly closesServers: boolean }): Promise<number> {
-    this.#beganAt ??= this.#clock.now();
     const deadline = this.#clock.now() + this.#remainingMs;
     const after = (ms: number) => Math.min(deadline, this.#clock.now() + ms);
     if (closesServers) {
@@ -94,17 +91,17 @@ export class HttpRequests {
   }
 
   /**
-   * Waits until the clients of recent HTTP/2 downloads have closed their connections, within the
-   * time that `drain` has left. Resolves to the number of those that have not. A client keeps
-   * acknowledging data, and after an exit that would reset the connection and discard the rest.
+   * Waits until the clients of HTTP/2 downloads that may be in transit have closed their
+   * connections, within the time that `drain` has left. Resolves to the number of those that have
+   * not. A client keeps acknowledging data, and after an exit that would reset the connection and
+   * discard the rest.
    */
   async awaitDownloads(): Promise<number> {
     const deadline = this.#clock.now() + this.#remainingMs;
-    const since = (this.#beganAt ?? this.#clock.now()) - FIXED.httpDrainMs;
     for (;;) {
       // A connection that still has a stream, such as an endless one, would never close.
       const { length } = [...this.#traffic.downloads].filter(
-        ([socket, sentAt]) => socket.writableEnded && sentAt >= since,
+        ([socket, until]) => socket.writableEnded && until > this.#clock.now(),
       );
       if (length === 0 || this.isHurried || deadline <= this.#clock.now()) return length;
       await this.#pause(deadline);

@@ -4,6 +4,7 @@ import type { ServerResponse } from 'node:http';
 import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { FIXED } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { Connection } from './connection.ts';
 import { type HttpServer, httpServerOf } from './undocumented.ts';
@@ -14,6 +15,11 @@ const SOCKETS = 'net.server.socket';
 
 /** The initial window of HTTP/2. A smaller response leaves the host within a round trip or two. */
 const LARGE_RESPONSE_BYTES = 65_535;
+/**
+ * The slowest download that a stop waits for, which is 2 Mbit/s. Nothing shows when a response has
+ * arrived, because a client with a pool may neither read nor close its idle connection.
+ */
+const SLOWEST_BYTES_PER_MS = 250;
 
 interface RequestStart {
   readonly response: ServerResponse;
@@ -34,7 +40,7 @@ export class HttpTraffic {
   readonly sessions = new Map<Http2Session, Socket>();
   /** The running HTTP/2 requests, with their headers. */
   readonly streams = new Map<ServerHttp2Stream, IncomingHttpHeaders>();
-  /** When each HTTP/2 socket has last handed a large response to the operating system. */
+  /** Until when the large responses that each HTTP/2 socket has sent may still be in transit. */
   readonly downloads = new Map<Socket, number>();
   /** How many connections and HTTP/1 requests have arrived so far. */
   arrivals = 0;
@@ -140,11 +146,18 @@ export class HttpTraffic {
     const { bytesWritten } = socket;
     stream.on('close', () => {
       this.streams.delete(stream);
-      if (!socket.destroyed && socket.bytesWritten - bytesWritten > LARGE_RESPONSE_BYTES)
-        this.downloads.set(socket, this.#clock.now());
+      if (!socket.destroyed) this.#sent(socket, socket.bytesWritten - bytesWritten);
     });
     if (this.#refusesReuse && this.#expectsOwnCalls) this.#deferred.add(stream);
   };
+
+  #sent(socket: Socket, bytes: number): void {
+    if (bytes <= LARGE_RESPONSE_BYTES) return;
+    // The buffers of the operating system hold only the end of a very large response.
+    const transitMs = Math.min(bytes / SLOWEST_BYTES_PER_MS, 2 * FIXED.httpDrainMs);
+    const until = Math.max(this.downloads.get(socket) ?? 0, this.#clock.now() + transitMs);
+    this.downloads.set(socket, until);
+  }
 
   #addSession(session: Http2Session): Socket {
     this.handshakes.delete(addressesOf(session.socket));

@@ -33,6 +33,9 @@ const MIN_SWEEP_MS = 1;
  * The most I/O polls that a sweep waits for, so that an overloaded process still detects failures.
  */
 const MAX_POLLS = 4;
+/** While messages are handled quickly, `keepAlive` reads the clock only once for this many. */
+const QUICK_MESSAGES = 8;
+const QUICK_MS = 1;
 
 export class HeartbeatLoop extends Part<HeartbeatParts> {
   readonly #clock = this.parts.clock;
@@ -45,6 +48,9 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
   #beatAt =
     this.#createdAt + nextBeatMs(this.#createdAt - this.#clock.machineStartedAt, this.#intervalMs);
   #isRunning = false;
+  /** When `keepAlive` has last read the clock, and after how many calls it does so again. */
+  #checkedAt = 0;
+  #callsUntilCheck = 0;
 
   start(): void {
     this.#isRunning = true;
@@ -62,6 +68,21 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
    */
   refuted(): void {
     this.#setHealth(troubled(this.#health));
+  }
+
+  /**
+   * Sends overdue heartbeats between two messages. One read may bring thousands of messages, and
+   * the timer cannot fire until all of them are handled.
+   */
+  keepAlive(): void {
+    this.#callsUntilCheck -= 1;
+    if (this.#callsUntilCheck > 0) return;
+    const now = this.#clock.now();
+    this.#callsUntilCheck = now - this.#checkedAt < QUICK_MS ? QUICK_MESSAGES : 1;
+    this.#checkedAt = now;
+    if (!this.#isRunning || !isPause(now - this.#beatAt, this.#intervalMs)) return;
+    // No socket was read since the timer was due, so that time is not the silence of a peer.
+    this.#beat(now, true, this.#dueAt);
   }
 
   #setHealth(health: Health): void {
@@ -83,9 +104,9 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     else this.#clock.afterPoll(() => this.#sweepAfterPoll(sentAt));
   }
 
-  #beat(now: number, wasPaused: boolean): void {
+  #beat(now: number, wasPaused: boolean, listenedUntil?: number): void {
     const { config, counters, exchange, pings, sessions } = this.parts;
-    for (const session of sessions.all) exchange.beat(session);
+    for (const session of sessions.all) exchange.beat(session, listenedUntil);
     const { probe } = counters;
     for (const session of probe ? sessions.ofNodes : []) {
       pings.send(session, config.silenceLimitMs, (ms) => ms !== null && probe?.heartbeat(ms));

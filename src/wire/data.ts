@@ -31,6 +31,8 @@ export interface DataSink {
   cancelled(ask: number): void;
   /** The peer has sent this number of messages so far. */
   tallied(count: number): void;
+  /** Called after each message, whose handler may have taken long. */
+  handled?(): void;
 }
 
 /**
@@ -63,7 +65,10 @@ function readAsk(reader: Reader): number {
 export function readData(body: Bytes, reader: Reader, sink: DataSink): string | null {
   reader.beginMessages(body);
   try {
-    while (!reader.isAtEnd && !sink.isClosed) readMessage(reader, sink);
+    while (!reader.isAtEnd && !sink.isClosed) {
+      readMessage(reader, sink);
+      sink.handled?.();
+    }
     return null;
   } catch (error) {
     if (error instanceof MalformedError) return error.message;

@@ -15,6 +15,8 @@ function loop(phase = 0) {
   const { session } = pair.a;
   const seen: [string, number][] = [];
   const beats: number[] = [];
+  /** The silence of the peer that each heartbeat reports. */
+  const ages: number[] = [];
   const lags: number[] = [];
   const scores: number[] = [];
   const sweeps: number[] = [];
@@ -49,7 +51,8 @@ function loop(phase = 0) {
         if (event.type === 'health.changed') scores.push(event.score);
       },
       exchange: {
-        beat: () => {
+        beat: (_, listenedUntil = pair.a.clock.now()) => {
+          ages.push(session.liveness.silenceMs(listenedUntil));
           beats.push(pair.clock.now() - zero);
           spend.speak();
         },
@@ -73,7 +76,7 @@ function loop(phase = 0) {
     pair.b.session.send({ type: 'ping', nonce: 1 });
     pair.clock.advance(1);
   };
-  return { ...pair, all, session, seen, beats, lags, scores, sweeps, hear, spend };
+  return { ...pair, all, session, seen, beats, ages, lags, scores, sweeps, hear, spend };
 }
 
 /** Makes each heartbeat and the next check take time, as the work of a real node does. */
@@ -84,6 +87,9 @@ function takingTime(clock: Pick<Clock, 'now' | 'afterPoll'>) {
   const spend = {
     speakingMs: 0,
     readingMs: 0,
+    work: (ms: number) => {
+      spentMs += ms;
+    },
     speak: () => {
       spentMs += spend.speakingMs;
     },
@@ -99,6 +105,17 @@ function takingTime(clock: Pick<Clock, 'now' | 'afterPoll'>) {
 }
 
 describe('the heartbeat loop', () => {
+  it('sends heartbeats between slow messages, without blaming the peer for that time', () => {
+    const { all, ages, spend } = loop();
+    for (let message = 0; message < 100; message += 1) all.keepAlive();
+    expect(ages).toEqual([]);
+    for (let message = 0; message < 275; message += 1) {
+      spend.work(20);
+      all.keepAlive();
+    }
+    expect(ages).toEqual([0, 0, 0, 0, 0]);
+  });
+
   it.each([0, 0.5, 0.99])(
     'sends one heartbeat per interval, accurate to a millisecond (phase %d)',
     (phase) => {

@@ -2,12 +2,14 @@ import type { Secrets } from './quotations.ts';
 import { redactedText } from './redacted-text.ts';
 import { type IsSecret, withoutQuoted } from './redaction.ts';
 
+const MAX_REMEMBERED_TEXTS = 4;
+
 /** The secrets of one failure. Its reply and its reports share one search for them. */
 export class FailureSecrets {
   readonly #isSecret: IsSecret;
   #values: Secrets;
-  /** The counters, the log and the recent events all show the same text. */
-  #last = { text: '', redacted: '' };
+  /** The longest texts so far. The reply, the counters and the log all show the same ones. */
+  #known: readonly { readonly text: string; readonly redacted: string }[] = [];
 
   constructor(values: Secrets, isSecret: IsSecret) {
     this.#values = values;
@@ -21,10 +23,12 @@ export class FailureSecrets {
 
   /** Hides the secret values in a text, and anything else that looks like a secret. */
   readonly hide = (text: string): string => {
-    if (text !== this.#last.text) {
-      const redacted = redactedText(withoutQuoted(text, this.values), this.#isSecret);
-      this.#last = { text, redacted };
-    }
-    return this.#last.redacted;
+    const known = this.#known.find((each) => each.text === text);
+    if (known) return known.redacted;
+    const redacted = redactedText(withoutQuoted(text, this.values), this.#isSecret);
+    this.#known = [{ text, redacted }, ...this.#known]
+      .sort((a, b) => b.text.length - a.text.length)
+      .slice(0, MAX_REMEMBERED_TEXTS);
+    return redacted;
   };
 }

@@ -68,7 +68,8 @@ class Quotations {
 
   /** The parts of the text that are secret, sorted by their start. They may overlap. */
   spansIn(text: string): readonly Span[] {
-    const excerpts = (text.match(EXCERPT) ?? []).slice(0, MAX_EXCERPTS).filter(this.#isExcerpt);
+    const quoted = text.includes('...') ? text.match(EXCERPT) : null;
+    const excerpts = (quoted ?? []).slice(0, MAX_EXCERPTS).filter(this.#isExcerpt);
     const unique = spansOf(this.#unique, text).concat(
       excerpts.length > 0 ? spansOf(new StringSearch(excerpts), text) : [],
     );

@@ -22,6 +22,9 @@ export class StringSearch {
   /** The longest suffix of each state that is a whole string. It is complete with `#suffixes`. */
   readonly #matches: Int32Array;
 
+  /** Marks the low byte of each string's first code unit. Most of a text begins no string. */
+  readonly #firstBytes = new Uint8Array(256);
+
   /** None of the strings may be empty. */
   constructor(strings: readonly string[]) {
     const size = strings.reduce((sum, { length }) => sum + length, 1);
@@ -41,7 +44,9 @@ export class StringSearch {
     if (this.#lengths.size === 0) return;
     let state = START;
     for (let end = 1; end <= text.length; end += 1) {
-      state = this.#advance(state, text.charCodeAt(end - 1));
+      const code = text.charCodeAt(end - 1);
+      if (state === START && this.#firstBytes[code & 0xff] === 0) continue;
+      state = this.#advance(state, code);
       let match = this.#matchOf(state);
       while (match !== START && !accept(end - (this.#lengths.get(match) ?? 0), end)) {
         match = this.#matchOf(this.#suffixOf(match));
@@ -53,6 +58,7 @@ export class StringSearch {
   #add(string: string, last: number): number {
     let state = START;
     let newest = last;
+    this.#firstBytes[string.charCodeAt(0) & 0xff] = 1;
     for (let at = 0; at < string.length; at += 1) {
       const code = string.charCodeAt(at);
       let next = this.#child(state, code);

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { ErrorRedactor } from '../../src/api/reports/error-redactor.ts';
 import { FailureSecrets } from '../../src/inventory/failure-secrets.ts';
 import { withoutQuoted } from '../../src/inventory/quotations.ts';
 import { redactedText } from '../../src/inventory/redacted-text.ts';
@@ -116,6 +117,18 @@ test('the secrets of a failure are collected once for all its texts', () => {
     'no [hidden]',
   ]);
   expect(searches).toBe(1);
+});
+
+test('the copy of an error for a logger reuses the message that was redacted for the reply', () => {
+  const names: string[] = [];
+  const isSecret = (name: string) => names.push(name) < 0;
+  const secrets = new FailureSecrets(['walrus'], isSecret);
+  const error = new Error('bad row: a walrus');
+  secrets.hide(error.message);
+  secrets.hide('another text');
+  const redactor = new ErrorRedactor({ type: 'timer.late', lagMs: 0 }, isSecret, secrets);
+  expect(redactor.copy(error)).toMatchObject({ message: 'bad row: a [hidden]' });
+  expect(names.filter((name) => name === 'row')).toEqual(['row']);
 });
 
 test('steps that fail together search only the data that is new, until 100 ms have passed', () => {

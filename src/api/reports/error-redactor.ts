@@ -32,7 +32,7 @@ export class ErrorRedactor {
   /** Copies the error for a logger, which prints its stack, its causes and all other fields. */
   copy(error: unknown): unknown {
     try {
-      const copy = fieldsOf(hidden({ error }, this.#isSecret, this.#secrets.values)).error;
+      const copy = fieldsOf(hidden({ error }, this.#isSecret, [], this.text)).error;
       if (!isError(error)) return copy;
       // A frame such as `token.js:12:5` looks like a named secret, so only known values are hidden.
       const frames = (error.stack ?? '').replace(error.message, '').match(/\n +at .*/g) ?? [];

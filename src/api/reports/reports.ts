@@ -30,7 +30,7 @@ import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
 
 type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn' | 'print'> &
-  Partial<Pick<ClusterPorts, 'actors'>>;
+  Partial<Pick<ClusterPorts, 'actors' | 'isGuest'>>;
 type ReportConfig = Pick<
   ResolvedConfig,
   'inspect' | 'logger' | 'limits' | 'nodeName' | 'secretNames' | 'store'
@@ -144,7 +144,8 @@ export class Reports implements CoreOwner {
       this.streams.nodeUp.next(info);
       this.onUp.call(info);
     };
-    if (this.#ports.actors?.isGathering) this.#heldUps.set(info.id, announce);
+    const mayBeBrief = this.#ports.actors?.isGathering || (this.#ports.isGuest && this.#isHeld);
+    if (mayBeBrief) this.#heldUps.set(info.id, announce);
     this.announce(announce);
   }
 
@@ -152,7 +153,7 @@ export class Reports implements CoreOwner {
     if (this.#isMuted) return;
     this.refresh();
     // Omit a node that joined and left while `start` was waiting for `waitForNodes`, or a node in a
-    // crash loop would fill the queue.
+    // crash loop would fill the queue. Likewise omit the surplus seeds of a guest that starts.
     const up = this.#heldUps.get(nodeId);
     if (this.#heldUps.delete(nodeId)) {
       this.#queue = this.#queue.filter((announce) => announce !== up);

@@ -277,7 +277,9 @@ function bareItemOf({ key, columns }: Loaded): ListedItem {
 
 function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {
   try {
-    return form.outside.writeAsMessage(item).length <= maxBytes;
+    // Each value takes at least one byte. If the caller's release allows fewer values, the reply
+    // fails as `too_large` when it is sent.
+    return form.outside.writeAsMessage(item, maxBytes).length <= maxBytes;
   } catch {
     return false;
   }

@@ -130,11 +130,12 @@ const ASK_ADVICE = {
       'The actor ended before it answered: find or spawn another one. Unless `delivered` is `no`, repeat only an idempotent message.',
     stopping: 'The node of the actor is stopping, and accepts no more asks: ask another actor.',
     failed: 'The actor threw the error in `error.cause`.',
-    busy: "The actor's mailbox is full, or the actor is restarting: send fewer asks, or retry later.",
+    busy: "The actor's mailbox is full, the actor is restarting, or its unsent replies exceed `limits.maxDataQueueBytes`: send fewer asks, or retry later.",
     cancelled: "The caller's signal was aborted.",
-    not_serializable: 'The answer cannot be sent: it must be plain data, and fit in one message.',
+    not_serializable:
+      'The answer cannot be sent: it must be plain data, and fit in `limits.maxMessageBytes`. If it is too large, request it in parts, or raise that limit on all nodes.',
     overloaded:
-      'The send queue to this node was full, so the answer was dropped: request less data at once.',
+      'The send queue to this node was full, so the answer was dropped: request less data at once, or raise `limits.maxDataQueueBytes` on the node that answers.',
     not_an_event: 'This actor accepts only events, which are objects with a `type`.',
     invalid:
       'The message does not match the schema of the behavior. `error.cause` has the details.',

@@ -21,16 +21,20 @@ const TOO_LARGE_HINT =
   "Send it in parts, or raise that limit on all nodes. The limit covers the message's " +
   'headers as well as its data.';
 
+const TOO_MANY_VALUES = `holds more than ${FIXED.maxPayloadValues} values (about 1,500 rows of 20 fields), so send it in pages`;
+
 /** Each reason has its remedy, because the caller of a failed reply gets only the message. */
 const TOO_MANY = {
-  values: `holds more than ${FIXED.maxPayloadValues} values (about 1,500 rows of 20 fields), so send it in pages`,
-  objects: `holds more than ${FIXED.maxPayloadValues} tiny objects or arrays, so send it in pages or as one flat array`,
+  values: TOO_MANY_VALUES,
+  valuesForOldRelease: `${TOO_MANY_VALUES}, or upgrade the receiver, which runs release 1.1.0 or earlier`,
+  objects: `holds more objects and arrays than its size allows (${FIXED.maxPayloadValues}, plus one for each ${FIXED.bytesPerObject} bytes), so send it in pages or as one flat array`,
   costly: `holds more than ${FIXED.maxCostlyObjects} errors or references, so send it in pages`,
 };
 
 const VALUES_HINT =
-  'Field names count as values, and no option raises this limit. It applies to topics, the input ' +
-  'of a spawn, snapshots of actors, and nodes of release 1.1.0 or earlier.';
+  'Field names count as values, and no option raises this limit. It always applies to topics, the ' +
+  'input of a spawn, and snapshots of actors. Any other message has it only if the receiver runs ' +
+  'release 1.1.0 or earlier, so upgrade that node.';
 
 /** Begins a message. @throws OverloadedError if the outbox for the node is full */
 export function openMessage(outbox: Outbox, nodeId: NodeId): Writer {
@@ -72,18 +76,28 @@ export function writePayload(
     else writer.payload(payload);
   } catch (error) {
     outbox.undo();
-    throw refusalOf(
+    const refusal = refusalOf(
       error,
       payload,
       foreign,
       writer,
       takesMany ? outbox.maxMessageBytes : undefined,
     );
+    const isTooLong = refusal instanceof NotSerializableError && refusal.hint === VALUES_HINT;
+    if (!isTooLong || target === SERVICE) throw refusal;
+    throw new NotSerializableError('', TOO_MANY.valuesForOldRelease, VALUES_HINT);
   }
   if (excess === null) return;
   outbox.undo();
-  if (excess === 'bytes') throw tooLarge();
+  if (excess === 'bytes') throw cycleIn(payload, foreign, writer, outbox) ?? tooLarge();
   throw new NotSerializableError('', TOO_MANY[excess], 'No option raises this limit.');
+}
+
+/** A large circular value exceeds the limit of bytes before the writer notices its depth. */
+function cycleIn(payload: unknown, foreign: Foreign, writer: Writer, outbox: Outbox): Error | null {
+  const visited = Math.min(writer.valueCount, outbox.maxMessageBytes);
+  const { path, reason } = payloadFault(payload, foreign, writer.takesBrokenText, visited);
+  return path === '' ? null : new NotSerializableError(path, reason);
 }
 
 /** The error for the caller, after the writer has thrown on a payload. */

@@ -53,7 +53,7 @@ export class PayloadWarnings {
       'CHARTMESH_BUFFER_SENT',
       `a ${part} of the method ${method} contains a Buffer, which arrives as a plain Uint8Array, ` +
         "so `toString('base64')` gives a list of numbers there. Send `new Uint8Array(buffer)`, so " +
-        'that the type is true, and call `Buffer.from(bytes)` where you need a Buffer',
+        'that the inferred type matches the value, and call `Buffer.from(bytes)` where you need a Buffer',
     );
   }
 

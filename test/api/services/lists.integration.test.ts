@@ -7,6 +7,8 @@ import { simulated } from './simulated.ts';
 
 const row = Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`field${at}`, at]));
 const ROWS = new Array(5_000).fill(row);
+const circular: unknown[] = [...ROWS];
+circular.push(circular);
 const echo = (input: unknown) => input;
 
 describe('5,000 rows of 20 fields', () => {
@@ -32,6 +34,15 @@ describe('5,000 rows of 20 fields', () => {
     await add();
     await add();
     expect((await sim.settle(table.snapshot()))?.context).toEqual({ rows: ROWS, count: 5_000 });
+  });
+
+  test('are listed as the context of an entity that fills over half a message', async () => {
+    const { sim } = await simulated(1);
+    const machine = createMachine({ context: { rows: ROWS } });
+    const tables = entities(sim.node('n1').cluster, defineKind({ name: 'tables', machine }));
+    await sim.settle(tables.create('t'));
+    const items = await sim.settle(tables.list());
+    expect(items.map(({ context }) => context?.rows.length)).toEqual([5_000]);
   });
 
   test.each(['before', 'after'])(
@@ -66,13 +77,14 @@ test.each([
   [
     'too many tiny arrays',
     new Array(100_000).fill([]),
-    'tiny objects or arrays, so send it in pages',
+    'than its size allows (65000, plus one for each 8 bytes), so send it in pages',
   ],
   [
     'too many errors',
     new Array(22_001).fill(new Error('')),
     'more than 22000 errors or references',
   ],
+  ['a large cycle', circular, '[5000] is a circular reference'],
   ['a function after many rows', [...ROWS, echo], '[5000] is a function'],
 ])('an input or a reply with %s is refused with the reason', async (_, list, reason) => {
   const { on, outcome, users } = await simulated(2);

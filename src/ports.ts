@@ -33,6 +33,8 @@ export interface Clock {
    * that a peer is silent.
    */
   afterPoll(run: () => void): void;
+  /** As `afterPoll`, but waits only for the end of the present or next I/O poll. @internal */
+  endOfPoll?(run: () => void): void;
 }
 
 export interface Random {

@@ -32,8 +32,9 @@ export interface MethodOverload {
 
 /**
  * The calls of one replica. A call has failed if its method threw anything but a `ServiceError`, if
- * its reply could not be sent, if its caller gave up, or if the method had too many running calls.
- * The optional fields are left out while they are 0 or empty, and by nodes of release 1.1.0.
+ * its reply could not be sent, if its caller gave up although the call had started promptly, or if
+ * the method had too many running calls. The optional fields are left out while they are 0 or
+ * empty, and by nodes of release 1.1.0.
  */
 export interface ReplicaReport {
   readonly service: string;

@@ -14,8 +14,10 @@ export const SERVICES = {
   maxFailures: 5,
   /** After this time, a cancelled call counts as failed if no success has taken as long. */
   earlyCancellationMs: 1_000,
-  /** A caller that leaves after this share of its timeout counts as having timed out. */
+  /** A call is late after this share of its timeout. */
   lateShare: 0.5,
+  /** A caller that leaves after this share of its timeout counts as having timed out. */
+  expiringShare: 0.9,
   /** After calls have run for this long, the node reads its sockets and sends its replies. */
   sliceMs: 10,
   /** A slice grows to this many times the pause before it, up to this share of a timeout. */

@@ -33,6 +33,7 @@ export const systemClock: Clock = {
   afterPoll: (run) => {
     withoutContext(setImmediate, () => setImmediate(run));
   },
+  endOfPoll: (run) => void withoutContext(setImmediate, () => run()),
 };
 
 /** Undefined on a runtime that does not implement `eventLoopUtilization`. */

@@ -21,8 +21,8 @@ export function callArgument(
 }
 
 /**
- * If the options of an ask are the very `call` of a method, returns them without the signal, and
- * the outer ask to follow in its place. A signal and its listener cost more than the nested ask.
+ * If the options of an ask are the very `call` of a method, returns its fields. The ask can then
+ * follow the outer ask without a signal, whose listener would cost more than the nested ask.
  */
 export function outerCallOf(options: object): CallFields | undefined {
   const fields = (options as { [FIELDS]?: CallFields })[FIELDS];

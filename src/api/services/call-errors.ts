@@ -15,14 +15,15 @@ import { suggestionFor } from './suggestions.ts';
 
 const NO_OTHER = 'and no other replica could take the call.';
 const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call.';
+const UNLESS_UNDELIVERED =
+  'Unless `delivered` is `no`, the method may have run, so repeat only an idempotent call.';
 
 /** These replace the hints of an ask, which speak of actors and messages. */
 const HINTS: Partial<Record<AskReason, string>> = {
   failed:
     'The log of that node shows the file and line. The method threw the error in `error.cause`.',
-  timeout: `No reply came in time: raise \`timeoutMs\`, or check what the method waits for. ${MAY_HAVE_RUN}`,
-  node_down:
-    'That node is gone. Unless `delivered` is `no`, the method may have run, so repeat only an idempotent call.',
+  timeout: `No reply came in time: raise \`timeoutMs\`, or check what the method waits for. ${UNLESS_UNDELIVERED}`,
+  node_down: `That node is gone. ${UNLESS_UNDELIVERED}`,
   no_actor: `That node no longer serves the method, ${NO_OTHER}`,
   stopping: `That node is stopping, ${NO_OTHER}`,
   busy: `The call has not run. That replica has too many waiting calls, running calls or unsent replies, ${NO_OTHER}`,

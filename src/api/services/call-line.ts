@@ -7,15 +7,20 @@
 import { SERVICES } from '../../limits/services.ts';
 import type { Clock } from '../../ports.ts';
 import { CallQueue, type QueuedCall } from './call-queue.ts';
-import { sliceMs } from './overload.ts';
+import { sliceMs, type TimedCall } from './overload.ts';
 
 export class CallLine {
   readonly #queue = new CallQueue();
   readonly #clock: Clock;
-  /** When the first call of this tick was read. */
+  /** When the first call of this tick was started. */
   #tickAt: number | undefined;
   /** True from the end of a slice until the line is empty and the node has had a pause. */
   #isPaused = false;
+  /** When the last slice began, and the length of the pause before it. */
+  #sliceAt = Number.NEGATIVE_INFINITY;
+  #pauseMs = 0;
+  /** When that slice ends, judged by the latest call. Calls may still arrive and use it. */
+  #sliceEndsAt = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -25,13 +30,14 @@ export class CallLine {
     return this.#queue.bytes;
   }
 
-  /** Whether a call that has just been read may start at once. */
-  admits(now: number): boolean {
+  /** Whether a call may start at once. */
+  admits(call: TimedCall, now: number): boolean {
     if (this.#tickAt === undefined) {
       this.#tickAt = now;
       this.#clock.endOfTurn(this.#endTick);
     }
-    return !this.#isPaused && now - this.#tickAt < SERVICES.sliceMs;
+    if (this.#isPaused) return false;
+    return this.#isInSlice(call, now) || now - this.#tickAt < SERVICES.sliceMs;
   }
 
   add(call: QueuedCall): void {
@@ -45,30 +51,41 @@ export class CallLine {
     while (queue.first && isDue(queue.first)) queue.first.takeTurn();
   }
 
+  #isInSlice(call: TimedCall, now: number): boolean {
+    this.#sliceEndsAt = this.#sliceAt + sliceMs(this.#pauseMs, call);
+    return now < this.#sliceEndsAt;
+  }
+
+  #needsPause(busySince: number): boolean {
+    const now = this.#clock.now();
+    return now - busySince >= SERVICES.sliceMs && now >= this.#sliceEndsAt;
+  }
+
   readonly #endTick = (): void => {
-    const tookMs = this.#clock.now() - (this.#tickAt ?? 0);
+    const needsPause = this.#needsPause(this.#tickAt ?? 0);
     this.#tickAt = undefined;
-    if (tookMs >= SERVICES.sliceMs && !this.#isPaused) this.#pause();
+    if (needsPause && !this.#isPaused) this.#pause();
   };
 
   #pause(pausedAt = this.#clock.now()): void {
     this.#isPaused = true;
     const { bytes } = this.#queue;
-    this.#clock.afterPoll(() => {
+    const resume = () => {
       const pauseMs = this.#clock.now() - pausedAt;
       // One poll reads only a part of a socket's backlog, which is few calls if they are large.
-      const { first } = this.#queue;
-      const hasMore = first && this.#queue.bytes - bytes >= SERVICES.backlogBytes;
-      if (hasMore && pauseMs < sliceMs(pauseMs, first)) this.#pause(pausedAt);
+      const hasMore = this.#queue.bytes - bytes >= SERVICES.backlogBytes;
+      if (hasMore && pauseMs < SERVICES.sliceMs) this.#pause(pausedAt);
       else this.#runSlice(pauseMs);
-    });
+    };
+    if (this.#clock.endOfPoll) this.#clock.endOfPoll(resume);
+    else this.#clock.afterPoll(resume);
   }
 
   #runSlice(pauseMs: number): void {
-    const startedAt = this.#clock.now();
-    const tookMs = () => this.#clock.now() - startedAt;
-    this.runWhile((next) => tookMs() < sliceMs(pauseMs, next));
-    if (this.#queue.first || tookMs() >= SERVICES.sliceMs) this.#pause();
+    this.#sliceAt = this.#clock.now();
+    this.#pauseMs = pauseMs;
+    this.runWhile((next) => this.#isInSlice(next, this.#clock.now()));
+    if (this.#queue.first || this.#needsPause(this.#sliceAt)) this.#pause();
     else this.#isPaused = false;
   }
 }

@@ -11,7 +11,7 @@ export abstract class QueuedCall implements TimedCall {
   /** The size of its message. */
   abstract readonly bytes: number;
   /** Leaves its queue, and then starts, fails or moves to another queue. */
-  abstract takeTurn(): void;
+  abstract takeTurn(mayStart?: boolean): void;
 }
 
 /** Waiting calls, oldest first. They are linked, because a call may leave from any position. */

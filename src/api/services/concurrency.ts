@@ -27,6 +27,7 @@ export class Slots {
   readonly queue = new CallQueue();
   /** How often a slot has been released. */
   releases = 0;
+  /** Negative while more calls of replaced methods are running than there are slots. */
   #free: number;
 
   constructor(size: number) {
@@ -35,14 +36,20 @@ export class Slots {
   }
 
   take(): boolean {
-    if (this.#free === 0) return false;
+    if (this.#free <= 0) return false;
     this.#free -= 1;
     return true;
   }
 
-  release(): void {
+  /** Takes a slot for a call that is already running, even if none is free. */
+  seize(): void {
+    this.#free -= 1;
+  }
+
+  /** `mayStart` allows the next call to start before this function returns. */
+  release(mayStart = false): void {
     this.releases += 1;
-    if (this.queue.first) this.queue.first.takeTurn();
+    if (this.queue.first && this.#free === 0) this.queue.first.takeTurn(mayStart);
     else this.#free += 1;
   }
 }

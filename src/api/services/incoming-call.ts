@@ -32,7 +32,7 @@ export interface CallHost {
 }
 
 export class IncomingCall implements TimedCall {
-  readonly method: ServedMethod;
+  method: ServedMethod;
   readonly request: CallRequest;
   readonly readAt: number;
   readonly timeoutMs: number;
@@ -47,7 +47,7 @@ export class IncomingCall implements TimedCall {
   /** Set while the call waits for its start. */
   #onAbandoned: ((now: number) => boolean) | null = null;
   #hasStartedLate = false;
-  /** When the caller has timed out, if it has. */
+  /** When the caller has left, if that was after half of its timeout. */
   #timedOutAt = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -65,6 +65,13 @@ export class IncomingCall implements TimedCall {
     this.#host = host;
     this.#replyTo = replyTo;
     this.#measured = counters.probe?.serving?.(host.service, request.method, trace);
+    method.entered(this.readAt);
+  }
+
+  /** Counts the call as one of the method that has replaced its own. */
+  moveTo(method: ServedMethod): void {
+    this.method = method;
+    method.entered(this.readAt);
   }
 
   get bytes(): number {
@@ -80,7 +87,7 @@ export class IncomingCall implements TimedCall {
     this.#hold();
   }
 
-  /** Runs the method. The call must have a slot, if its method has any, and releases it. */
+  /** Runs the method. The call must have its slot, which it releases when the method has ended. */
   start(now: number): void {
     const { method } = this;
     this.#onAbandoned = null;
@@ -88,7 +95,7 @@ export class IncomingCall implements TimedCall {
     if (obstacle !== null) {
       this.#end('busy', obstacle);
       this.#replyTo.fail('busy', 'no');
-      return method.slots?.release();
+      return this.#release();
     }
     this.#hasStartedLate = isLate(this, now);
     method.load = afterStart(method.load, now - this.readAt);
@@ -100,6 +107,7 @@ export class IncomingCall implements TimedCall {
   refuse(reason: AskReason): void {
     this.#end(reason, null);
     this.#replyTo.fail(reason, 'no');
+    this.method.left(this.#host.node.ports.clock);
   }
 
   /** Notes that the wait for its start has made the call fail. */
@@ -137,7 +145,12 @@ export class IncomingCall implements TimedCall {
     } catch (error) {
       this.#threw(error);
     }
-    this.method.slots?.release();
+    this.#release();
+  }
+
+  #release(mayStartNext = false): void {
+    this.method.left(this.#host.node.ports.clock);
+    this.method.slots?.release(mayStartNext);
   }
 
   #await(result: PromiseLike<unknown>): void {
@@ -157,8 +170,8 @@ export class IncomingCall implements TimedCall {
   }
 
   #settled(): void {
-    this.method.slots?.release();
     this.#host.running(this, false);
+    this.#release(true);
   }
 
   #noteResult(): void {
@@ -192,6 +205,15 @@ export class IncomingCall implements TimedCall {
   }
 
   #threw(error: unknown): void {
+    try {
+      this.#fail(error);
+    } catch (problem) {
+      // The thrown value cannot even be examined, as happens with a revoked proxy.
+      this.#fail(new Error('the method threw a value that cannot be read', { cause: problem }));
+    }
+  }
+
+  #fail(error: unknown): void {
     if (ServiceError.is(error)) return this.#reply(writeError(error), error);
     if (this.#isOver) return isCancellation(error) ? undefined : this.#log(error);
     this.#isOver = true;
@@ -211,8 +233,9 @@ export class IncomingCall implements TimedCall {
     const hasTimedOut = isLate(this, now);
     const isUnusual = now - this.readAt >= Math.max(longestMs, SERVICES.earlyCancellationMs);
     if (hasTimedOut) this.#timedOutAt = now;
-    if (this.#hasStartedLate) this.missed(now);
-    const isFault = !this.#hasStartedLate && (hasTimedOut || isUnusual);
+    const isMiss = this.#onAbandoned ? hasTimedOut : this.#hasStartedLate;
+    if (isMiss) this.missed(now);
+    const isFault = !isMiss && (hasTimedOut || isUnusual);
     this.#end('cancelled', isFault ? 'the caller gave up before the method returned' : null);
   }
 

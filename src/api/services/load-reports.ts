@@ -20,11 +20,11 @@ const ADD_CAPACITY = 'Add replicas, or make the method faster';
 /** Each text follows the name of the method. */
 const WARNINGS: Record<LoadCause, string> = {
   overloaded: `is overloaded, so calls that cannot start soon are refused as \`busy\`. ${ADD_CAPACITY}`,
-  full: `has no memory left for calls that wait for its \`concurrency\`, so further ones are refused as \`busy\`. ${ADD_CAPACITY}, or raise \`limits.maxDataQueueBytes\``,
+  full: `has too many calls that wait for a slot of \`concurrency\`, so further ones are refused as \`busy\`. ${ADD_CAPACITY}, or raise \`limits.maxDataQueueBytes\``,
   overruns:
     'keeps finishing calls after their callers have timed out. If it waits for a pool, pass the size of that pool as `concurrency` to `serve`, so that an overload is detected. Otherwise raise `timeoutMs`, or let the method obey `call.signal`',
   self_calls:
-    'cannot start, probably because all slots of `concurrency` are held by calls that wait for their own service. Give each method its own number, as in `concurrency: { page: 10, part: 10 }`, or call the other method directly as a function',
+    'cannot start, because no slot of `concurrency` becomes free. If the running calls ask their own service, they may be waiting for each other. In that case, give each method its own number, as in `concurrency: { page: 10, part: 10 }`, or call the other method directly as a function',
 };
 
 interface Entry extends Omit<MethodOverload, 'agoMs'> {

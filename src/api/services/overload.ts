@@ -28,6 +28,11 @@ export function isLate({ readAt, timeoutMs }: TimedCall, now: number): boolean {
   return now - readAt >= SERVICES.lateShare * timeoutMs;
 }
 
+/** Whether so little of the timeout remains that a caller which leaves has probably timed out. */
+export function isExpiring({ readAt, timeoutMs }: TimedCall, now: number): boolean {
+  return now - readAt >= SERVICES.expiringShare * timeoutMs;
+}
+
 /** Whether the method is overloaded for this call. A more patient call may still succeed. */
 export function isOverloaded(load: Load, { timeoutMs }: TimedCall, now: number): boolean {
   return now < load.endsAt && timeoutMs <= load.missedMs;
@@ -47,6 +52,14 @@ export function afterStart(load: Load, waitedMs: number): Load {
   const { misses } = load;
   const isPrompt = misses !== null && waitedMs < SERVICES.lateShare * misses.timeoutMs;
   return isPrompt ? { ...load, misses: null } : load;
+}
+
+/**
+ * A method that has been without calls has spare capacity. Without this rule, batches that wait for
+ * each other briefly would be refused for as long as they keep coming.
+ */
+export function afterIdleness(load: Load, idleMs: number): Load {
+  return idleMs >= SERVICES.burstShare * load.missedMs ? { ...load, endsAt: NO_LOAD.endsAt } : load;
 }
 
 /** Misses that arrived together are the end of a burst. Their callers may repeat them, and succeed. */

@@ -42,14 +42,20 @@ export class ReplicaActor implements LocalActor, CallHost {
     return !this.node.table.has(this.number);
   }
 
-  /** Calls that are running or waiting keep their method and its slots. */
-  replace(methods: ReadonlyMap<string, ServiceMethod>, slots?: ReadonlyMap<string, Slots>): void {
+  /** Running calls finish with their old method, but count towards the new `concurrency`. */
+  replace(methods: ReadonlyMap<string, ServiceMethod>, slots: ReadonlyMap<string, Slots>): void {
     const served = (name: string, run: ServiceMethod) =>
-      new ServedMethod(`${this.service}.${name}`, run, slots?.get(name));
+      new ServedMethod(`${this.service}.${name}`, run, slots.get(name));
     this.methods = new Map([...methods].map(([name, run]) => [name, served(name, run)]));
     this.loadReports.clear();
     this.counts.forgetStreaks();
     this.#running.prune();
+    for (const call of this.#running.all) {
+      const method = this.methods.get(call.request.method);
+      if (method) call.moveTo(method);
+      method?.slots?.seize();
+    }
+    this.#waiting.moveTo(this.methods);
   }
 
   receive(message: unknown, from: Sender): void {

@@ -96,12 +96,18 @@ class MethodState extends Streak {
   readonly replica: ReplicaState;
   /** The calls in a row that have ended with a `ServiceError`. */
   errors = 0;
+  /** The successful calls since the last `ServiceError`, or Infinity before the first one. */
+  successes = Number.POSITIVE_INFINITY;
   /** How long the last successful call has taken. */
   lastSuccessMs = 0;
 
   constructor(replica: ReplicaState) {
     super();
     this.replica = replica;
+  }
+
+  get keepsSucceeding(): boolean {
+    return this.succeededAt > 0 && this.successes >= SERVICES.maxFailures;
   }
 }
 
@@ -137,10 +143,17 @@ export class ReplicaHealth implements RouteRules {
     this.#group = group;
   }
 
-  /** A replica that only returns errors looks idle, but must get no more than its turn. */
+  /**
+   * A replica that only returns errors looks idle, but must get no more than its turn. That applies
+   * only while another one keeps succeeding, because errors may be the method's usual answer.
+   */
   pendingOf(member: Ref, hasTurn: boolean): number {
-    const { errors, replica } = this.#stateOf(member);
-    return replica.pending + (hasTurn || errors < SERVICES.maxFailures ? 0 : LAST_RESORT);
+    const state = this.#stateOf(member);
+    const isHeldBack =
+      !hasTurn &&
+      state.errors >= SERVICES.maxFailures &&
+      this.#othersThan(state).some((other) => other.keepsSucceeding);
+    return state.replica.pending + (isHeldBack ? LAST_RESORT : 0);
   }
 
   /** At most half of the replicas are skipped, so that the others get at most twice their load. */
@@ -168,6 +181,7 @@ export class ReplicaHealth implements RouteRules {
 
   succeeded({ state, sentAt }: Attempt): void {
     state.errors = 0;
+    state.successes += 1;
     state.lastSuccessMs = Math.ceil(this.#clock.now() - sentAt);
     successCount += 1;
     state.replica.pending -= 1;
@@ -178,7 +192,10 @@ export class ReplicaHealth implements RouteRules {
   /** A call with a key is not counted, because no other replica gets its bad requests. */
   failed(attempt: Attempt, error: unknown, hasKey: boolean): void {
     const { state, beganAt, isProbe } = attempt;
-    if (ServiceError.is(error)) state.errors += 1;
+    if (ServiceError.is(error)) {
+      state.errors += 1;
+      state.successes = 0;
+    }
     state.replica.pending -= 1;
     const streaks = [state, state.replica];
     const isCounted = !hasKey && isFault(error) && !this.#isImpatience(attempt, error);

@@ -95,7 +95,7 @@ async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
   actor.beginStop();
   node.directory.setGroups(actor.number, []);
   const finished = announced(node).then(() => {
-    actor.replace(new Map());
+    actor.methods = new Map();
     return actor.settled();
   });
   await doneWithin(timeoutMs, finished, node.ports.clock);

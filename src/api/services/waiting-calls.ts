@@ -13,7 +13,15 @@ import { CallLine } from './call-line.ts';
 import { QueuedCall } from './call-queue.ts';
 import type { IncomingCall } from './incoming-call.ts';
 import type { LoadReports } from './load-reports.ts';
-import { afterRefusal, isLate, isOverloaded, mustRefuse, patienceMs } from './overload.ts';
+import {
+  afterRefusal,
+  isExpiring,
+  isLate,
+  isOverloaded,
+  mustRefuse,
+  patienceMs,
+} from './overload.ts';
+import type { ServedMethod } from './served-method.ts';
 
 /** The replicas of a node share its thread, and so its line. */
 const lines = new WeakMap<ActorNode, CallLine>();
@@ -44,7 +52,7 @@ export class WaitingCalls {
   enter(call: IncomingCall, from: Sender): void {
     const { slots } = call.method;
     if (!slots || slots.take()) {
-      if (this.line.admits(call.readAt) || this.#isStopping) return call.start(call.readAt);
+      if (this.line.admits(call, call.readAt) || this.#isStopping) return call.start(call.readAt);
       this.line.add(new WaitingCall(this, call, true));
     } else if (this.#isStopping && this.#hasOtherReplica(call)) call.refuse('no_actor');
     else if (slots.queue.bytes >= this.#maxQueueBytes) {
@@ -67,7 +75,20 @@ export class WaitingCalls {
     this.line.runWhile(() => this.line.bytes > this.#maxQueueBytes || asks() >= maxPendingAsks);
   }
 
-  /** Keeps the waiting calls from using up the time of a stop. */
+  /** Lets the calls wait for new methods, because the old ones may have lost their resources. */
+  moveTo(methods: ReadonlyMap<string, ServedMethod>): void {
+    const calls = [...this.all].map((waiting) => waiting.leave());
+    for (const call of calls) {
+      const method = methods.get(call.request.method);
+      if (method) call.moveTo(method);
+      if (!method) call.refuse('no_actor');
+      else if (!method.slots || method.slots.take())
+        this.line.add(new WaitingCall(this, call, true));
+      else method.slots.queue.add(new WaitingCall(this, call, false));
+    }
+  }
+
+  /** Hands back the calls with `concurrency` that another replica can take, and runs the line. */
   beginStop(): void {
     this.#isStopping = true;
     for (const waiting of this.all) {
@@ -116,23 +137,24 @@ class WaitingCall extends QueuedCall {
     this.#timer = clock.setTimeout(shed, patienceMs(call));
   }
 
-  takeTurn(): void {
+  takeTurn(mayStart = false): void {
     const { call } = this;
+    const { host, line } = this.#owner;
+    const now = host.node.ports.clock.now();
     if (!this.#isInLine) {
       this.queue?.remove(this);
       this.#isInLine = true;
-      return this.#owner.line.add(this);
+      if (!mayStart || !line.admits(this, now)) return line.add(this);
     }
-    const now = this.#owner.host.node.ports.clock.now();
     if (now - this.readAt >= this.timeoutMs) return this.#expire(now);
     if (mustRefuse(call.method.load, call, now)) return this.#shed(now);
-    this.#leave();
+    this.leave();
     runWithoutContext(() => call.start(now));
-    this.#owner.host.checkIdle();
+    host.checkIdle();
   }
 
   refuse(reason: 'busy' | 'timeout' | 'no_actor' | 'cancelled'): void {
-    this.#leave();
+    this.leave();
     this.call.refuse(reason);
     if (this.#isInLine) this.call.method.slots?.release();
     this.#owner.host.checkIdle();
@@ -140,10 +162,10 @@ class WaitingCall extends QueuedCall {
 
   /** Returns whether the call has ended here. */
   #abandoned(now: number): boolean {
+    // Without `concurrency` a cancelled call still starts, because a caller may rely on its effect.
+    if (!this.call.method.slots && !isExpiring(this, now)) return false;
     if (isLate(this, now)) this.#expire(now);
-    else if (this.call.method.slots) this.refuse('cancelled');
-    // Without `concurrency` the call still starts, because a caller may rely on its effect.
-    else return false;
+    else this.refuse('cancelled');
     return true;
   }
 
@@ -159,9 +181,10 @@ class WaitingCall extends QueuedCall {
     this.refuse('timeout');
   }
 
-  #leave(): void {
+  leave(): IncomingCall {
     this.queue?.remove(this);
     this.#owner.all.delete(this);
     this.#owner.host.node.ports.clock.clearTimeout(this.#timer);
+    return this.call;
   }
 }

@@ -7,10 +7,15 @@ describe('the defaults of a handle', () => {
     [{ by: 'random' }, "by must be 'roundRobin', 'leastPending' or { key }"],
     [{ timeoutMs: 0 }, 'timeoutMs must be a positive number'],
     [{ meta: {} }, 'meta'],
-    [700, 'the service options must be an object'],
+    ['fast', 'the service options must be an object'],
   ])('are refused if they are %j', async (defaults, text) => {
     const { on } = await simulated(1);
     expect(() => on(1).service('users', defaults as never)).toThrow(text);
+  });
+
+  test('are not taken from the index that `map` passes', async () => {
+    const actors = (await simulated(1)).on(1);
+    expect(['a', 'b'].map(actors.service, actors).map(({ name }) => name)).toEqual(['a', 'b']);
   });
 
   test('apply to each call that does not have its own options', async () => {
@@ -35,6 +40,18 @@ test('with `leastPending`, a replica that keeps throwing a ServiceError gets onl
   await outcome(on(4).serve('users', { get: broken }));
   const users = on(1).service('users', { by: 'leastPending' });
   expect((await tally(300, () => users.ask('get'), 10))[503]).toBeLessThan(110);
+});
+
+test('`leastPending` avoids a slow replica if a ServiceError is the usual answer of all', async () => {
+  const { on, outcome, pause, tally } = await simulated(4);
+  const serve = (node: number, ms: number) => {
+    const get = () => pause(ms).then(() => Promise.reject(new ServiceError(`n${node}`, 'none')));
+    return outcome(on(node).serve('users', { get }));
+  };
+  for (const node of [2, 3]) await serve(node, 5);
+  await serve(4, 1_000);
+  const users = on(1).service('users', { by: 'leastPending' });
+  expect((await tally(300, () => users.ask('get'), 10)).n4).toBeLessThan(10);
 });
 
 test.each([

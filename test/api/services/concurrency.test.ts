@@ -88,6 +88,25 @@ describe('`concurrency`', () => {
     expect(await tally(6, (id) => users.ask('get', id), 0)).toEqual({ ok: 3, failed: 3 });
   });
 
+  test('also counts the running calls of methods that `serve` has replaced', async () => {
+    const world = await simulated(2);
+    const counts = { running: 0, most: 0 };
+    const serve = (version: string) => {
+      const get = async () => {
+        counts.running += 1;
+        counts.most = Math.max(counts.most, counts.running);
+        await world.pause(80);
+        counts.running -= 1;
+        return version;
+      };
+      return world.on(2).serve('users', { get }, { concurrency: 2 });
+    };
+    await world.outcome(serve('old'));
+    void world.pause(40).then(() => serve('new'));
+    expect(await world.tally(10, () => world.users.ask('get'), 0)).toEqual({ old: 2, new: 8 });
+    expect(counts.most).toBe(2);
+  });
+
   test('refuses calls beyond twice `maxDataQueueBytes` of waiting calls', async () => {
     const world = await simulated(2, { limits: { maxDataQueueBytes: 1_000_000 } });
     const warnings = world.eventsOn(2, 'warning');
@@ -95,7 +114,9 @@ describe('`concurrency`', () => {
     const bytes = new Uint8Array(100_000);
     const counts = await world.tally(30, () => world.users.ask('get', bytes));
     expect(counts).toEqual({ timeout: 21, busy: 9 });
-    expect(warnings[0]).toMatchObject({ message: expect.stringContaining('no memory left') });
+    expect(warnings[0]).toMatchObject({
+      message: expect.stringContaining('too many calls that wait'),
+    });
   });
 });
 
@@ -127,6 +148,17 @@ describe('a method with a capacity of 50 calls a second', () => {
       },
     ]);
     expect(await world.tally(50, ask, 40)).toEqual({ ok: 50 });
+  });
+
+  test('refuses nothing from batches that follow a peak', async () => {
+    const world = await simulated(2);
+    await serveWork(world, { concurrency: 4 }, 2);
+    const ask = () => world.users.ask('get', 0, { timeoutMs: 1_000 });
+    expect((await world.tally(600, ask, 1_000 / 150)).busy).toBeGreaterThan(200);
+    for (let batch = 0; batch < 3; batch += 1) {
+      await world.sim.advance(250);
+      expect(await world.tally(12, ask, 0)).toEqual({ ok: 12 });
+    }
   });
 
   test('refuses nothing in a burst that is too large for its timeout', async () => {

@@ -90,6 +90,46 @@ test('a call whose caller cancels it early still runs from the line, and then se
   await expect.poll(() => seen).toEqual(['starts, aborted: false', 'aborted']);
 });
 
+test('a call that is cancelled after half of its timeout still runs from the line', async () => {
+  const ran: unknown[] = [];
+  const user = new AbortController();
+  const { block, shop } = await blocking({
+    work(id) {
+      ran.push(id);
+      block(id === 1 ? 6 * MINUTE : MINUTE);
+      if (id === 1) user.abort();
+    },
+  });
+  const options = { timeoutMs: 10 * MINUTE, signal: user.signal };
+  await Promise.allSettled([0, 1, 2].map((id) => shop.ask('work', id, options)));
+  await expect.poll(() => ran).toEqual([0, 1, 2]);
+});
+
+test('the calls in the line start the new methods once `serve` has replaced the old ones', async () => {
+  const reloads: Promise<unknown>[] = [];
+  const { block, burst, cluster } = await blocking({
+    work(id) {
+      if (id === 1) reloads.push(cluster.actors.serve('shop', { work: () => 'new' }));
+      block(MINUTE);
+      return 'old';
+    },
+  });
+  expect(await burst(4, 10 * MINUTE)).toEqual(['old', 'old', 'new', 'new']);
+  await Promise.all(reloads);
+});
+
+test('a call from the line fails, and the node stays up, if it throws a revoked proxy', async () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const { block, burst } = await blocking({
+    work() {
+      block(MINUTE);
+      throw proxy;
+    },
+  });
+  expect(await burst(2, 10 * MINUTE)).toEqual(['failed', 'failed']);
+});
+
 test('the calls in the line run when their replica stops', async () => {
   const stops: Promise<void>[] = [];
   const { block, burst, replica } = await blocking({

@@ -48,7 +48,6 @@ const AT_FAULT = [
   { label: 'chartmesh, leastPending', system: 'chartmesh', options: { by: 'leastPending' } },
   { label: 'chartmesh, roundRobin', system: 'chartmesh', options: { by: 'roundRobin' } },
   { label: 'moleculer', system: 'moleculer', options: {} },
-  { label: 'moleculer, circuit breaker', system: 'moleculer', options: { breaker: true } },
 ];
 
 const packages = new Packages(fileURLToPath(new URL('../peers/', import.meta.url)));

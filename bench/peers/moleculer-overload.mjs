@@ -20,8 +20,8 @@ export async function startReplica({ name, ports, options }, { run, concurrency 
   await broker.start();
 }
 
-export async function startCaller({ name, ports, replicas, options }, timeout) {
-  const broker = brokerOf(name, ports, { circuitBreaker: { enabled: options.breaker === true } });
+export async function startCaller({ name, ports, replicas }, timeout) {
+  const broker = brokerOf(name, ports);
   await broker.start();
   await broker.waitForServices('bench', WAIT_MS, 100);
   for (

@@ -39,6 +39,8 @@ test('with `leastPending`, a replica that keeps throwing a ServiceError gets onl
   for (const node of [2, 3]) await outcome(on(node).serve('users', { get: () => pause(200) }));
   await outcome(on(4).serve('users', { get: broken }));
   const users = on(1).service('users', { by: 'leastPending' });
+  // Until another replica has succeeded, the errors could be the method's usual answer.
+  await tally(3, () => users.ask('get'), 0);
   expect((await tally(300, () => users.ask('get'), 10))[503]).toBeLessThan(110);
 });
 

@@ -33,8 +33,8 @@ const MIN_SWEEP_MS = 1;
  * The most I/O polls that a sweep waits for, so that an overloaded process still detects failures.
  */
 const MAX_POLLS = 4;
-/** While messages are handled quickly, `keepAlive` reads the clock only once for this many. */
-const QUICK_MESSAGES = 8;
+/** While handlers are quick, up to this many messages share one reading of the clock. */
+const MAX_CALLS_PER_CHECK = 32;
 const QUICK_MS = 1;
 
 export class HeartbeatLoop extends Part<HeartbeatParts> {
@@ -51,6 +51,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
   /** When `keepAlive` has last read the clock, and after how many calls it does so again. */
   #checkedAt = 0;
   #callsUntilCheck = 0;
+  #callsPerCheck = 1;
 
   start(): void {
     this.#isRunning = true;
@@ -76,9 +77,14 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
    */
   keepAlive(): void {
     this.#callsUntilCheck -= 1;
-    if (this.#callsUntilCheck > 0) return;
+    if (this.#callsUntilCheck <= 0) this.#beatIfOverdue();
+  }
+
+  #beatIfOverdue(): void {
     const now = this.#clock.now();
-    this.#callsUntilCheck = now - this.#checkedAt < QUICK_MS ? QUICK_MESSAGES : 1;
+    const wasQuick = now - this.#checkedAt < QUICK_MS;
+    this.#callsPerCheck = wasQuick ? Math.min(2 * this.#callsPerCheck, MAX_CALLS_PER_CHECK) : 1;
+    this.#callsUntilCheck = this.#callsPerCheck;
     this.#checkedAt = now;
     if (!this.#isRunning || !isPause(now - this.#beatAt, this.#intervalMs)) return;
     // No socket was read since the timer was due, so that time is not the silence of a peer.

@@ -18,7 +18,7 @@ export interface NodeManager {
 
 interface LocalReplica {
   report(): ReplicaReport;
-  /** Returns to their callers the waiting calls that another replica can take. */
+  /** Ends the streams without a timeout, and returns the calls that another replica can take. */
   beginStop(): void;
   /** Returns all waiting calls to their callers. */
   handBack(): void;
@@ -31,10 +31,14 @@ export interface ManagedNode {
   readonly replicas: Map<string, LocalReplica>;
 }
 
+function urgencyOf({ isFailing, overloads }: ReplicaReport): number {
+  return isFailing ? 2 : Number(overloads !== undefined);
+}
+
 function diagnoseServices(node: ManagedNode): Pick<Diagnosis, 'replicas' | 'emptyTargets'> {
   const replicas = [...node.replicas.values()]
     .map((replica) => replica.report())
-    .sort((a, b) => Number(b.isFailing) - Number(a.isFailing))
+    .sort((a, b) => urgencyOf(b) - urgencyOf(a))
     .slice(0, SERVICES.maxReportedReplicas);
   const emptyTargets = node.emptyAsks.report(node.directory.groups);
   return {

@@ -3,7 +3,7 @@ import { isError } from '../errors/short-text.ts';
 import { FIXED } from '../limits.ts';
 import { ERROR_FIELDS, errorFields } from './error-fields.ts';
 import type { Foreign } from './foreign.ts';
-import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
+import { isBytes, isDate, isMap, isPlainPrototype, isSet, isStream } from './realm.ts';
 import { MAX_CAUSES, MAX_PAYLOAD_DEPTH } from './refusal.ts';
 
 export interface PayloadFault {
@@ -151,7 +151,14 @@ export function join(path: string, step: string): string {
   return path === '' && step.startsWith('.') ? step.slice(1) : path + step;
 }
 
+export const IS_STREAM =
+  'is a stream. Only a method of a service can send one, as its whole result, and only to a ' +
+  'caller that uses `stream`';
+
 function nameOf(value: object): string {
+  if (isStream(value)) return IS_STREAM;
+  if (Object.prototype.toString.call(value) === '[object Generator]')
+    return 'is a synchronous generator: send an array, or stream from an `async function*`';
   const isActor = 'sessionId' in value && 'send' in value && 'getSnapshot' in value;
   return isActor ? 'is an actor: send `expose(actor)` in its place' : `is ${classOf(value)}`;
 }

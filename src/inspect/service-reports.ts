@@ -41,6 +41,8 @@ export interface ReplicaReport {
   /** The number of calls since the replica's start. */
   readonly calls: number;
   readonly running: number;
+  /** How many of the running calls are streams. */
+  readonly streams?: number;
   /** The calls that wait for a slot of `concurrency`, or for the node's thread. */
   readonly waiting?: number;
   /**

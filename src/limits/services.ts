@@ -41,6 +41,17 @@ export const SERVICES = {
   firstProbeMs: 250,
   /** The delay doubles up to this limit, which is thus how late a recovery may be noticed. */
   maxProbeMs: 5_000,
+  /** The default wait for each item of a stream. A language model may think for that long. */
+  itemTimeoutMs: 60_000,
+  /** How far a method may run ahead of the reader of its stream, plus up to two items. */
+  streamWindowBytes: 262_144,
+  /** A smaller item counts as this large, so that a method runs at most 256 items ahead. */
+  minItemBytes: 1_024,
+  /** The streams to one node queue this much, and at most this share of `maxDataQueueBytes`. */
+  roundBytes: 524_288,
+  roundShare: 0.125,
+  /** The share of `maxPendingAsks` that the streams from one node may take. */
+  streamShare: 0.5,
   /** The following limits keep a node's diagnosis well below the default size of a message. */
   maxReportedReplicas: 200,
   maxReportedMethods: 10,

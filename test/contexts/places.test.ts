@@ -78,6 +78,15 @@ async function callMethod(world: World, method: (input: never, call: never) => u
   await world.asEach(() => shop.ask('method', 1, LONG));
 }
 
+async function streamFrom(world: World, method: () => unknown) {
+  await world.there.actors.serve('shop', { method });
+  const shop = world.here.actors.service('shop');
+  await shop.waitFor('method');
+  await world.asEach(async () => {
+    for await (const _ of shop.stream('method', 1, LONG)) break;
+  });
+}
+
 async function requestKeys(world: World, handler: ServerHandler) {
   const node = new Node({ transport: meshTransport(world.there), numShards: 2, handler });
   node.run().catch(() => {});
@@ -149,6 +158,18 @@ const WITHOUT_CONTEXT: Record<string, Place> = {
       w,
       validated(schemaOf(w.see) as never, () => 1),
     ),
+  'a method that streams': (w) =>
+    streamFrom(w, async function* () {
+      yield w.see();
+    }),
+  'the cleanup of a method whose reader has left': (w) =>
+    streamFrom(w, async function* () {
+      try {
+        for (let count = 0; count < 10_000; count += 1) yield count;
+      } finally {
+        w.see();
+      }
+    }),
   'a function that is asked': (w) => asked(w, w.see),
   'a function that is sent a message': (w) => sent(w, w.see),
   '`handleCall`': (w) => asked(w, server({ handleCall: async () => [w.see(), 0] })),

@@ -3,6 +3,10 @@ import type { Clock } from '../../ports.ts';
 import type { ServiceCall } from './methods.ts';
 import type { TimedCall } from './overload.ts';
 
+interface ReceivedCall extends TimedCall {
+  readonly isStream: boolean;
+}
+
 /** The key under which a `ServiceCall` returns its `CallFields`. */
 const FIELDS = Symbol('chartmesh.call');
 
@@ -15,7 +19,7 @@ export function callArgument(
   meta: object,
   replyTo: ReplyTo,
   clock: Clock,
-  call: TimedCall,
+  call: ReceivedCall,
 ): ServiceCall {
   return new CallFields(meta, replyTo, clock, call).argument as ServiceCall;
 }
@@ -35,9 +39,9 @@ class CallFields implements ProxyHandler<object> {
   readonly replyTo: ReplyTo;
   readonly #fields: object;
   readonly #clock: Clock;
-  readonly #call: TimedCall;
+  readonly #call: ReceivedCall;
 
-  constructor(meta: object, replyTo: ReplyTo, clock: Clock, call: TimedCall) {
+  constructor(meta: object, replyTo: ReplyTo, clock: Clock, call: ReceivedCall) {
     this.#fields = { meta, signal: undefined, timeoutMs: call.timeoutMs };
     this.argument = new Proxy(this.#fields, this);
     this.replyTo = replyTo;
@@ -61,7 +65,9 @@ class CallFields implements ProxyHandler<object> {
   }
 
   #remainingMs(): number {
-    const { readAt, timeoutMs } = this.#call;
+    const { isStream, readAt, timeoutMs } = this.#call;
+    // The caller of a stream waits equally long for each item.
+    if (isStream) return timeoutMs;
     return Math.max(1, Math.ceil(timeoutMs - (this.#clock.now() - readAt)));
   }
 }

@@ -2,6 +2,7 @@
 import type { GroupTable } from '../../actors/names/registry.ts';
 import { serviceGroup } from '../../actors/names/service-groups.ts';
 import type { Ref } from '../../actors/refs/ref.ts';
+import { IS_STREAM } from '../../codec/payload-fault.ts';
 import {
   AskError,
   type AskReason,
@@ -10,6 +11,7 @@ import {
   NotSerializableError,
 } from '../../errors/actors.ts';
 import { ClusterError, preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 import { withArgumentName } from './protocol.ts';
 import { suggestionFor } from './suggestions.ts';
 
@@ -29,8 +31,20 @@ const HINTS: Partial<Record<AskReason, string>> = {
   busy: `The call has not run. That replica has too many waiting calls, running calls or unsent replies, ${NO_OTHER}`,
   stopped: `The replica stopped before the method returned. ${MAY_HAVE_RUN}`,
   not_serializable:
-    'The method has run, but its reply cannot be sent. A reply must be plain data, and fit in one message.',
+    'The method has run, but its reply cannot be sent. A reply must be plain data, and fit in `limits.maxMessageBytes`. If it is too large, stream it in parts, or raise that limit on all nodes.',
 };
+
+const STREAM_HINTS: typeof HINTS = {
+  ...HINTS,
+  timeout: `No item came in time: raise \`timeoutMs\`, or check what the method waits for. ${UNLESS_UNDELIVERED}`,
+  node_down: `That node is gone, or a broken link has lost a part of the stream. ${UNLESS_UNDELIVERED}`,
+  stopped: `The replica or this node has stopped before the stream had ended. ${UNLESS_UNDELIVERED}`,
+  cancelled: "The caller's signal was aborted, or `return` was called.",
+  not_serializable:
+    'An item cannot be sent, and `error.cause` says why. An item must be plain data, and fit in `limits.maxMessageBytes`. A replica of release 1.1.0 cannot stream.',
+};
+
+const USE_STREAM = 'The method has returned a stream, so call it with `stream` instead of `ask`.';
 
 const errorsOfThrows = new WeakSet<object>();
 
@@ -40,19 +54,27 @@ export function isErrorOfThrow(error: unknown): boolean {
 }
 
 /** Adds the name of the call and the caller's stack to an error that an ask has just created. */
-export function namedError(given: unknown, name: string, replica: Ref): unknown {
+export function namedError(given: unknown, name: string, replica: Ref, isStream = false): unknown {
   const error = given instanceof NotSerializableError ? withArgumentName(given) : given;
   if (!(error instanceof ClusterError)) return error;
   const start = `The call of ${name} on ${replica.nodeId} failed`;
   if (error instanceof AskError) {
     if (error.reason === 'failed') errorsOfThrows.add(error);
-    const hint = isDialFailure(error) ? error.hint : (HINTS[error.reason] ?? error.hint);
+    const hint = hintOf(error, isStream);
     const reason = error.reason === 'failed' ? '' : ` (${error.reason})`;
     Object.assign(error, { hint, message: `${start}${reason}: ${hint.replace(/\.$/, '')}` });
   } else error.message = `${start}: ${error.message}`;
   // The error was created when the reply arrived, so its stack lacks the caller.
   Error.captureStackTrace(error, namedError);
   return error;
+}
+
+function hintOf(error: AskError, isStream: boolean): string {
+  if (isDialFailure(error)) return error.hint;
+  if (isStream) return STREAM_HINTS[error.reason] ?? error.hint;
+  const { message } = error.reason === 'not_serializable' ? fieldsOf(error.cause) : {};
+  if (typeof message === 'string' && message.endsWith(`: it ${IS_STREAM}`)) return USE_STREAM;
+  return HINTS[error.reason] ?? error.hint;
 }
 
 /** The error for a method that no replica has. It suggests a similar name, if there is one. */

@@ -2,7 +2,8 @@
  * The calls of one node that wait for its thread. Without this line they would wait in the sockets,
  * where their age is unknown, and where they would hold up heartbeats and replies.
  *
- * The node runs calls for a time slice, and then pauses to read its sockets and to send its replies.
+ * The node runs calls for a time slice, and then pauses to read its sockets and to send its
+ * replies.
  */
 import { SERVICES } from '../../limits/services.ts';
 import type { Clock } from '../../ports.ts';

@@ -13,12 +13,14 @@ import { SERVICES } from '../../limits/services.ts';
 import type { Clock, MeasuredCall } from '../../ports.ts';
 import { callArgument } from './call-argument.ts';
 import { isErrorOfThrow } from './call-errors.ts';
+import { discard } from './item-source.ts';
 import type { LoadReports } from './load-reports.ts';
 import { afterMiss, afterStart, isLate, type TimedCall } from './overload.ts';
-import { type CallRequest, writeError, writeResult } from './protocol.ts';
+import { type CallRequest, isEndless, writeError, writeResult } from './protocol.ts';
 import type { ReplicaCounts } from './replica-counts.ts';
 import { sentError } from './sent-error.ts';
 import type { ServedMethod } from './served-method.ts';
+import { type StreamWriter, UnsendableItem } from './stream-writer.ts';
 
 export interface CallHost {
   readonly node: ActorNode;
@@ -40,6 +42,7 @@ export class IncomingCall implements TimedCall {
   index = 0;
   readonly #host: CallHost;
   readonly #replyTo: ReplyTo;
+  readonly #writer: StreamWriter | undefined;
   readonly #measured: MeasuredCall | undefined;
   /** Whether the outcome of the call is decided. The method may still be running. */
   #isOver = false;
@@ -56,12 +59,14 @@ export class IncomingCall implements TimedCall {
     request: CallRequest,
     replyTo: ReplyTo,
     trace?: string,
+    writer?: StreamWriter,
   ) {
     const { clock, counters } = host.node.ports;
     this.method = method;
     this.request = request;
     this.readAt = clock.now();
-    this.timeoutMs = replyTo.timeoutMs;
+    this.timeoutMs = (request.stream ?? replyTo).timeoutMs;
+    this.#writer = writer;
     this.#host = host;
     this.#replyTo = replyTo;
     this.#measured = counters.probe?.serving?.(host.service, request.method, trace);
@@ -72,6 +77,15 @@ export class IncomingCall implements TimedCall {
   moveTo(method: ServedMethod): void {
     this.method = method;
     method.entered(this.readAt);
+  }
+
+  get isStream(): boolean {
+    return this.#writer !== undefined;
+  }
+
+  /** Whether it is a stream without a timeout, for whose end no stop waits. */
+  get isEndless(): boolean {
+    return this.isStream && isEndless(this.timeoutMs);
   }
 
   get bytes(): number {
@@ -105,7 +119,7 @@ export class IncomingCall implements TimedCall {
 
   /** Fails a call that has not started. That shows no fault of the method. */
   refuse(reason: AskReason): void {
-    this.#end(reason, null);
+    this.#end(this.isStream && reason === 'cancelled' ? undefined : reason, null);
     this.#replyTo.fail(reason, 'no');
     this.method.left(this.#host.node.ports.clock);
   }
@@ -118,7 +132,7 @@ export class IncomingCall implements TimedCall {
   }
 
   cutOff(): void {
-    this.#end('stopped', 'the replica stopped before the method returned');
+    this.#end('stopped', this.isEndless ? null : 'the replica stopped before the method returned');
     this.#replyTo.fail('stopped', 'yes');
   }
 
@@ -140,8 +154,9 @@ export class IncomingCall implements TimedCall {
       const { clock } = this.#host.node.ports;
       const replyTo = this.#isOver ? cancelledSoon(this.#replyTo, clock) : this.#replyTo;
       const result = this.method.run(input, callArgument(meta, replyTo, clock, this));
+      if (this.#writer) return this.#await(this.#writer.write(result, (late) => this.#threw(late)));
       if (isThenable(result)) return this.#await(result);
-      this.#reply(writeResult(result));
+      this.#returned(result);
     } catch (error) {
       this.#threw(error);
     }
@@ -159,7 +174,7 @@ export class IncomingCall implements TimedCall {
     Promise.resolve(result).then(
       (reply) => {
         this.#noteResult();
-        this.#reply(writeResult(reply));
+        this.#returned(reply);
         this.#settled();
       },
       (error: unknown) => {
@@ -187,8 +202,13 @@ export class IncomingCall implements TimedCall {
     }
   }
 
-  #reply(reply: unknown, expected?: ServiceError): void {
-    if (this.#isOver) return;
+  #returned(result: unknown): void {
+    if (!this.#reply(writeResult(result))) discard(result);
+  }
+
+  /** Returns whether the reply was sent. */
+  #reply(reply: unknown, expected?: ServiceError): boolean {
+    if (this.#isOver) return false;
     this.#isOver = true;
     const problem = this.#replyTo.answer(reply);
     if (problem instanceof OverloadedError) {
@@ -202,6 +222,7 @@ export class IncomingCall implements TimedCall {
       if (!expected) this.#host.counts.succeeded(this.request.method);
       this.#measured?.end(expected);
     }
+    return problem === undefined;
   }
 
   #threw(error: unknown): void {
@@ -214,11 +235,13 @@ export class IncomingCall implements TimedCall {
   }
 
   #fail(error: unknown): void {
-    if (ServiceError.is(error)) return this.#reply(writeError(error), error);
+    if (ServiceError.is(error)) return void this.#reply(writeError(error), error);
     if (this.#isOver) return isCancellation(error) ? undefined : this.#log(error);
     this.#isOver = true;
-    this.#replyTo.fail('failed', 'yes', sentError(error, this.#secrets.hide));
-    this.#reportBug('failed', error);
+    const reason = error instanceof UnsendableItem ? 'not_serializable' : 'failed';
+    const cause = error instanceof UnsendableItem ? error.cause : error;
+    this.#replyTo.fail(reason, 'yes', sentError(cause, this.#secrets.hide));
+    this.#reportBug(reason, cause);
   }
 
   /**
@@ -229,17 +252,19 @@ export class IncomingCall implements TimedCall {
     if (this.#isOver) return;
     const now = this.#host.node.ports.clock.now();
     if (this.#onAbandoned?.(now)) return;
+    // The reader of a stream may leave whenever it has seen enough.
+    if (this.#writer && !this.#writer.isOverdue(now)) return this.#end(undefined, null);
     const { longestMs = Number.POSITIVE_INFINITY } = this.method;
     const hasTimedOut = isLate(this, now);
     const isUnusual = now - this.readAt >= Math.max(longestMs, SERVICES.earlyCancellationMs);
     if (hasTimedOut) this.#timedOutAt = now;
-    const isMiss = this.#onAbandoned ? hasTimedOut : this.#hasStartedLate;
+    const isMiss = this.#onAbandoned ? hasTimedOut : this.#hasStartedLate && !this.#writer?.hasSent;
     if (isMiss) this.missed(now);
     const isFault = !isMiss && (hasTimedOut || isUnusual);
     this.#end('cancelled', isFault ? 'the caller gave up before the method returned' : null);
   }
 
-  #end(reason: string, failure: string | null): void {
+  #end(reason: string | undefined, failure: string | null): void {
     if (this.#isOver) return;
     this.#isOver = true;
     if (failure !== null) this.#host.counts.failed(this.request.method, failure);

@@ -46,7 +46,9 @@ export class LoadReports {
     this.#refusals = new RecentCount(node.ports.clock);
   }
 
-  /** Counts a call that has failed because of its wait. One that has merely expired has no cause. */
+  /**
+   * Counts a call that has failed because of its wait. One that has merely expired has no cause.
+   */
   refused(method: string, cause: 'overloaded' | 'full' | null): void {
     this.#refusals.add();
     if (cause !== null) this.note(method, cause);

@@ -20,12 +20,16 @@ export interface ServiceCall<TMeta extends object = Record<string, unknown>> {
    * finished, and when the method throws anything but a `ServiceError`.
    */
   readonly signal: AbortSignal;
-  /** The time that remains of the caller's timeout when you read this field. It is at least 1. */
+  /**
+   * The time that remains of the caller's timeout when you read this field. It is at least 1. If
+   * the caller uses `stream`, it is the constant wait for each item.
+   */
   readonly timeoutMs: number;
 }
 
 /**
  * A function of a service. It gets the caller's input, and returns the reply or a promise of it.
+ * For a caller that uses `stream`, the reply may be an async iterable, a Readable or a web stream.
  */
 export type ServiceMethod = {
   // TypeScript lets an implementation narrow the parameters of a method, but not of a function.

@@ -13,7 +13,9 @@ export interface TimedCall {
 
 /** What is known about the load of one method of a replica. */
 export interface Load {
-  /** The misses since the last prompt start: when the first was read, and the last one's timeout. */
+  /**
+   * The misses since the last prompt start: when the first was read, and the last one's timeout.
+   */
   readonly misses: TimedCall | null;
   /** The longest timeout that was missed in this overload. */
   readonly missedMs: number;
@@ -62,7 +64,9 @@ export function afterIdleness(load: Load, idleMs: number): Load {
   return idleMs >= SERVICES.burstShare * load.missedMs ? { ...load, endsAt: NO_LOAD.endsAt } : load;
 }
 
-/** Misses that arrived together are the end of a burst. Their callers may repeat them, and succeed. */
+/**
+ * Misses that arrived together are the end of a burst. Their callers may repeat them, and succeed.
+ */
 export function afterMiss(load: Load, { readAt, timeoutMs }: TimedCall, now: number): Load {
   const misses = { readAt: Math.min(load.misses?.readAt ?? readAt, readAt), timeoutMs };
   if (readAt - misses.readAt < SERVICES.burstShare * timeoutMs) return { ...load, misses };

@@ -1,6 +1,7 @@
 /** The actor that receives all calls of one replica. */
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { ActorState, LocalActor } from '../../actors/association/actor-table.ts';
+import type { Association } from '../../actors/association/association.ts';
 import type { ReplyTo, Sender } from '../../actors/association/reply-to.ts';
 import { ActorLifecycle } from '../../actors/running/spawn-service.ts';
 import type { ReplicaReport } from '../../inspect/service-reports.ts';
@@ -12,6 +13,7 @@ import { readRequest } from './protocol.ts';
 import { ReplicaCounts } from './replica-counts.ts';
 import { RunningCalls } from './running-calls.ts';
 import { ServedMethod } from './served-method.ts';
+import { StreamWriter } from './stream-writer.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
 export class ReplicaActor implements LocalActor, CallHost {
@@ -62,14 +64,15 @@ export class ReplicaActor implements LocalActor, CallHost {
     this.#lifecycle.deadLetter('invalid', message, from);
   }
 
-  receiveAsk(message: unknown, replyTo: ReplyTo, from: Sender, trace?: string): void {
+  receiveAsk(message: unknown, replyTo: ReplyTo, from: Association, trace?: string): void {
     const request = readRequest(message);
     if (request === null) return replyTo.fail('invalid', 'no');
     const method = this.methods.get(request.method);
     // The caller does not know yet that the method is gone, and will ask another replica.
     if (!method) return replyTo.fail('no_actor', 'no');
     this.counts.calls += 1;
-    this.#waiting.enter(new IncomingCall(this, method, request, replyTo, trace), from);
+    const writer = request.stream && new StreamWriter(this.node, from, request.stream, replyTo);
+    this.#waiting.enter(new IncomingCall(this, method, request, replyTo, trace, writer), from);
   }
 
   hasFullMailbox(method: string): boolean {
@@ -93,6 +96,7 @@ export class ReplicaActor implements LocalActor, CallHost {
 
   beginStop(): void {
     this.#waiting.beginStop();
+    for (const call of this.#running.all) if (call.isEndless) call.cutOff();
   }
 
   handBack(): void {
@@ -106,9 +110,11 @@ export class ReplicaActor implements LocalActor, CallHost {
 
   report(): ReplicaReport {
     const waiting = this.#waiting.all.size;
+    const streams = this.#running.all.filter(({ isStream }) => isStream).length;
     return {
       service: this.service,
       running: this.#running.all.length,
+      ...(streams > 0 && { streams }),
       ...(waiting > 0 && { waiting }),
       ...this.counts.report(),
       ...this.loadReports.report(),

@@ -11,7 +11,9 @@ export class ServedMethod {
   /** Undefined if `concurrency` does not limit the method. */
   readonly slots: Slots | undefined;
   load: Load = NO_LOAD;
-  /** The longest time that an asynchronous call has needed to succeed. Undefined before the first. */
+  /**
+   * The longest time that an asynchronous call has needed to succeed. Undefined before the first.
+   */
   longestMs: number | undefined;
   /** The calls in a row that have kept running well after their callers had timed out. */
   overruns = 0;

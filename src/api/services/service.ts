@@ -1,4 +1,5 @@
 /** The caller's side of a service. */
+import type { Observable } from 'rxjs';
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Actors } from '../../actors/actors.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
@@ -6,10 +7,13 @@ import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/associa
 import { onAbort } from '../../actors/association/on-abort.ts';
 import { checkChoice, GroupRoute, type MemberChoice } from '../../actors/group-route.ts';
 import { serviceGroup } from '../../actors/names/service-groups.ts';
+import { currentAndChanges } from '../../actors/refs/observe.ts';
 import type { Ref } from '../../actors/refs/ref.ts';
 import { trackCall } from '../../errors/first-calls.ts';
 import { ClusterNotStartedError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+import { systemClock } from '../../system/clock.ts';
 import { isExiting } from '../../system/signals.ts';
 import { checkOptions } from '../config/arguments.ts';
 import { outerCallOf } from './call-argument.ts';
@@ -17,6 +21,8 @@ import { namedError, noReplicaError } from './call-errors.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
 import { readReply, writeRequest } from './protocol.ts';
 import { ReplicaHealth } from './replica-health.ts';
+import { type ItemOf, ServiceStream } from './service-stream.ts';
+import { StreamReader } from './stream-reader.ts';
 
 /** The options of a call. You can also pass the `ServiceCall` that a method has received. */
 export interface ServiceAskOptions extends AskOptions {
@@ -36,7 +42,7 @@ export interface ServiceAskOptions extends AskOptions {
 export interface ServiceOptions {
   /** Which replica gets a call. Default 'roundRobin'. 'leastPending' avoids a slow replica. */
   readonly by?: MemberChoice | undefined;
-  /** The timeout of `ask` in milliseconds. Default 5,000. */
+  /** In milliseconds. Default 5,000 for `ask`, and 60,000 for each item of `stream`. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -56,8 +62,9 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   readonly name: string;
   readonly #actors: Actors;
   readonly #by: MemberChoice;
-  readonly #timeoutMs: number;
+  readonly #timeoutMs: number | undefined;
   readonly #groups = new Map<string, string>();
+  #replicas: Observable<readonly NodeId[]> | undefined;
 
   /** @internal */
   constructor(name: string, actors: Actors, defaults: ServiceOptions = {}) {
@@ -66,9 +73,22 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     const { by = 'roundRobin', timeoutMs } = defaults;
     checkChoice(by);
     this.#by = by;
-    this.#timeoutMs = timeLimitMs(timeoutMs);
+    this.#timeoutMs = timeoutMs === undefined ? undefined : timeLimitMs(timeoutMs);
     this.name = name;
     this.#actors = actors;
+  }
+
+  /**
+   * Emits the ids of the nodes that serve this service, on subscription and at each change. The
+   * list is empty while this node does not run.
+   */
+  get replicas$(): Observable<readonly NodeId[]> {
+    const group = serviceGroup(this.name);
+    this.#replicas ??= currentAndChanges(
+      () => this.#actors.directory?.groups.members(group).map(({ nodeId }) => nodeId) ?? [],
+      (changed) => this.#actors.directoryWatch.onGroup(group, changed),
+    );
+    return this.#replicas;
   }
 
   /**
@@ -91,15 +111,59 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     return trackCall(this.#ask(method, input, options ?? {}));
   }
 
-  async #ask(method: string, input: unknown, given: ServiceAskOptions): Promise<unknown> {
+  /**
+   * Calls a method that returns an async iterable, a Readable or a web stream, and returns its
+   * items. Any other result is the only item. The call begins when you begin to read, and is
+   * cancelled when you leave the loop, unsubscribe or abort the signal.
+   *
+   * `timeoutMs` is the longest wait for each item. Its default is that of the handle, or else
+   * 60,000 ms. Pass `Infinity` for a subscription, and a signal to limit the whole stream. The
+   * errors of `ask` are thrown by a read, after the items that have arrived.
+   *
+   * See `docs/reference/streams.md` for the exact rules.
+   *
+   * @example
+   * ```ts
+   * import { Cluster } from 'chartmesh';
+   *
+   * const methods = {
+   *   async *words(text: string) {
+   *     yield* text.split(' ');
+   *   },
+   * };
+   * await Cluster.start({ nodeName: 'a', host: '127.0.0.1' });
+   * await Cluster.actors.serve('text', methods);
+   * const text = Cluster.actors.service<typeof methods>('text');
+   * for await (const word of text.stream('words', 'one at a time')) console.log(word);
+   * await Cluster.stop();
+   * ```
+   */
+  stream<TName extends keyof TMethods & string>(
+    method: TName,
+    ...rest: CallArguments<Parameters<NonNullable<TMethods[TName]>>[0]>
+  ): ServiceStream<ItemOf<Awaited<ReturnType<NonNullable<TMethods[TName]>>>>>;
+  stream(method: string, input?: unknown, options?: ServiceAskOptions): ServiceStream<unknown> {
+    const reader = new StreamReader(() => `${this.name}.${method}`);
+    return new ServiceStream(this.name, reader, () => ({
+      clock: this.#actors.openLife?.ports.clock ?? systemClock,
+      done: trackCall(this.#ask(method, input, options ?? {}, reader)),
+    }));
+  }
+
+  async #ask(
+    method: string,
+    input: unknown,
+    given: ServiceAskOptions,
+    reader?: StreamReader,
+  ): Promise<unknown> {
     const group = this.#groupOf(method);
-    const outer = outerCallOf(given);
+    const outer = reader ? undefined : outerCallOf(given);
     const options: ServiceAskOptions = outer?.withoutSignal() ?? given;
     checkAskOptions(options, 'by', 'meta');
     const { by = this.#by, meta, signal, timeoutMs: givenMs = this.#timeoutMs } = options;
     checkChoice(by);
     const request = writeRequest(method, input, meta);
-    let timeoutMs = timeLimitMs(givenMs);
+    let timeoutMs = timeLimitMs(reader && givenMs === undefined ? SERVICES.itemTimeoutMs : givenMs);
     const run = this.#actors.openLife;
     if (!run) throw new ClusterNotStartedError();
     const { clock, counters } = run.ports;
@@ -122,7 +186,9 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         const { payloadWarnings } = run.node;
         const { asksWithBuffers } = payloadWarnings;
         const limits = { timeoutMs, signal };
-        const answer = asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
+        const answer = reader
+          ? reader.ask(run.node, asked, request, limits, measured?.trace)
+          : asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
         if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
           payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
         }
@@ -131,12 +197,14 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         measured?.end();
         return result;
       } catch (error) {
-        health.failed(attempt, error, typeof by === 'object');
+        const fault = reader?.hasLeft ? undefined : error;
+        if (reader?.hasLeft && reader.hasReceived) health.succeeded(attempt);
+        else health.failed(attempt, fault, typeof by === 'object');
         timeoutMs = deadline - clock.now();
         replica = timeoutMs > 0 ? route.chooseAfter(asked, error) : undefined;
         if (replica) continue;
-        measured?.end(error);
-        throw namedError(error, `${this.name}.${method}`, asked);
+        measured?.end(fault);
+        throw namedError(error, `${this.name}.${method}`, asked, reader !== undefined);
       }
     }
   }

@@ -51,6 +51,7 @@ export class WaitingCalls {
 
   enter(call: IncomingCall, from: Sender): void {
     const { slots } = call.method;
+    if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
     if (!slots || slots.take()) {
       if (this.line.admits(call, call.readAt) || this.#isStopping) return call.start(call.readAt);
       this.line.add(new WaitingCall(this, call, true));
@@ -93,7 +94,8 @@ export class WaitingCalls {
     this.#isStopping = true;
     for (const waiting of this.all) {
       const { call } = waiting;
-      if (call.method.slots && this.#hasOtherReplica(call)) waiting.refuse('no_actor');
+      if (call.isEndless || (call.method.slots && this.#hasOtherReplica(call)))
+        waiting.refuse('no_actor');
     }
     // The stop may have been called by a method, whose caller should get its reply first.
     this.host.node.ports.clock.endOfTurn(() => this.line.runWhile(() => true));
@@ -162,8 +164,9 @@ class WaitingCall extends QueuedCall {
 
   /** Returns whether the call has ended here. */
   #abandoned(now: number): boolean {
-    // Without `concurrency` a cancelled call still starts, because a caller may rely on its effect.
-    if (!this.call.method.slots && !isExpiring(this, now)) return false;
+    const { isStream, method } = this.call;
+    // Without `concurrency` a cancelled ask still starts, because a caller may rely on its effect.
+    if (!method.slots && !isStream && !isExpiring(this, now)) return false;
     if (isLate(this, now)) this.#expire(now);
     else this.refuse('cancelled');
     return true;

@@ -78,8 +78,8 @@ export class Outbox {
   takesManyValues = false;
   #isBusy = false;
   #wasReportedBusy = false;
-  /** Called when the outbox is empty. */
-  #emptied: (() => void)[] = [];
+  /** Called when the outbox is empty, or has written `leftBytes` more. */
+  #emptied: { readonly done: () => void; leftBytes: number }[] = [];
 
   constructor(host: OutboxHost, limits: OutboxLimits, writer: Writer) {
     this.#host = host;
@@ -226,7 +226,7 @@ export class Outbox {
     if (this.spare?.isOverdue) this.#admitSpare(this.spare, bytes / 2);
     this.#leaving.releaseIfLeft();
     this.#updateBusy();
-    this.#notifyIfEmpty();
+    this.#notifyIfEmpty(bytes);
   }
 
   /**
@@ -252,19 +252,23 @@ export class Outbox {
   }
 
   /**
-   * Calls `done` once, when the outbox is empty because its messages were written or dropped. If
-   * another link takes over, the callback moves to that link's outbox.
+   * Calls `done` once, when the outbox is empty because its messages were written or dropped, or
+   * earlier if it has written `maxBytes`. If another link takes over, the callback moves to that
+   * link's outbox.
    */
-  whenEmpty(done: () => void): void {
-    this.#emptied.push(done);
+  whenEmpty(done: () => void, maxBytes = Number.POSITIVE_INFINITY): void {
+    this.#emptied.push({ done, leftBytes: maxBytes });
     this.#notifyIfEmpty();
   }
 
-  #notifyIfEmpty(): void {
-    if (this.#emptied.length === 0 || !this.isEmpty) return;
-    const emptied = this.#emptied;
-    this.#emptied = [];
-    for (const done of emptied) done();
+  #notifyIfEmpty(writtenBytes = 0): void {
+    if (this.#emptied.length === 0) return;
+    const { isEmpty } = this;
+    for (const entry of this.#emptied)
+      entry.leftBytes = isEmpty ? 0 : entry.leftBytes - writtenBytes;
+    const due = this.#emptied.filter(({ leftBytes }) => leftBytes <= 0);
+    this.#emptied = this.#emptied.filter(({ leftBytes }) => leftBytes > 0);
+    for (const { done } of due) done();
   }
 
   /** Moves every message not completely written to the link which replaces this one. */

@@ -1,0 +1,48 @@
+/** Reads and closes the kinds of stream that a method may return. */
+import type { Readable } from 'node:stream';
+import { isStream } from '../../codec/realm.ts';
+import { fieldsOf } from '../../fields.ts';
+
+export interface ItemSource {
+  next(): IteratorResult<unknown> | PromiseLike<IteratorResult<unknown>>;
+  /** Ends the source, even while `next` is pending. */
+  close(): unknown;
+}
+
+/** A result that is no stream is the only item. */
+export function sourceOf(result: unknown): ItemSource {
+  if (!isStream(result)) {
+    const only = [result].values();
+    return { next: () => only.next(), close() {} };
+  }
+  if (isWebStream(result)) {
+    // The iterator of a web stream, such as a body of `fetch`, cannot be ended while it waits.
+    const reader = result.getReader();
+    const next = () => reader.read() as Promise<IteratorResult<unknown>>;
+    return { next, close: () => reader.cancel().catch(ignore) };
+  }
+  const iterator = result[Symbol.asyncIterator]();
+  const next = () => iterator.next();
+  if (!isReadable(result)) return { next, close: () => iterator.return?.() };
+  // An error without a listener would end the process, and the iterator listens only while it runs.
+  result.on('error', ignore);
+  return { next, close: () => void result.destroy() };
+}
+
+/** Closes a result that nobody will read, so that it frees its file or its connection. */
+export function discard(result: unknown): void {
+  const close = async () => sourceOf(result).close();
+  if (isStream(result)) close().catch(ignore);
+}
+
+function isWebStream(stream: object): stream is ReadableStream<unknown> {
+  return typeof fieldsOf(stream).getReader === 'function';
+}
+
+/** Uses duck typing, because many libraries bring their own copy of `Readable`. */
+function isReadable(stream: object): stream is Readable {
+  const { destroy, on } = fieldsOf(stream);
+  return typeof destroy === 'function' && typeof on === 'function';
+}
+
+function ignore(): void {}

@@ -1,0 +1,98 @@
+/** The programs for 1.1.0 that are closest to the line of calls, and to the choice of a replica. */
+import { expect, test } from 'vitest';
+import { resultsOf } from './outputs.ts';
+import { describeRelease } from './release.ts';
+
+const OLD = '1.1.0';
+
+/** Each call of `block` outlasts a slice, so the calls behind it wait in the line. */
+const blocking = (code: string) => `
+  import { createTestCluster } from 'chartmesh/testing';
+  const cluster = createTestCluster();
+  await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0 });
+  const { actors } = cluster;
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 12);
+  const burst = (input, options) => Promise.all(Array.from({ length: 20 }, (_, id) =>
+    actors.service('shop').ask('work', input(id), { timeoutMs: 600_000, ...options }).catch(({ reason }) => reason)));
+  ${code}
+  await cluster.stop();`;
+
+const IDS = [...Array(20).keys()];
+
+const simulated = (code: string) => `
+  import { ServiceError } from 'chartmesh';
+  import { createSimulation } from 'chartmesh/testing';
+  const sim = createSimulation({ seed: 1, nodes: 4 });
+  sim.start();
+  await sim.waitForConvergence();
+  const on = (n) => sim.node('n' + n).cluster.actors;
+  const pause = (ms) => new Promise((resolve) => sim.clock.setTimeout(resolve, ms));
+  async function offer(count, gapMs, options) {
+    const calls = [];
+    for (let id = 0; id < count; id += 1) {
+      calls.push(on(1).service('shop').ask('work', id, options).catch((error) => error.reason ?? error.code));
+      await sim.advance(gapMs);
+    }
+    return sim.settle(Promise.all(calls));
+  }
+  ${code}`;
+
+describeRelease(OLD, 'programs for release', () => {
+  test.each([
+    [
+      'a backlog of large calls runs in order',
+      blocking(`const result = [];
+        await actors.serve('shop', { work: ({ id }) => block() && result.push(id) });
+        await burst((id) => ({ id, bytes: new Uint8Array(500_000) }));`),
+      IDS,
+    ],
+    [
+      'cancelled calls in a backlog still have their effect',
+      blocking(`const result = [];
+        const user = new AbortController();
+        await actors.serve('shop', { work: (id) => (block(), user.abort(), result.push(id)), last() {} });
+        await burst((id) => id, { signal: user.signal });
+        await actors.service('shop').ask('last', 0, { timeoutMs: 600_000 });`),
+      IDS,
+    ],
+    [
+      'the resources of old methods can be closed after a reload in a backlog',
+      blocking(`let isOpen = true;
+        const reload = () => actors.serve('shop', { work: () => true }).then(() => (isOpen = false));
+        await actors.serve('shop', { work: (id) => (id === 1 && reload(), block(), isOpen) });
+        const result = [...new Set(await burst((id) => id))];`),
+      [true],
+    ],
+    [
+      'a stop answers the backlog of the last replica',
+      blocking(`const replica = await actors.serve('shop', {
+          work: (id) => (id === 1 && replica.stop({ timeoutMs: 600_000 }), block(), id),
+        });
+        const result = await burst((id) => id);`),
+      IDS,
+    ],
+    [
+      '`service` is a callback of `map`',
+      blocking(`const result = ['a', 'b'].map(actors.service, actors).map(({ name }) => name);`),
+      ['a', 'b'],
+    ],
+    [
+      'a method whose database was down refuses nothing afterwards',
+      simulated(`await sim.settle(on(2).serve('shop', { work: () => pause(sim.clock.now() < 9_000 ? 60_000 : 5).then(() => 'ok') }));
+        await offer(100, 100, { timeoutMs: 1_000 });
+        const result = [...new Set(await offer(100, 1, { timeoutMs: 1_000 }))];`),
+      ['ok'],
+    ],
+    [
+      '`leastPending` avoids a slow replica when most lookups find nothing',
+      simulated(`for (const n of [2, 3, 4]) {
+          const work = (id) => pause(n === 4 ? 1_000 : 5).then(() => id % 20 ? Promise.reject(new ServiceError('n' + n, 'none')) : 'found');
+          await sim.settle(on(n).serve('shop', { work }));
+        }
+        const result = (await offer(300, 10, { by: 'leastPending' })).filter((end) => end === 'n4').length < 10;`),
+      true,
+    ],
+  ])('%s', (_, program, expected) => {
+    expect(resultsOf(OLD, program)).toEqual([expected, expected]);
+  });
+});

@@ -124,6 +124,11 @@ export class IncomingCall implements TimedCall {
     this.method.left(this.#host.node.ports.clock);
   }
 
+  /** Whether it still runs although its caller has timed out as long ago as that timeout. */
+  hangs(now: number): boolean {
+    return now - this.#timedOutAt >= this.timeoutMs;
+  }
+
   /** Notes that the wait for its start has made the call fail. */
   missed(now: number): void {
     const { method } = this;
@@ -192,14 +197,19 @@ export class IncomingCall implements TimedCall {
   #noteResult(): void {
     const { method } = this;
     const now = this.#host.node.ports.clock.now();
-    if (!this.#isOver) {
-      method.longestMs = Math.max(method.longestMs ?? 0, Math.ceil(now - this.readAt));
-      method.overruns = 0;
-    } else if (!method.slots && now - this.#timedOutAt >= SERVICES.burstShare * this.timeoutMs) {
-      method.overruns += 1;
-      if (method.overruns >= SERVICES.maxOverruns)
-        this.#host.loadReports.note(this.request.method, 'overruns');
-    }
+    if (this.#isOver) return this.#noteLateEnd();
+    method.longestMs = Math.max(method.longestMs ?? 0, Math.ceil(now - this.readAt));
+    method.overruns = 0;
+  }
+
+  /** Notes that the method has returned, or has noticed its signal, after its caller had left. */
+  #noteLateEnd(): void {
+    const { method } = this;
+    const lateMs = this.#host.node.ports.clock.now() - this.#timedOutAt;
+    if (method.slots || lateMs < SERVICES.burstShare * this.timeoutMs) return;
+    method.overruns += 1;
+    if (method.overruns >= SERVICES.maxOverruns)
+      this.#host.loadReports.note(this.request.method, 'overruns');
   }
 
   #returned(result: unknown): void {
@@ -236,7 +246,7 @@ export class IncomingCall implements TimedCall {
 
   #fail(error: unknown): void {
     if (ServiceError.is(error)) return void this.#reply(writeError(error), error);
-    if (this.#isOver) return isCancellation(error) ? undefined : this.#log(error);
+    if (this.#isOver) return isCancellation(error) ? this.#noteLateEnd() : this.#log(error);
     this.#isOver = true;
     const reason = error instanceof UnsendableItem ? 'not_serializable' : 'failed';
     const cause = error instanceof UnsendableItem ? error.cause : error;

@@ -97,8 +97,11 @@ export class LoadReports {
 
   report(): Pick<ReplicaReport, 'recentRefusals' | 'overloads'> {
     const now = this.#node.ports.clock.now();
-    const overloads = [...this.#entries.values()]
-      .filter(({ at }) => now - at < RECENT_MS)
+    const recent = [...this.#entries.values()].filter(({ at }) => now - at < RECENT_MS);
+    // More replicas, which is the remedy for `overloaded`, would not end a deadlock.
+    const isDeadlock = recent.some(({ cause }) => cause === 'self_calls');
+    const overloads = recent
+      .filter(({ cause }) => !isDeadlock || cause !== 'overloaded')
       .sort((a, b) => b.at - a.at)
       .slice(0, SERVICES.maxReportedMethods)
       .map(({ method, cause, at }) => ({ method, cause, agoMs: Math.round(now - at) }));

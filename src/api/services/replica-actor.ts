@@ -116,7 +116,7 @@ export class ReplicaActor implements LocalActor, CallHost {
       running: this.#running.all.length,
       ...(streams > 0 && { streams }),
       ...(waiting > 0 && { waiting }),
-      ...this.counts.report(),
+      ...this.counts.report(this.#running.blockingMethods(this.node.ports.clock.now())),
       ...this.loadReports.report(),
     };
   }

@@ -64,17 +64,19 @@ export class ReplicaCounts {
     this.#methodStreaks.clear();
   }
 
-  report(): Omit<ReplicaReport, 'service' | 'running'> {
+  /** `blocking` names the methods that cannot fail again, because they hang in all their slots. */
+  report(blocking: readonly string[]): Omit<ReplicaReport, 'service' | 'running'> {
     const now = this.#clock.now();
     const isFailing = ({ count, at }: Streak) =>
       count >= SERVICES.maxFailures && now - at < RECENT_MINUTES * MINUTE_MS;
-    const failing = [...this.#methodStreaks].filter(([, streak]) => isFailing(streak));
+    const streaks = [...this.#methodStreaks].filter(([, streak]) => isFailing(streak));
+    const failing = [...new Set([...streaks.map(([method]) => method), ...blocking])];
     const reported = ({ at, ...rest }: Failure) => ({ ...rest, agoMs: Math.round(now - at) });
     return {
       calls: this.calls,
       recentFailures: this.#failures.sum,
       isFailing: failing.length > 0 || (this.#streak !== undefined && isFailing(this.#streak)),
-      failingMethods: failing.slice(0, SERVICES.maxReportedMethods).map(([method]) => method),
+      failingMethods: failing.slice(0, SERVICES.maxReportedMethods),
       lastFailure: this.#lastFailure && reported(this.#lastFailure),
       lastBug: this.#lastBug && reported(this.#lastBug),
     };

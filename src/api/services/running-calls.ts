@@ -1,3 +1,4 @@
+import type { Slots } from './concurrency.ts';
 import type { IncomingCall } from './incoming-call.ts';
 
 /**
@@ -28,6 +29,19 @@ export class RunningCalls {
       this.#calls[call.index] = last;
     }
     this.#counts.set(call.request.method, this.countOf(call.request.method) - 1);
+  }
+
+  /** The methods of the calls that hang, if those hold all slots of a `concurrency`. */
+  blockingMethods(now: number): readonly string[] {
+    const hung = new Map<Slots, string[]>();
+    for (const call of this.#calls) {
+      const { slots } = call.method;
+      if (!slots || !call.hangs(now)) continue;
+      const methods = hung.get(slots) ?? [];
+      methods.push(call.request.method);
+      hung.set(slots, methods);
+    }
+    return [...hung].flatMap(([{ size }, methods]) => (methods.length >= size ? methods : []));
   }
 
   /** Frees the counts of idle methods, which a reload may have removed. */

@@ -220,6 +220,28 @@ describe('a replica', () => {
     expect(overloads.map(({ cause }: { cause: string }) => cause)).toEqual(causes);
   });
 
+  test('is failing if all its slots hang, although that takes fewer than five failures', async () => {
+    const world = await simulated(2);
+    await world.outcome(world.on(2).serve('users', { get: hang }, { concurrency: 2 }));
+    const isFailingAfterCall = async () => {
+      await world.outcome(world.users.ask('get', 0, { timeoutMs: 1_000 }));
+      await world.sim.advance(1_100);
+      return (await reportOf(world)).isFailing;
+    };
+    expect([await isFailingAfterCall(), await isFailingAfterCall()]).toEqual([false, true]);
+  });
+
+  test('without `concurrency` warns if it keeps reaching a nested call too late', async () => {
+    const world = await simulated(2);
+    const warnings = world.eventsOn(2, 'warning');
+    const get = (_: unknown, call: ServiceCall) =>
+      world.pause(2_000).then(() => world.users.ask('part', 0, call));
+    await world.outcome(world.on(2).serve('users', { get, part: () => 1 }));
+    await world.tally(30, () => world.users.ask('get', 0, { timeoutMs: 1_000 }));
+    await world.sim.advance(2_000);
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('as `concurrency` to') }]);
+  });
+
   test.each([
     ['keeps working after its callers have left', 2_000, 1],
     ['ends soon after its callers have left', 1_050, 0],

@@ -294,7 +294,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/view/gossip-exchange.ts',
-        'receivedAgeMs: session.liveness.silenceMs(clock.now()),',
+        'receivedAgeMs: session.liveness.silenceMs(listenedUntil),',
         'receivedAgeMs: 0,',
       ),
     ],

@@ -47,6 +47,13 @@ describe('the items of a stream', () => {
     expect(end).toBe(402);
   });
 
+  test('are not overtaken by the end of the call on a slow link', async () => {
+    const { read, sim } = await streaming({ get: () => new Uint8Array(900_000) });
+    sim.degrade({ bytesPerSecond: 1_000_000 });
+    const { items, end } = await read('get');
+    expect([items.length, end]).toEqual([1, 'done']);
+  });
+
   test('stay Buffers with their own memory, without a warning', async () => {
     const world = await streaming({
       get: () => Readable.from([Buffer.from('ab'), Buffer.alloc(100_000), new Uint8Array(2)]),

@@ -1,6 +1,6 @@
 /** A gateway and two replicas of the service `users`, for the tests of the tools. */
-import { expect } from 'vitest';
-import type { LocalCluster } from '../../src/index.ts';
+import { expect, onTestFinished } from 'vitest';
+import type { LocalCluster, ServiceCall } from '../../src/index.ts';
 import { LocalNode } from './local-node.ts';
 
 const nameIn = (json: string): string => JSON.parse(json).name;
@@ -37,4 +37,25 @@ export async function joinGroups({ actors }: LocalCluster, ...names: readonly st
   actors.behaviors.register('member', () => 1);
   const member = await actors.spawn('member');
   await Promise.all(names.map((name) => actors.group(name).join(member)));
+}
+
+/** Serves `news`, and leaves three of its calls running, of which two are streams. */
+export async function openStreams({ actors }: LocalCluster) {
+  const wait = (_: unknown, { signal }: ServiceCall) =>
+    new Promise((resolve) => signal.addEventListener('abort', resolve));
+  await actors.serve('news', {
+    wait,
+    async *follow(input, call) {
+      yield 'first';
+      await wait(input, call);
+    },
+  });
+  const leaving = new AbortController();
+  onTestFinished(() => leaving.abort());
+  const options = { signal: leaving.signal, timeoutMs: 600_000 };
+  const news = actors.service('news');
+  news.ask('wait', undefined, options).catch(() => {});
+  const streams = [1, 2].map(() => news.stream('follow', undefined, options));
+  await Promise.all(streams.map((stream) => stream.next()));
+  return streams;
 }

@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
+import { from } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
-import { ServiceError } from '../../src/index.ts';
+import { type ServiceCall, ServiceError, type ServiceStream } from '../../src/index.ts';
 import { RPC_HISTOGRAMS } from '../../src/telemetry/catalog.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
 import { serveOverloaded } from '../support/overloaded-replica.ts';
@@ -107,4 +109,70 @@ test('the codes of `ServiceError` beyond the first 100 share one series', async 
     '100',
     '_OTHER',
   ]);
+});
+
+async function startStreaming() {
+  const started = await start();
+  const { web, actors, collected, series } = started;
+  await actors.serve('model', {
+    async *answer(ending: string, { signal }: ServiceCall) {
+      yield 'first';
+      if (ending === 'count') yield await actors.service('users').ask('count');
+      if (ending === 'throw') throw new Error('no tokens left');
+      if (ending === 'wait' && !signal.aborted) await once(signal, 'abort');
+    },
+  });
+  const model = web.actors.service('model');
+  await model.waitFor('answer');
+  /** The status of the call's two spans, and then of its two series. */
+  const statuses = async () => [
+    ...collected.spans.map(({ status }) => status.code),
+    ...[...(await series()), ...(await series('rpc.server.call.duration'))].map((each) => [
+      each['rpc.status_code'],
+      each['error.type'],
+    ]),
+  ];
+  return { collected, model, statuses };
+}
+
+async function readAll(stream: ServiceStream<unknown>): Promise<void> {
+  for await (const _ of stream);
+}
+
+test('a stream has one span on each side, and a call after its first item continues the trace', async () => {
+  const { collected, model } = await startStreaming();
+  await readAll(model.stream('answer', 'count'));
+  const { spans } = collected;
+  expect(spans.map(({ name, kind, status }) => [name, kind, status.code])).toEqual([
+    ['users/count', SpanKind.SERVER, SpanStatusCode.UNSET],
+    ['users/count', SpanKind.CLIENT, SpanStatusCode.UNSET],
+    ['model/answer', SpanKind.SERVER, SpanStatusCode.UNSET],
+    ['model/answer', SpanKind.CLIENT, SpanStatusCode.UNSET],
+  ]);
+  expect(spans.map((span) => span.parentSpanContext?.spanId)).toEqual([
+    ...spans.slice(1).map((span) => span.spanContext().spanId),
+    undefined,
+  ]);
+});
+
+test.each(['break', 'an abort', 'unsubscribing'])(
+  'leaving a stream by %s marks no error in its spans or metrics',
+  async (way) => {
+    const { model, statuses } = await startStreaming();
+    const controller = new AbortController();
+    const stream = model.stream('answer', 'wait', { signal: controller.signal });
+    if (way === 'break') for await (const _ of stream) break;
+    else await stream.next();
+    if (way === 'an abort') controller.abort();
+    if (way === 'unsubscribing') from(stream).subscribe().unsubscribe();
+    const [span, series] = [SpanStatusCode.UNSET, ['ok', undefined]];
+    await expect.poll(statuses).toEqual([span, span, series, series]);
+  },
+);
+
+test('an exception after the first item marks both spans and both metrics of a stream as failed', async () => {
+  const { model, statuses } = await startStreaming();
+  await expect(readAll(model.stream('answer', 'throw'))).rejects.toThrow('failed');
+  const [span, series] = [SpanStatusCode.ERROR, ['failed', 'failed']];
+  await expect.poll(statuses).toEqual([span, span, series, series]);
 });

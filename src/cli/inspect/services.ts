@@ -108,6 +108,7 @@ function printReplicas({ printer, around }: Call, services: readonly SurveyedSer
   );
   // Without load these columns are left out, so that the table fits in a narrow terminal.
   const showsLoad = isForPeople && rows.some((row) => row.waiting || row.recentRefusals);
+  const showsStreams = isForPeople && rows.some((row) => row.streams);
   printer.list(
     rows,
     {
@@ -117,6 +118,7 @@ function printReplicas({ printer, around }: Call, services: readonly SurveyedSer
       methods: ({ methods }) => methods.length,
       calls: ({ calls }) => calls ?? '',
       running: ({ running }) => running ?? '',
+      ...(showsStreams && { streams: ({ streams }) => streams ?? '' }),
       ...(showsLoad && {
         waiting: ({ waiting }) => waiting ?? '',
         refused: ({ recentRefusals }) => recentRefusals ?? '',
@@ -139,9 +141,10 @@ function replicaStatusOf(report: SurveyedReplica['report'], isForPeople: boolean
 }
 
 function loadOf(report: SurveyedReplica['report']) {
-  if (report === null) return { waiting: null, recentRefusals: null, overloads: null };
-  const { waiting = 0, recentRefusals = 0, overloads = [] } = report;
-  return { waiting, recentRefusals, overloads };
+  if (report === null)
+    return { waiting: null, recentRefusals: null, overloads: null, streams: null };
+  const { waiting = 0, recentRefusals = 0, overloads = [], streams = 0 } = report;
+  return { waiting, recentRefusals, overloads, streams };
 }
 
 /** Reduces a stack frame to its last folder, its file and its line, so that it fits in a table. */

@@ -61,9 +61,11 @@ function overloadedOn({ replicas }: SurveyedService): readonly string[] {
   );
 }
 
+type Count = 'calls' | 'running' | 'streams' | 'waiting' | 'recentRefusals' | 'recentFailures';
+
 function summaryOf({ name, replicas, methods }: SurveyedService): ServiceSummary {
   const reports = replicas.flatMap(({ report }) => report ?? []);
-  const sum = (field: 'calls' | 'running' | 'waiting' | 'recentRefusals' | 'recentFailures') =>
+  const sum = (field: Count) =>
     reports.length === 0
       ? null
       : reports.reduce((total, report) => total + (report[field] ?? 0), 0);
@@ -78,6 +80,7 @@ function summaryOf({ name, replicas, methods }: SurveyedService): ServiceSummary
     missingMethods: methods.filter(({ missed }) => missed).length,
     calls: sum('calls'),
     running: sum('running'),
+    streams: sum('streams'),
     waiting: sum('waiting'),
     recentRefusals: sum('recentRefusals'),
     recentFailures: sum('recentFailures'),

@@ -9,6 +9,7 @@ import {
   BUG_LOCATION,
   callTimes,
   joinGroups,
+  openStreams,
   startServiceNodes,
 } from '../../support/service-nodes.ts';
 
@@ -166,6 +167,26 @@ test('`ls services` shows waiting and refused calls in a terminal and in JSON, b
     recentRefusals: 3,
     overloads: [{ method: 'find', cause: 'overloaded' }],
   });
+});
+
+test('`ls services` shows open streams in a terminal and in JSON, but a pipe keeps its columns', async () => {
+  const node = await LocalNode.start({ nodeName: 'a' });
+  const streams = await openStreams(node.cluster);
+  const inTerminal = async () => {
+    const { stdout } = await callInTerminal('ls', 'services', '--seed', node.id);
+    return stdout.replace(node.id, 'a').replace(/ +/g, ' ').trim().split('\n');
+  };
+  const plain = 'service node status methods calls running failed last bug';
+  expect(await inTerminal()).toEqual([
+    'service node status methods calls running streams failed last bug',
+    'news a ok 2 3 3 2 0',
+  ]);
+  expect((await run(node, 'ls services')).lines).toEqual([plain, 'news a ok 2 3 3 0']);
+  const { lines } = await run(node, 'ls services --json');
+  expect(JSON.parse(lines[0] ?? '')).toMatchObject({ running: 3, streams: 2 });
+
+  for (const stream of streams) await stream.return();
+  await expect.poll(inTerminal).toEqual([plain, 'news a ok 2 3 1 0']);
 });
 
 test('if calls outlast their callers, `doctor` advises `concurrency`, and scripts still see a failing replica', async () => {

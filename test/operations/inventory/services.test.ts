@@ -71,6 +71,8 @@ const HEALTHY: ReplicaReport = {
 
 test.each([
   [{}, {}],
+  [{ streams: 2 }, { streams: 2 }],
+  [{ streams: '2' }, {}],
   [{ waiting: '3', recentRefusals: -1, overloads: 'all' }, {}],
   [{ waiting: Number.NaN, overloads: [null, { method: 1, cause: 'full', agoMs: 0 }] }, {}],
   [{ waiting: 3, overloads: [{ method: 'get', cause: 'toString', agoMs: 0 }] }, { waiting: 3 }],

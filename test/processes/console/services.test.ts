@@ -14,7 +14,7 @@ import { freePort } from '../../support/free-port.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { serveOverloaded } from '../../support/overloaded-replica.ts';
 import { Program } from '../../support/program.ts';
-import { callTimes, joinGroups } from '../../support/service-nodes.ts';
+import { callTimes, joinGroups, openStreams } from '../../support/service-nodes.ts';
 
 const REPLICA = fileURLToPath(new URL('users-replica.mjs', import.meta.url));
 const ODD_NAME = `<img src=x>/..?a=%&#${'W'.repeat(70)}`;
@@ -90,6 +90,20 @@ describeBrowser('services in the console', () => {
       .toEqual(['find overloaded on 1 of 1', 'count']);
     await expect.poll(() => textsOf(page, 'main .alarm')).toEqual([]);
     await expect.poll(() => accessibilityFindings(page)).toEqual([]);
+  });
+
+  test('open streams are shown as a part of the running calls', async () => {
+    const { cluster } = await LocalNode.start({ nodeName: 'web' });
+    const [stream] = await openStreams(cluster);
+    const page = await open(cluster, 1_440);
+    await expect
+      .poll(() => textsOf(page, 'tbody tr'))
+      .toEqual(['news OK 1 2 3 3 (2 streams) 0 0 0']);
+    await page.getByRole('link', { name: 'news', exact: true }).click();
+    await stream?.return();
+    await expect
+      .poll(() => textsOf(page, '[aria-label=Replicas] tbody tr'))
+      .toEqual([expect.stringMatching(/^web@\S+ OK 2 3 2 \(1 stream\) 0 0 0$/)]);
   });
 
   test('200 methods and long names with markup are shown as text, and fit on a phone', async () => {

@@ -71,7 +71,9 @@ function Replicas({ replicas, methods, overloadedOn }: Service) {
                 <td class="numeric">
                   {number(methods.filter(({ nodes }) => nodes.includes(node)).length)}
                 </td>
-                <CountCells counts={report && { waiting: 0, recentRefusals: 0, ...report }} />
+                <CountCells
+                  counts={report && { streams: 0, waiting: 0, recentRefusals: 0, ...report }}
+                />
               </tr>
             ))}
           </tbody>

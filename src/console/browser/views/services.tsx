@@ -10,7 +10,7 @@ const MAX_IN_OVERVIEW = 12;
 
 type Counts = Pick<
   ServiceSummary,
-  'calls' | 'running' | 'waiting' | 'recentRefusals' | 'recentFailures'
+  'calls' | 'running' | 'streams' | 'waiting' | 'recentRefusals' | 'recentFailures'
 >;
 
 export function ServicesPage({ view: { services, failures } }: { view: ServicesView }) {
@@ -107,7 +107,10 @@ export function CountCells({ counts }: { counts: Counts | null }) {
   return (
     <>
       <td class="numeric">{text(counts?.calls)}</td>
-      <td class="numeric">{text(counts?.running)}</td>
+      <td class="numeric">
+        {text(counts?.running)}
+        {counts?.streams ? ` (${counted(counts.streams, 'stream')})` : ''}
+      </td>
       <td class="numeric">{text(counts?.waiting)}</td>
       <td class="numeric">{text(counts?.recentRefusals)}</td>
       <td class={counts?.recentFailures ? 'numeric has-failed' : 'numeric'}>

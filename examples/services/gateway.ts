@@ -1,18 +1,18 @@
-import { createServer, type IncomingMessage } from 'node:http';
+import { createServer } from 'node:http';
 import { Cluster, ClusterError, ServiceError } from 'chartmesh';
+import { sendEvents } from './events.ts';
 import { startNode } from './node.ts';
 import type { methods } from './pricing.ts';
 
 const pricing = Cluster.actors.service<typeof methods>('pricing', { by: 'leastPending' });
 
-async function route({ url = '', headers }: IncomingMessage) {
+async function route(url: string, meta: object) {
   if (url === '/nodes') {
     return Cluster.getConnectedNodes().map(({ name, metadata }) => ({ name, ...metadata }));
   }
   const [, item] = /^\/quote\/(\w+)$/.exec(url) ?? [];
-  if (!item) throw new ServiceError(404, 'try /quote/tea or /nodes');
-  const language = headers['accept-language']?.startsWith('de') ? 'de' : 'en';
-  return await pricing.ask('quote', { item }, { meta: { language } });
+  if (!item) throw new ServiceError(404, 'try /quote/tea, /quotes or /nodes');
+  return await pricing.ask('quote', { item }, { meta });
 }
 
 function failure(error: unknown) {
@@ -30,8 +30,16 @@ Cluster.nodeDown$.subscribe(({ nodeId, reason }) => console.log(`down: ${nodeId}
 await startNode('gateway');
 await pricing.waitFor('quote', { timeoutMs: 120_000 });
 
-createServer(async (request, response) => {
-  const { status, body } = await route(request).then((body) => ({ status: 200, body }), failure);
-  response.writeHead(status, { 'content-type': 'application/json' });
-  response.end(`${JSON.stringify(body)}\n`);
+createServer(async ({ url = '', headers }, response) => {
+  const meta = { language: headers['accept-language']?.startsWith('de') ? 'de' : 'en' };
+  const send = ({ status, body }: { status: number; body: unknown }) => {
+    response.writeHead(status, { 'content-type': 'application/json' });
+    response.end(`${JSON.stringify(body)}\n`);
+  };
+  try {
+    if (url !== '/quotes') send({ status: 200, body: await route(url, meta) });
+    else await sendEvents(response, pricing.stream('quotes', undefined, { meta }));
+  } catch (error) {
+    send(failure(error));
+  }
 }).listen(Number(process.env.HTTP_PORT), '127.0.0.1', () => console.log('ready'));

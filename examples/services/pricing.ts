@@ -7,14 +7,21 @@ const inventory = Cluster.actors.service<typeof inventoryMethods>('inventory', {
   by: 'leastPending',
 });
 
-export const methods = {
-  async quote({ item }: { item: string }, call: ServiceCall<{ language: string }>) {
-    await sleep(50); // Stands for a query, so that a deploy finds calls in progress.
-    const stock = await inventory.ask('count', { item }, call);
-    const price = (stock < 10 ? 6.5 : 5.5).toLocaleString(call.meta.language);
-    return { item, stock, price, by: Cluster.getLocalNodeInfo().name };
-  },
-};
+type Call = ServiceCall<{ language: string }>;
+
+async function quote({ item }: { item: string }, call: Call) {
+  await sleep(50); // Stands for a query, so that a deploy finds calls in progress.
+  const stock = await inventory.ask('count', { item }, call);
+  const price = (stock < 10 ? 6.5 : 5.5).toLocaleString(call.meta.language);
+  return { item, stock, price, by: Cluster.getLocalNodeInfo().name };
+}
+
+async function* quotes(_: undefined, call: Call) {
+  const items = await inventory.ask('items', undefined, call);
+  for (const item of items) yield await quote({ item }, call);
+}
+
+export const methods = { quote, quotes };
 
 await startNode('pricing');
 await inventory.waitFor('count', { timeoutMs: 120_000 });

@@ -11,7 +11,8 @@ import { freePort } from '../support/free-port.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
-const CALLERS = 8;
+const CALLERS = 10;
+const STREAMING_CALLERS = 3;
 
 async function startServices(env: Record<string, string> = {}) {
   const ports = await Promise.all(Array.from({ length: 9 }, () => freePort()));
@@ -51,12 +52,13 @@ async function startServices(env: Record<string, string> = {}) {
   return { child, closed, output, printed, get };
 }
 
-test('the code blocks of docs/cluster/services.md equal the files of examples/services', () => {
+test('the code blocks of the guides to services and streams equal the files of examples/services', () => {
   const blocks = [
     blockOf('docs/cluster/services.md', '// node.ts'),
     blockOf('docs/cluster/services.md', '// inventory.ts'),
     blockOf('docs/cluster/services.md', '// pricing.ts'),
     blockOf('docs/cluster/services.md', '// gateway.ts'),
+    blockOf('docs/cluster/streams.md', '// events.ts'),
   ];
   for (const block of blocks) {
     const [line = ''] = block.split('\n');
@@ -64,7 +66,9 @@ test('the code blocks of docs/cluster/services.md equal the files of examples/se
   }
 });
 
-test('a deploy of every service under load fails no request', { timeout: 480_000 }, async () => {
+test('a deploy of every service under load fails no request and cuts no stream', {
+  timeout: 480_000,
+}, async () => {
   const { child, closed, output, printed, get } = await startServices();
   const shown = blockOf('docs/cluster/services.md', '$ curl').split('\n');
   const [quote, nodes] = [shown[1], shown[3]].map((line = '') => JSON.parse(line));
@@ -78,12 +82,19 @@ test('a deploy of every service under load fails no request', { timeout: 480_000
   });
   expect(await get(`/quote/${'x'.repeat(21)}`)).toMatchObject({ status: 400 });
 
+  const anyReplica = (text: string) => text.replace(/pricing-\d/g, 'pricing').trim();
+  const events = anyReplica(blockOf('docs/cluster/streams.md', '$ curl').replace(/.*\n/, ''));
+  expect(anyReplica((await get('/quotes')).text)).toBe(events);
+
   let [isLoaded, answered] = [true, 0];
   const failures: unknown[] = [];
-  const callers = Array.from({ length: CALLERS }, async () => {
+  const callers = Array.from({ length: CALLERS }, async (_, index) => {
+    const path = index < STREAMING_CALLERS ? '/quotes' : '/quote/cups';
+    const isWhole = (text: string) =>
+      path === '/quotes' ? anyReplica(text) === events : JSON.parse(text).stock === 3;
     while (isLoaded && failures.length < 100) {
-      const answer = await get('/quote/cups').catch((error) => ({ status: 0, text: `${error}` }));
-      if (answer.status === 200 && JSON.parse(answer.text).stock === 3) answered += 1;
+      const answer = await get(path).catch((error) => ({ status: 0, text: `${error}` }));
+      if (answer.status === 200 && isWhole(answer.text)) answered += 1;
       else failures.push(answer);
     }
   });

@@ -1,6 +1,7 @@
 // Stands for the load balancer of a hosting platform. It never retries, so it hides no failure.
 import { EventEmitter, once } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
+import { finished } from 'node:stream';
 
 class Target extends EventEmitter {
   readonly port: number;
@@ -40,7 +41,10 @@ export class Balancer {
     });
     const options = { host: '127.0.0.1', port: target.port, method, path, agent: false };
     request(options, (answer) => {
-      response.writeHead(answer.statusCode ?? 502, { 'content-type': 'application/json' });
+      response.writeHead(answer.statusCode ?? 502, {
+        'content-type': answer.headers['content-type'],
+      });
+      finished(response, () => answer.destroy());
       answer.on('error', () => response.destroy()).pipe(response);
     })
       .on('error', ({ message }) => {

@@ -36,3 +36,49 @@ test('the service of the README prints what its comment says', async () => {
   const program = runFiles({ 'main.ts': `${start}\n${block}\nawait Cluster.stop();` });
   expect([await program.exit(), program.stdout], program.log).toEqual([0, 'Ann\n']);
 });
+
+async function publishing(block: string, program: string): Promise<string> {
+  const main = `import { Cluster } from 'chartmesh';\n${program}\nawait Cluster.stop();`;
+  const publisher = runFiles(filesOf([block, main]));
+  expect(await publisher.exit(), publisher.log).toBe(0);
+  return publisher.stdout;
+}
+
+test('the publisher of the recipes names the subscriber that is down, and the other one handles the event', async () => {
+  const printed = await publishing(
+    blockOf('docs/recipes/services.md', '// publish.ts'),
+    `import { publish } from './publish.ts';
+    await Cluster.start({ nodeName: 'a', host: '127.0.0.1', port: ${await freePort()} });
+    const serve = (name) =>
+      Cluster.actors.serve(name, { orderPlaced: ({ id }) => console.log(name, id) });
+    const [mail] = [await serve('mail'), await serve('billing')];
+    console.log(await publish({ id: 'o1' }));
+    await mail.stop();
+    console.log(await publish({ id: 'o2' }));`,
+  );
+  expect(printed).toBe("mail o1\nbilling o1\n[]\nbilling o2\n[ 'mail' ]\n");
+});
+
+test('an event that is published twice as jobs while its subscribers are down is handled once by each', async () => {
+  const printed = await publishing(
+    blockOf('docs/recipes/services.md', '// publish-jobs.ts'),
+    `import { createCluster } from 'chartmesh';
+    import { defineKind, entities, memoryStore } from 'chartmesh/durable';
+    import { sequence } from 'chartmesh/machine';
+    import { publisher } from './publish-jobs.ts';
+    const store = memoryStore();
+    const publish = publisher(store);
+    await Cluster.start({ store });
+    await publish({ id: 'o1' });
+    await publish({ id: 'o1' });
+    const worker = createCluster();
+    await worker.start({ store });
+    for (const name of ['order-mails', 'order-bills']) {
+      const handle = async ({ input }) => console.log(name, input.id);
+      const machine = sequence().step('handle', handle).done(() => null);
+      await entities(worker, defineKind({ name, machine })).get('o1').result();
+    }
+    await worker.stop();`,
+  );
+  expect(printed).toBe('order-mails o1\norder-bills o1\n');
+});

@@ -63,9 +63,8 @@ test('an event that is published twice as jobs while its subscribers are down is
   const printed = await publishing(
     blockOf('docs/recipes/services.md', '// publish-jobs.ts'),
     `import { createCluster } from 'chartmesh';
-    import { defineKind, entities, memoryStore } from 'chartmesh/durable';
-    import { sequence } from 'chartmesh/machine';
-    import { publisher } from './publish-jobs.ts';
+    import { entities, memoryStore } from 'chartmesh/durable';
+    import { orderKind, publisher } from './publish-jobs.ts';
     const store = memoryStore();
     const publish = publisher(store);
     await Cluster.start({ store });
@@ -74,9 +73,8 @@ test('an event that is published twice as jobs while its subscribers are down is
     const worker = createCluster();
     await worker.start({ store });
     for (const name of ['order-mails', 'order-bills']) {
-      const handle = async ({ input }) => console.log(name, input.id);
-      const machine = sequence().step('handle', handle).done(() => null);
-      await entities(worker, defineKind({ name, machine })).get('o1').result();
+      const kind = orderKind(name, async ({ id }) => console.log(name, id));
+      await entities(worker, kind).get('o1').result();
     }
     await worker.stop();`,
   );

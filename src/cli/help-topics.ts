@@ -275,6 +275,9 @@ cancelled or resolved with an error, has a parent, failed in an \`atMostOnce\` s
 another entity, or was last written by release 0.6.0 or earlier. Use \`reopen\` to run such a
 job again under a new idempotency key.
 
+For a debounced kind, --failed makes each stale key start a new job with its latest input. Name
+the kind of the keys or of the jobs. Jobs that a newer input has superseded are skipped.
+
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.
 
@@ -543,7 +546,7 @@ minutes after the last call. Guests and nodes up to release 1.0.0 do not report 
   stuck             in a state for longer than its meta.stuckAfterMs
   feed              the oldest entry of a feed has waited for over a minute
   long_pause        a retryAfterMs has paused a limit for over 15 minutes; only in \`doctor\`
-  failed_jobs       a kind with mayFail: 'always' has failed jobs in the store
+  failed_jobs       a kind with mayFail: 'always' has failed jobs, or debounced keys are stale
   long_states       the state value is too long to be counted
   old_versions      records that are yet to be migrated
 

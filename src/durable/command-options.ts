@@ -62,3 +62,9 @@ export function hasPlaceholder(value: unknown): boolean {
   visit(value);
   return isFound;
 }
+
+/**
+ * A private option of `retry` for a debounced key, with the value `{ job }`. The call then only
+ * checks whether the key would run the input of that job again.
+ */
+export const DRY_RERUN = Symbol('dryRerun');

@@ -15,7 +15,7 @@ import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { debounceMachine } from './debounce/debounce-machine.ts';
 import { inputFault } from './debounce/input-fault.ts';
-import { type AnyKind, DEBOUNCES, defineKind, isKind, type Kind } from './kind.ts';
+import { type AnyKind, DEBOUNCES, defineKind, definitionOf, isKind, type Kind } from './kind.ts';
 import { DEBOUNCED_SUFFIX } from './record/debounced-parent.ts';
 import { partsOf } from './sequence/parts.ts';
 
@@ -50,7 +50,7 @@ export type DebounceMachine<TInput> = StateMachine<
       readonly firstAt: number;
       readonly lastAt: number;
     } | null;
-    /** Why the last job has refused its input (in `refused`) or has failed (in `stale`). */
+    /** Why the last job has refused its input (in `refused`) or has failed or was deleted (in `stale`). */
     readonly error: string | null;
   },
   DebounceEvent<TInput>,
@@ -153,7 +153,7 @@ export function debounced(job: AnyKind, options: DebounceOptions = {}): object {
   const { quietMs, maxWaitMs } = checkedOptions(options);
   return defineKind({
     name,
-    machine: debounceMachine(job.name, quietMs, maxWaitMs),
+    machine: debounceMachine(definitionOf(job), quietMs, maxWaitMs),
     schema: EVENT_SCHEMA,
     input: () => undefined,
     forgetAfterMs: FORGET_AFTER_MS,

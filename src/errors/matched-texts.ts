@@ -26,3 +26,6 @@ export const STILL_HALTED = 'The entity stays halted, because the outcome of ';
 
 /** Precedes the original error in a message that begins with `STILL_HALTED`. */
 export const ORIGINAL_HALT = ' It had halted with: ';
+
+/** Begins the refusal to retry a failed job whose debounced key has moved on. */
+export const SUPERSEDED = 'the failed job is superseded';

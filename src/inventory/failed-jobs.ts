@@ -6,6 +6,8 @@ import { type IsSecret, withoutQuoted } from './redaction.ts';
 
 /** The id of the final state of a failed sequence. */
 export const FAILED_STATE = 'sequence.failed';
+/** The id of the state of a debounced key whose latest input has not run successfully. */
+export const STALE_STATE = 'debounce.stale';
 
 /**
  * The step and the error of a failed job, from its snapshot or its stored root. Undefined for any

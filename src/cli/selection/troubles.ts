@@ -204,11 +204,12 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const detail = latest
         ? `; the latest, ${durationText(now - latest.at)} ago in ${latest.step}: ${latest.error} (${kind}/${latest.key})`
         : '';
-      const next = finding.isDebounced
-        ? `then post \`run\` with the current input to each key that this command lists: chartmesh ls entities ${quoted(kind + DEBOUNCED_SUFFIX)} --state stale`
-        : `then run: chartmesh retry ${name} --failed`;
+      const next = `then run: chartmesh retry ${finding.isDebounced ? quoted(kind + DEBOUNCED_SUFFIX) : name} --failed`;
+      const what = finding.isDebounced
+        ? `debounced ${finding.count === 1 ? 'key is' : 'keys are'} stale`
+        : 'failed';
       const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. Fix the cause, ${next}`;
-      return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}failed${detail}`, remedy);
+      return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}${what}${detail}`, remedy);
     }
     case 'late':
       return one(

@@ -8,6 +8,7 @@ import { Bulk } from '../../operations/bulk.ts';
 import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
+import { SupersededJobs } from '../../operations/stale-keys.ts';
 import type { Batch, BatchResult } from '../protocol/actions.ts';
 import { type Call, chartOf, kindIn, PATIENTLY } from '../views/call.ts';
 import { notingSecrets } from '../views/quoted.ts';
@@ -66,7 +67,11 @@ async function actOnBatch(
 
 export async function retryMany(call: Call, body: unknown): Promise<BatchResult> {
   const options = { ...v.parse(RetryBody, body), by: call.user.id };
-  return actOnBatch(call, body, (handle, key) => handle.retry(key, options));
+  const jobs = new SupersededJobs();
+  const result = await actOnBatch(call, body, (handle, key) =>
+    jobs.skip(handle.retry(key, options)),
+  );
+  return { ...result, ...(jobs.count > 0 && { superseded: jobs.count }) };
 }
 
 export async function runManyNow(call: Call, body: unknown): Promise<BatchResult> {

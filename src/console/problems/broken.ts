@@ -1,5 +1,6 @@
 /** Turns the findings about kinds and other machines into the problems that the console shows. */
 
+import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import { INCOMPATIBLE_MACHINE, UNREADABLE_RECORD } from '../../errors/matched-texts.ts';
 import { shortened } from '../../errors/short-text.ts';
 import type { Cause } from '../../inventory/causes.ts';
@@ -9,7 +10,7 @@ import type { Unserved } from '../../inventory/stored.ts';
 import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
 import { someNames } from '../../operations/diagnosis/service-findings.ts';
-import { failedIn } from '../protocol/place.ts';
+import { failedIn, staleIn } from '../protocol/place.ts';
 import type { Problem } from '../protocol/views.ts';
 import { instances, several, titleOf } from './sentences.ts';
 
@@ -173,11 +174,17 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
     case 'failed_jobs': {
       const { latest, isDebounced } = finding;
       const remedy = isDebounced
-        ? 'Fix the cause, and post run to their debounced keys'
+        ? 'Fix the cause, and retry them'
         : 'Fix the cause and retry them, or delete them';
       const detail = latest
         ? `The latest, in ${latest.step}: ${shortened(latest.error, MAX_CAUSE_LENGTH)}`
         : remedy;
+      if (isDebounced) {
+        const { count, isAtLeast } = finding;
+        const title = `${isAtLeast ? 'At least ' : ''}${several(count, 'debounced key')} of ${name} ${count === 1 ? 'is' : 'are'} stale`;
+        const keys = staleIn(machine + DEBOUNCED_SUFFIX);
+        return { kind: 'failed', title, detail, since: null, place: keys };
+      }
       const title = `${atLeast(finding)} failed`;
       return { kind: 'failed', title, detail, since: null, place: failedIn(machine) };
     }

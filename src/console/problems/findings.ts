@@ -49,8 +49,12 @@ export function troubleIn({ machine, states }: MachineTotal, state: string): num
   return declaredMs === undefined ? 0 : stuck;
 }
 
-export function hasTrouble(total: MachineTotal, now: number): boolean {
-  if (ownFindingsOf(total, now).some(({ type }) => isFault(type))) return true;
+export function hasTrouble(
+  total: MachineTotal,
+  now: number,
+  all: readonly MachineTotal[],
+): boolean {
+  if (ownFindingsOf(total, now, all).some(({ type }) => isFault(type))) return true;
   return Object.keys(total.states).some((state) => troubleIn(total, state) > 0);
 }
 

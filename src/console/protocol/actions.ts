@@ -34,6 +34,8 @@ export interface BatchResult {
    * reached.
    */
   readonly unmatched: number;
+  /** How many of the `noEffect` jobs a newer input has superseded. Missing if there are none. */
+  readonly superseded?: number;
   /**
    * How many of the `done` entities have accepted `cancel` while their step continues. Missing if
    * there are none.

@@ -45,6 +45,20 @@ export const failedIn = (machine: string | undefined): Place => ({
   state: 'sequence.failed',
 });
 
+/** Whether the machine is that of the keys of `debounced`. */
+export const isDebounced = (machine = ''): boolean => /^entity:[^/]+\.debounced$/.test(machine);
+
+/** The stale keys of a debounced kind. */
+export const staleIn = (machine: string | undefined): Place => ({
+  machine,
+  state: 'debounce.stale',
+});
+
+/** Whether these parameters select only stale keys. */
+export function isStale({ machine, state, status }: Place): boolean {
+  return isDebounced(machine) && state === staleIn(machine).state && mayBeActive(status);
+}
+
 /**
  * Whether these parameters select only failed jobs. The filter `cause` then matches their errors.
  */

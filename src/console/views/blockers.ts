@@ -100,7 +100,12 @@ export class Blockers {
 export function firstBlocker(user: ConsoleUser, work: readonly FollowedWork[]): Blocker | null {
   const [first] = blockersIn(visibleWork(user, work));
   const link = first && linkTo(user, first.entity);
-  if (first && link?.kind) return { ...link, error: first.error };
+  if (first && link?.kind)
+    return {
+      ...link,
+      error: first.error,
+      ...(first.status === 'unreadable' && { isUnreadable: true }),
+    };
   return blockersIn(work).length > 0 ? { kind: null } : null;
 }
 

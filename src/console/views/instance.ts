@@ -1,4 +1,4 @@
-/** The view of one entity or actor. Reading it does not wake an entity. */
+/** The view of one entity or actor. Only `rerunOf` wakes an entity. */
 
 import { ANSWERED } from '../../durable/executor/logic/ask-logic.ts';
 import { shortened } from '../../errors/short-text.ts';
@@ -23,6 +23,7 @@ import { firstBlocker } from './blockers.ts';
 import { type Call, chartOf, entityIn, missingMachine, senderIn, totalOf } from './call.ts';
 import { lettersOf } from './letters.ts';
 import { unquotedHistory } from './quoted.ts';
+import { rerunOf } from './rerun.ts';
 import { rowOf } from './rows.ts';
 import { isAbortable, pathOf, pathsById } from './states.ts';
 import { labelOf, noteOf, recentTimeline } from './timeline.ts';
@@ -43,10 +44,11 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
   const view = await world.source.show(asked);
   if (!view) return { isMissing: true };
   const chart = await chartOf(call, total);
-  const [stored, timeline, followed] = await Promise.all([
+  const [stored, timeline, followed, rerun] = await Promise.all([
     isEntity ? storedPartsOf(call, view, total) : null,
     view.history ? unquotedHistory({ ...call, place: asked }) : recentTimeline(chart, view),
     blockers.follow(`${kind}/${view.key}`, view),
+    isEntity ? rerunOf(call, view) : undefined,
   ]);
   const { isFinished: _, ...row } = rowOf(call, chart, view);
   return {
@@ -63,6 +65,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     context: view.context,
     output: stored?.output,
     ...(stored?.failure && { failure: shortened(stored.failure) }),
+    ...(rerun && { rerun }),
     parent: view.parent ? linkTo(user, view.parent) : null,
     work: [...followed.map((each) => workOf(user, each)), ...plainWorkOf(view)],
     callsToConfirm: callsToConfirm(view),

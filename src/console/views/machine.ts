@@ -1,5 +1,6 @@
 /** The view of a kind or another machine. */
 
+import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { versionGroupsOf } from '../../operations/inventory/totals.ts';
@@ -44,6 +45,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     chart: total.chart,
     nodes: total.nodes.length,
     oldVersions: total.trouble?.oldVersions ?? null,
+    ...(totalOf(call, total.machine + DEBOUNCED_SUFFIX) && { hasDebouncedKeys: true }),
     versions: versionsOf(call),
     matches: 'rows' in page ? await matchesOf(call, total, chart, page) : null,
     // Any node of a kind lists its whole store, but each node lists only its own actors.

@@ -7,6 +7,7 @@ import { shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { secretsIn, withoutQuoted } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
 import { hostOf } from '../executor/logic/hosts.ts';
 import { now } from '../machine/now.ts';
 import { runEntity } from '../machine/run-entity.ts';
@@ -40,7 +41,14 @@ function withInput({ next }: Context, input: unknown): Context {
   return { next: { input, firstAt, lastAt }, error: null };
 }
 
-export function debounceMachine(job: string, quietMs: number, maxWaitMs: number): AnyStateMachine {
+const hasFailed = (event: unknown) => fieldsOf(fieldsOf(event).output).outcome === 'failed';
+
+export function debounceMachine(
+  { name: job, forgetAfterMs }: Pick<EntityKind, 'name' | 'forgetAfterMs'>,
+  quietMs: number,
+  maxWaitMs: number,
+): AnyStateMachine {
+  const staleMs = Math.max(DURABLE.onceForMs, forgetAfterMs ?? DURABLE.maxKeptMs);
   const wait = { target: 'waiting', actions: 'keepFirstInput' } as const;
   const again = { guard: 'hasNext', target: 'waiting' } as const;
   const unused = { entry: 'dropSecrets', on: { run: wait }, after: { unused: 'expired' } } as const;
@@ -59,17 +67,17 @@ export function debounceMachine(job: string, quietMs: number, maxWaitMs: number)
       firstCheck: Math.max(MIN_FIRST_CHECK_MS, quietMs),
       nextCheck: ({ context: { next } }) =>
         clamp(next ? (now() - next.firstAt) / 4 : 0, MIN_CHECK_MS, MAX_CHECK_MS),
-      // A key stays for as long as it must remember the idempotency keys of its events.
-      unused: DURABLE.onceForMs,
+      // A key stays for as long as it must remember the idempotency keys of its events. After
+      // a failure, it also stays for as long as the job has the input for a repair.
+      unused: ({ context, event }) =>
+        context.error !== null && hasFailed(event) ? staleMs : DURABLE.onceForMs,
     },
     guards: {
       hasNext: ({ context }) => context.next !== null,
       isOverdue: ({ context: { next } }) => next !== null && now() >= next.firstAt + maxWaitMs,
-      hasFailed: ({ event }) => fieldsOf(fieldsOf(event).output).outcome === 'failed',
-      isRefusal: ({ event }) => {
-        const { delivered, reason } = fieldsOf(fieldsOf(event).error);
-        return delivered === 'no' && reason !== 'forgotten';
-      },
+      hasFailed: ({ event }) => hasFailed(event),
+      wasForgotten: ({ event }) => fieldsOf(fieldsOf(event).error).reason === 'forgotten',
+      isRefusal: ({ event }) => fieldsOf(fieldsOf(event).error).delivered === 'no',
     },
     actions: {
       // This input replaces nothing. If the job refuses it, the key shows that as `refused`.
@@ -90,9 +98,10 @@ export function debounceMachine(job: string, quietMs: number, maxWaitMs: number)
         const { step, error } = fieldsOf(fieldsOf(event).output);
         return { error: shortened(`${step}: ${withoutQuoted(String(error), secrets)}`) };
       }),
-      keepError: assign(({ event }) => {
+      keepError: assign(({ context: { secrets = [] }, event }) => {
         const { error } = fieldsOf(event);
-        return { error: shortened(thrownText(fieldsOf(error).cause ?? error)) };
+        const text = thrownText(fieldsOf(error).cause ?? error);
+        return { error: shortened(withoutQuoted(text, secrets)) };
       }),
       clear: assign({ next: null, error: null }),
     },
@@ -126,6 +135,7 @@ export function debounceMachine(job: string, quietMs: number, maxWaitMs: number)
           ],
           onError: [
             again,
+            { guard: 'wasForgotten', target: 'stale', actions: 'keepError' },
             { guard: 'isRefusal', target: 'refused', actions: 'keepError' },
             { target: 'idle' },
           ],
@@ -150,7 +160,7 @@ export function debounceMachine(job: string, quietMs: number, maxWaitMs: number)
         },
       },
       refused: unused,
-      // The name `failed` would make the commands take the key for a job that can be retried.
+      // The name `failed` would make the commands take the key for a job.
       stale: unused,
       expired: { type: 'final' },
     },

@@ -8,6 +8,7 @@ import { fromPromise } from 'xstate';
 import { DebounceBlockedError, JobSupersededError } from '../../errors/debounce.ts';
 import { fieldsOf } from '../../fields.ts';
 import { hostOf } from '../executor/logic/hosts.ts';
+import { KEYLESS } from '../machine/keyless.ts';
 
 const ABORT = { type: 'cancel', abort: true };
 
@@ -15,7 +16,7 @@ const ABORT = { type: 'cancel', abort: true };
 const REFUSALS: readonly unknown[] = ['unexpected', 'invalid', 'threw', 'finished', 'not_storable'];
 
 /** The input is the job, as `kind/key`. */
-export const supersede = fromPromise<void, string>(async ({ input: job, self }) => {
+const cancelIfHalted = fromPromise<void, string>(async ({ input: job, self }) => {
   const host = hostOf(self);
   const slash = job.indexOf('/');
   try {
@@ -30,3 +31,6 @@ export const supersede = fromPromise<void, string>(async ({ input: job, self }) 
       host.warn(new DebounceBlockedError(job, cause, isUnreadable));
   }
 });
+
+/** A check must not advance the key's counter, by which a repair finds the key's latest job. */
+export const supersede = Object.assign(cancelIfHalted, { [KEYLESS]: true });

@@ -5,7 +5,7 @@
 
 import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import type { Cause } from '../../inventory/causes.ts';
-import { FAILED_STATE } from '../../inventory/failed-jobs.ts';
+import { FAILED_STATE, STALE_STATE } from '../../inventory/failed-jobs.ts';
 import type { FailingStep } from '../../inventory/failing-steps.ts';
 import { distinctWarnings, type KindWarning } from '../../inventory/kind-warnings.ts';
 import type { PendingShortening } from '../../inventory/shortening.ts';
@@ -41,7 +41,7 @@ export type MachineFinding = { readonly machine: string } & (
       readonly count: number;
       readonly isAtLeast: boolean;
       readonly latest: FailingStep | undefined;
-      /** Set if a kind of `debounced` starts these jobs, so that `retry` refuses them. */
+      /** Set if a kind of `debounced` starts these jobs, and `count` has its stale keys. */
       readonly isDebounced: boolean;
     }
   | {
@@ -95,7 +95,7 @@ export function machineFindingsIn(
 
 /**
  * The findings of one machine, without the unserved kinds that its store also has. `machines` are
- * those of the cluster, which can only change a remedy.
+ * those of the cluster, among which a job's debounced kind is looked up.
  */
 export function ownFindingsOf(
   total: MachineTotal,
@@ -138,15 +138,20 @@ export function ownFindingsOf(
  * Reports failed jobs, but only for a kind with `mayFail: 'always'`. In other kinds, a failure is a
  * normal outcome, such as a declined card. The count comes from the store, so the finding lasts
  * until the jobs are retried or deleted.
+ *
+ * For a debounced kind, it counts the stale keys instead, because a failed job stays in the store
+ * after its key has been repaired.
  */
 function failedJobsIn(
   { machine, states, failedJobs = [], serving = [] }: MachineTotal,
   machines: readonly MachineTotal[],
 ): readonly MachineFinding[] {
-  if (!serving.some(({ mayAlwaysFail }) => mayAlwaysFail)) return [];
+  const keys = machines.find((other) => other.machine === machine + DEBOUNCED_SUFFIX);
+  if (!keys && !serving.some(({ mayAlwaysFail }) => mayAlwaysFail)) return [];
   const [latest] = failedJobs.toSorted((a, b) => b.at - a.at);
-  const { count = 0, isCapped = false } = states[FAILED_STATE] ?? {};
-  const isDebounced = machines.some((other) => other.machine === machine + DEBOUNCED_SUFFIX);
+  const { count = 0, isCapped = false } =
+    (keys ? keys.states[STALE_STATE] : states[FAILED_STATE]) ?? {};
+  const isDebounced = keys !== undefined;
   return [{ type: 'failed_jobs', machine, count, isAtLeast: isCapped, latest, isDebounced }];
 }
 

@@ -96,7 +96,7 @@ test('`doctor` and `ls` report failed jobs without failing `--strict`, until tho
   await expect.poll(async () => (await cli('doctor')).stdout).not.toContain('faxes');
 });
 
-test('for the failed jobs of a debounced kind, `doctor` advises a new `run` instead of `retry`', async () => {
+test('for the failed jobs of a debounced kind, `doctor` counts the stale keys', async () => {
   const node = await LocalNode.start({ store: memoryStore() });
   const refuse = () => Promise.reject(new Error('offline'));
   const machine = sequence<object>()
@@ -108,8 +108,8 @@ test('for the failed jobs of a debounced kind, `doctor` advises a new `run` inst
   const cli = async (...args: string[]) => (await callProgram([...args, '--seed', node.id])).stdout;
 
   const listing = 'ls entities index.debounced --state stale';
-  await expect.poll(() => cli('doctor')).toContain(`this command lists: chartmesh ${listing}\n`);
-  expect(await cli('doctor')).not.toContain('chartmesh retry');
+  await expect.poll(() => cli('doctor')).toContain('1 debounced key is stale');
+  expect(await cli('doctor')).toContain('chartmesh retry index.debounced --failed');
   await expect.poll(() => cli(...listing.split(' '))).toContain('index.debounced/home');
 });
 

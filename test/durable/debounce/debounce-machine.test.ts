@@ -140,14 +140,11 @@ describe('jobs that do not succeed', () => {
     });
   });
 
-  test('retry and reopen of a failed job warn that a newer input may have run', async () => {
+  test('reopen of a failed job warns that a newer input may have run', async () => {
     const { site, job, post, jobs } = await start({}, { mayFail: 'always' });
     await post({ text: 'broken' }, 1_000);
     const key = (await jobs())[0]?.key;
     const warning = /a newer input may have run.*post `run` again to its key in index.debounced/;
-    const refusal = String(await site.run(site.of(job).retry(key, { failed: true })));
-    expect(refusal).toMatch(warning);
-    expect(refusal).not.toContain('reopen');
     const options = { from: 'failed', to: 'index', confirm: () => false };
     expect(await site.run(site.of(job).reopen(key, options))).toMatchObject({
       plan: {

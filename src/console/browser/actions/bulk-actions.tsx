@@ -1,6 +1,6 @@
 /** The dialogs of the actions on everything that matches a filter. */
 import { useState } from 'preact/hooks';
-import { isFailed, type Place } from '../../protocol/place.ts';
+import { isDebounced, isFailed, isStale, type Place } from '../../protocol/place.ts';
 import type { Letter } from '../../protocol/views.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
 import { day, span, timeOfDay, titleOf } from '../parts/words.ts';
@@ -14,6 +14,7 @@ import {
   ForgetFields,
   forgetOptions,
   OutputFields,
+  RerunNote,
   RetryFields,
   RunNowNote,
   retryOptions,
@@ -47,7 +48,7 @@ function Selection({ place }: { place: Place }) {
   return <p class="callout">{`All ${titleOf(machine)} ${conditions.join(', ')}`}</p>;
 }
 
-function RetryAllFailedDialog({ place }: { place: Place }) {
+function RetryAllFailedDialog({ place, isRerun }: { place: Place; isRerun: boolean }) {
   return (
     <BulkDialog
       verb="Retry"
@@ -58,13 +59,30 @@ function RetryAllFailedDialog({ place }: { place: Place }) {
       afterwards="A retried job may fail again, and then returns to the failed jobs."
     >
       <Selection place={place} />
-      <FailedRetryNote />
+      {isRerun ? <RerunNote /> : <FailedRetryNote />}
     </BulkDialog>
   );
 }
 
-export function RetryAllDialog({ place }: { place: Place }) {
-  if (isFailed(place)) return <RetryAllFailedDialog place={place} />;
+function RetryAllStaleDialog({ place }: { place: Place }) {
+  return (
+    <BulkDialog
+      verb="Retry"
+      nouns={['key', 'keys']}
+      place={place}
+      routes={['keys', 'retry-many']}
+      options={() => ({ failed: true })}
+      afterwards="A new job may fail again, and its key is then stale again."
+    >
+      <Selection place={place} />
+      <RerunNote />
+    </BulkDialog>
+  );
+}
+
+export function RetryAllDialog({ place, isRerun = false }: { place: Place; isRerun?: boolean }) {
+  if (isStale(place)) return <RetryAllStaleDialog place={place} />;
+  if (isFailed(place)) return <RetryAllFailedDialog place={place} isRerun={isRerun} />;
   const halted = { ...place, status: 'halted' };
   return (
     <BulkDialog
@@ -115,6 +133,13 @@ export function SendAllDialog({ place }: { place: Place }) {
     >
       <Selection place={place} />
       <p>Each gets the event once. An entity whose state does not handle it stays unchanged.</p>
+      {isDebounced(place.machine) && (
+        <p class="callout warn">
+          Every key would get the same input, and <code>run</code> without one starts a job with{' '}
+          <code>{'{}'}</code>. To run the keys' own inputs again, select the state stale, and choose{' '}
+          <b>Retry all</b>.
+        </p>
+      )}
       <EventFields types={[]} />
     </BulkDialog>
   );

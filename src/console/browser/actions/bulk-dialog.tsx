@@ -149,6 +149,7 @@ function sumOf(a: BatchResult, b: BatchResult): BatchResult {
     noEffect: a.noEffect + b.noEffect,
     failed: a.failed + b.failed,
     unmatched: a.unmatched + b.unmatched,
+    superseded: (a.superseded ?? 0) + (b.superseded ?? 0),
     continuing: (a.continuing ?? 0) + (b.continuing ?? 0),
     unchecked: (a.unchecked ?? 0) + (b.unchecked ?? 0),
     causes: [...causes.values()].sort((x, y) => y.count - x.count).slice(0, MAX_CAUSES),
@@ -157,6 +158,7 @@ function sumOf(a: BatchResult, b: BatchResult): BatchResult {
 
 function Progress({ result, total }: { result: BatchResult; total: number }) {
   const { done, noEffect, failed, unmatched, causes, continuing = 0, unchecked = 0 } = result;
+  const { superseded = 0 } = result;
   const others = Object.entries({ unchanged: noEffect, failed, 'no longer matched': unmatched })
     .filter(([, count]) => count > 0)
     .map(([what, count]) => `, ${number(count)} ${what}`);
@@ -164,6 +166,12 @@ function Progress({ result, total }: { result: BatchResult; total: number }) {
     <>
       <progress aria-label="Progress" max={total} value={done + noEffect + failed + unmatched} />
       <p role="status">{`${number(done)} of ${number(total)} done${others.join('')}`}</p>
+      {superseded > 0 && (
+        <p class="soft">
+          {number(superseded)} skipped as superseded: the debounced key has had a newer input, or is
+          deleted.
+        </p>
+      )}
       {continuing > 0 && (
         <p class="callout warn">
           {counted(continuing, 'job continues', 'jobs continue')}, because a step that has begun

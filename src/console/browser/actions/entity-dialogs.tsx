@@ -16,6 +16,7 @@ import {
   ForgetFields,
   forgetOptions,
   OutputFields,
+  RerunNote,
   RetryFields,
   RunNowNote,
   retryOptions,
@@ -77,7 +78,11 @@ export function RetryDialog({ entity, error, hasOutputs }: RetryProps) {
   );
 }
 
-export function RetryFailedDialog({ entity, error }: Omit<RetryProps, 'hasOutputs'>) {
+export function RetryFailedDialog({
+  entity,
+  error,
+  isRerun,
+}: Omit<RetryProps, 'hasOutputs'> & { isRerun: boolean }) {
   return (
     <Dialog
       title={`Retry ${idOf(entity)}`}
@@ -86,7 +91,7 @@ export function RetryFailedDialog({ entity, error }: Omit<RetryProps, 'hasOutput
       submit={() => retry(entity, { failed: true })}
     >
       <p class="callout alarm">{error}</p>
-      <FailedRetryNote />
+      {isRerun ? <RerunNote /> : <FailedRetryNote />}
     </Dialog>
   );
 }

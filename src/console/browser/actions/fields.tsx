@@ -134,6 +134,15 @@ export function RunNowNote() {
   );
 }
 
+export function RerunNote() {
+  return (
+    <p>
+      A debounced key starts a new job with the input of its failed one, from the first step and
+      with new idempotency keys. An old input never runs after a newer one.
+    </p>
+  );
+}
+
 export function FailedRetryNote() {
   return (
     <>

@@ -69,7 +69,7 @@ export function InstancePage({ view }: { view: InstanceView }) {
         {view.node && <span>on {view.node}</span>}
       </Heading>
       <Verdict view={view} entity={entity} />
-      {entity && view.failure && <Failure entity={entity} error={view.failure} />}
+      {entity && <Failure view={view} entity={entity} />}
       {view.isCancelPending && (
         <Remark>
           This job was cancelled, but its step had begun, and continues with all its retries. To end
@@ -145,20 +145,30 @@ function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
   );
 }
 
-function Failure({ entity, error }: { entity: Entity; error: string }) {
+function Failure({ view: { failure, rerun }, entity }: { view: InstanceView; entity: Entity }) {
+  const error = failure ?? rerun?.error;
+  if (error === undefined) return null;
   return (
     <div class="verdict alarm">
       <Icon name="alert" />
       <p>
-        Failed in <bdi class="error">{error}</bdi>
+        {failure ? 'Failed in' : 'Its latest job has not succeeded:'}{' '}
+        <bdi class="error">{error}</bdi>
+        {rerun?.refusal && (
+          <>
+            <br />A retry is not possible, because {rerun.refusal}.
+          </>
+        )}
       </p>
-      <ActionButton
-        right="retry"
-        look="primary"
-        dialog={<RetryFailedDialog entity={entity} error={error} />}
-      >
-        Retry
-      </ActionButton>
+      {!rerun?.refusal && (
+        <ActionButton
+          right="retry"
+          look="primary"
+          dialog={<RetryFailedDialog entity={entity} error={error} isRerun={rerun !== undefined} />}
+        >
+          Retry
+        </ActionButton>
+      )}
     </div>
   );
 }
@@ -193,7 +203,7 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
           </>
         )}
       </p>
-      {status !== 'unreadable' && (
+      {status !== 'unreadable' && !('isUnreadable' in cause) && (
         <ActionButton
           right="retry"
           look="primary"

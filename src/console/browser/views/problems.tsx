@@ -1,4 +1,5 @@
 /** A list of problems, each with its link and its action. */
+import { isStale } from '../../protocol/place.ts';
 import type { Problem } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { RetryAllDialog } from '../actions/bulk-actions.tsx';
@@ -61,7 +62,7 @@ export function Problems({ problems }: { problems: readonly Problem[] }) {
               {kind === 'refused' && ' ago'}
             </span>
           )}
-          {(kind === 'halted' || kind === 'failed') && place.cause && (
+          {(kind === 'halted' || kind === 'failed') && (place.cause || isStale(place)) && (
             <ActionButton right="retry" dialog={<RetryAllDialog place={place} />}>
               Retry all
             </ActionButton>

@@ -1,6 +1,7 @@
 /** The transitions of an instance, with their data, and the halts and retries between them. */
 import { Fragment } from 'preact';
 import { useRef, useState } from 'preact/hooks';
+import { isDebounced } from '../../protocol/place.ts';
 import type { InstanceView, Note, Timeline, Transition } from '../../protocol/views.ts';
 import { By, Card, Icon } from '../parts/elements.tsx';
 import { get } from '../parts/requests.ts';
@@ -71,7 +72,7 @@ export function TimelineCard({ view, timeline, mark }: Props) {
       {hasEarlier && !view.hasHistory && (
         <p class="soft remark">
           {view.machine.startsWith('entity:')
-            ? 'This kind keeps no history, so only the last transitions in memory are known. Set history in defineKind to keep them all.'
+            ? `This kind keeps no history, so only the last transitions in memory are known.${isDebounced(view.machine) ? '' : ' Set history in defineKind to keep them all.'}`
             : 'Earlier transitions are not known: a node keeps the last 8.'}
         </p>
       )}

@@ -6,6 +6,7 @@ import { ForgetCommand } from './forget.ts';
 import { InterveneCommand } from './intervene.ts';
 import { ReopenCommand } from './reopen.ts';
 import { RepairCommand } from './repair.ts';
+import { RerunCommand } from './rerun.ts';
 import { ResolveCommand } from './resolve.ts';
 import { RetryCommand } from './retry.ts';
 import { RetryFailedCommand } from './retry-failed.ts';
@@ -19,6 +20,7 @@ const COMMANDS: {
 } = {
   retry: RetryCommand,
   retryFailed: RetryFailedCommand,
+  rerun: RerunCommand,
   repair: RepairCommand,
   reopen: ReopenCommand,
   resolve: ResolveCommand,

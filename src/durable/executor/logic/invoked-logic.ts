@@ -111,7 +111,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       if (!isPromise) streams.add(scope.self);
       const host = hostOf(scope);
       const kept = host.policies.keptReplyTo === 'dropped' ? withoutKeptReplyTo(input) : input;
-      const state = { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
+      const state = { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey(logic) };
       // Only a promise continues the current trace. A callback or an observable may send events for
       // months, which is too long for one trace.
       return isPromise ? withTrace(state, host) : state;

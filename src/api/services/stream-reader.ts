@@ -71,6 +71,8 @@ export class StreamReader implements ItemReceiver {
       const whole = { timeoutMs: Number.POSITIVE_INFINITY, signal: this.#controller.signal };
       if (this.items.isAwaited) this.#checkAfter(options.timeoutMs);
       const reply = await from.askUnmeasured(replica.number, message, whole, trace);
+      // The reply decides. `gone` may follow it at once, in answer to a late confirmation.
+      if (this.#ending !== 'cancelled') this.#ending = undefined;
       // A replica of release 1.1.0 answers as it does for `ask`.
       if (!isStreamEnd(reply)) this.item(0, readReply(reply));
       if (this.#ending) throw from.failure('cancelled', 'yes', replica.number, signal?.reason);

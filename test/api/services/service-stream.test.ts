@@ -54,6 +54,20 @@ describe('the items of a stream', () => {
     expect([items.length, end]).toEqual([1, 'done']);
   });
 
+  test('end normally if a confirmation reaches the replica after the end of the call', async () => {
+    const { cluster } = await LocalNode.start({ nodeName: 'replica' });
+    const get = (count: number) => Readable.from(Array(count).fill(new Uint8Array(65_536)));
+    await cluster.actors.serve('files', { get });
+    const { cluster: caller } = await LocalNode.start({
+      nodeName: 'caller',
+      seeds: [cluster.getLocalNodeId()],
+    });
+    const files = caller.actors.service('files');
+    await files.waitFor('get');
+    const all = Array.from({ length: 100 }, (_, id) => drained(files.stream('get', 1 + (id % 8))));
+    expect(new Set((await Promise.all(all)).map(({ end }) => end))).toEqual(new Set(['done']));
+  });
+
   test('stay Buffers with their own memory, without a warning', async () => {
     const world = await streaming({
       get: () => Readable.from([Buffer.from('ab'), Buffer.alloc(100_000), new Uint8Array(2)]),

@@ -562,11 +562,7 @@ export const MUTANTS = [
   {
     name: 'actors: messages on a new connection overtake those on the one it replaces',
     edits: [
-      edit(
-        'src/actors/association/inbound.ts',
-        'if (this.#isCaughtUp) return',
-        'if (body) return',
-      ),
+      edit('src/actors/association/inbound.ts', 'if (this.#isCaughtUp) return', 'if (body) return'),
     ],
   },
   {

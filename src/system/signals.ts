@@ -28,6 +28,8 @@ type Work = {
   hasWork(): boolean;
   /** Once its own work has ended, the node can still make calls for as long as it `isNeeded`. */
   stayWhile(isNeeded: () => boolean): void;
+  /** How long the node's stop waits for streams, or 0 if it has never read one. */
+  streamsMs?(): number;
 };
 type Hooks = Work & { readonly announce: Announce | undefined };
 
@@ -87,15 +89,38 @@ class Shutdown {
       [...this.#stops.values()].map(({ announce }) => announce?.()),
     );
     if (endsProcess) await this.#awaitPeers(announced);
-    let isDrained = await this.#drainRequests(endsProcess);
+    const late = await this.#requests.drain({ closesServers: endsProcess });
+    const streamsMs = endsProcess ? this.#streamsMs() : 0;
+    const streamsEndAt = systemClock.now() + streamsMs;
+    if (streamsMs === 0) await this.#warnOfLate(late, endsProcess);
+    let isDrained = late === 0;
     if (endsProcess && isDrained && this.#requests.hasHttp2Servers && this.#haveWork())
       isDrained = await this.#stopAndCloseHttp2();
     else await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
+    if (streamsMs > 0) isDrained = await this.#sendStreams(streamsEndAt);
     // A server is known only from its first connection, which may have arrived during the stop.
     if (endsProcess && isDrained) await this.#drainRequests(true);
     if (endsProcess) await this.#exit();
     this.#close();
     await warnIfAlive(signal);
+  }
+
+  #streamsMs(): number {
+    return Math.max(0, ...[...this.#stops.values()].map(({ streamsMs }) => streamsMs?.() ?? 0));
+  }
+
+  /**
+   * The call of a stream ends when its last item has arrived, but a slow client may still hold back
+   * the response that carries it. Resolves to whether all responses were sent in time.
+   */
+  async #sendStreams(deadline: number): Promise<boolean> {
+    const count = await this.#requests.awaitUnsent(deadline);
+    if (count === 0) return true;
+    await warnOfCutOff(
+      `${httpRequests(count)} did not finish in time, and will be cut off. If a slow client was ` +
+        'reading a stream, raise `leaveTimeoutMs`.',
+    );
+    return false;
   }
 
   #haveWork(): boolean {

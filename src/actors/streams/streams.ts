@@ -68,6 +68,10 @@ export class Streams extends NodePart<StreamsHost> implements ServicePart {
     'stream.gone': ([token], from) => this.#peers.get(from)?.receivers.get(token)?.gone(),
   } satisfies SendHandlers;
 
+  get hasRead(): boolean {
+    return this.#lastToken > 0;
+  }
+
   /** Returns the token of the new stream. @throws OverloadedError */
   addReceiver(from: Association, receiver: ItemReceiver): number {
     const { receivers } = this.#peerOf(from);

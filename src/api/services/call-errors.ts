@@ -40,10 +40,9 @@ const STREAM_HINTS: typeof HINTS = {
   node_down: `That node is gone, or a broken link has lost a part of the stream. ${UNLESS_UNDELIVERED}`,
   stopped: `The replica or this node has stopped before the stream had ended. ${UNLESS_UNDELIVERED}`,
   cancelled: "The caller's signal was aborted, or `return` was called.",
-  not_serializable:
-    'An item cannot be sent, and `error.cause` says why. An item must be plain data, and fit in `limits.maxMessageBytes`. A replica of release 1.1.0 cannot stream.',
 };
 
+const CANNOT_STREAM = 'If that replica runs release 1.1.0, it cannot stream, so upgrade it.';
 const USE_STREAM = 'The method has returned a stream, so call it with `stream` instead of `ask`.';
 
 const errorsOfThrows = new WeakSet<object>();
@@ -71,8 +70,12 @@ export function namedError(given: unknown, name: string, replica: Ref, isStream 
 
 function hintOf(error: AskError, isStream: boolean): string {
   if (isDialFailure(error)) return error.hint;
-  if (isStream) return STREAM_HINTS[error.reason] ?? error.hint;
   const { message } = error.reason === 'not_serializable' ? fieldsOf(error.cause) : {};
+  if (isStream && typeof message === 'string') {
+    // A replica that can stream gives each value a path that begins with `item`.
+    return /: item\b/.test(message) ? message : `${message}. ${CANNOT_STREAM}`;
+  }
+  if (isStream) return STREAM_HINTS[error.reason] ?? error.hint;
   if (typeof message === 'string' && message.endsWith(`: it ${IS_STREAM}`)) return USE_STREAM;
   return HINTS[error.reason] ?? error.hint;
 }

@@ -17,6 +17,10 @@ export interface BegunCall {
   readonly clock: Clock;
 }
 
+interface ItemIterator<TItem> extends AsyncIterableIterator<TItem> {
+  return(): Promise<IteratorResult<TItem, undefined>>;
+}
+
 const pacers = new WeakMap<Clock, FailurePacer>();
 
 /**
@@ -30,7 +34,7 @@ export class ServiceStream<TItem> implements AsyncIterable<TItem> {
   readonly #service: string;
   readonly #reader: StreamReader;
   #begin: (() => BegunCall) | undefined;
-  #direct: Required<Omit<AsyncIterator<TItem, undefined>, 'throw'>> | undefined;
+  #direct: ItemIterator<TItem> | undefined;
   #isTaken = false;
 
   /** @internal */
@@ -55,7 +59,7 @@ export class ServiceStream<TItem> implements AsyncIterable<TItem> {
     return this.#direct.return();
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<TItem, undefined> {
+  [Symbol.asyncIterator](): AsyncIterableIterator<TItem> {
     if (this.#isTaken) {
       const error = new InvalidArgumentError('a stream is one call, and can be read only once');
       const hint = 'Call `stream` again for another call. With RxJS, wrap that in `defer`.';
@@ -70,7 +74,7 @@ export class ServiceStream<TItem> implements AsyncIterable<TItem> {
     return new Observable<TItem>((subscriber) => {
       const iterator = this[Symbol.asyncIterator]();
       const copy = async () => {
-        for await (const item of { [Symbol.asyncIterator]: () => iterator }) subscriber.next(item);
+        for await (const item of iterator) subscriber.next(item);
         subscriber.complete();
       };
       copy().catch((error: unknown) => subscriber.error(error));
@@ -78,10 +82,11 @@ export class ServiceStream<TItem> implements AsyncIterable<TItem> {
     });
   }
 
-  #iterator(): Required<Omit<AsyncIterator<TItem, undefined>, 'throw'>> {
+  #iterator(): ItemIterator<TItem> {
     const reader = this.#reader;
     let hasReturned = false;
-    const iterator = {
+    const iterator: ItemIterator<TItem> = {
+      [Symbol.asyncIterator]: () => iterator,
       next: () => {
         if (hasReturned) return Promise.resolve(DONE);
         if (this.#begin) this.#beginCall(this.#begin);

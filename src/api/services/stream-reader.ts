@@ -38,6 +38,7 @@ export class StreamReader implements ItemReceiver {
   #received = 0;
   #confirmed = 0;
   #ending: Ending | undefined;
+  #isCancelled = false;
   #waitingSince = 0;
   #timer: Timer = null;
 
@@ -72,7 +73,7 @@ export class StreamReader implements ItemReceiver {
       if (this.items.isAwaited) this.#checkAfter(options.timeoutMs);
       const reply = await from.askUnmeasured(replica.number, message, whole, trace);
       // The reply decides. `gone` may follow it at once, in answer to a late confirmation.
-      if (this.#ending !== 'cancelled') this.#ending = undefined;
+      this.#ending = this.#isCancelled ? 'cancelled' : undefined;
       // A replica of release 1.1.0 answers as it does for `ask`.
       if (!isStreamEnd(reply)) this.item(0, readReply(reply));
       if (this.#ending) throw from.failure('cancelled', 'yes', replica.number, signal?.reason);
@@ -104,6 +105,7 @@ export class StreamReader implements ItemReceiver {
     const since = { readAt: this.#waitingSince, timeoutMs: this.#timeoutMs };
     const now = this.#open?.node.ports.clock.now() ?? 0;
     if (!this.#ending) this.hasLeft = !(items.isAwaited && isExpiring(since, now));
+    this.#isCancelled = true;
     this.#end('cancelled', cause);
     if (items.unreadCount === 0 || !this.#replica) return;
     items.dropUnread();

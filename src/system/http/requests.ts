@@ -81,11 +81,12 @@ export class HttpRequests {
     }
     this.#remainingMs = deadline - this.#clock.now();
     const count = this.finiteCount;
+    const isAllSent = count === 0 && !this.#unsent.some(({ writableEnded }) => writableEnded);
     for (const [server, stopSparing] of this.#closed) {
       stopSparing();
       // A further request would find the node stopped. But this call also destroys a response that
       // has ended and is not sent yet.
-      if (count === 0 && 'closeIdleConnections' in server) server.closeIdleConnections();
+      if (isAllSent && 'closeIdleConnections' in server) server.closeIdleConnections();
     }
     return count;
   }
@@ -106,6 +107,25 @@ export class HttpRequests {
       if (length === 0 || this.isHurried || deadline <= this.#clock.now()) return length;
       await this.#pause(deadline);
     }
+  }
+
+  /** Waits until no response has unsent data. Resolves to the number of those that are too late. */
+  async awaitUnsent(deadline: number): Promise<number> {
+    await this.#readSockets();
+    for (let wasSent = false; !this.isHurried && this.#clock.now() < deadline; ) {
+      // Look twice, because a handler may still be compressing the last items.
+      const isSent = this.#unsent.length === 0;
+      if (isSent && wasSent) break;
+      wasSent = isSent;
+      await this.#pause(deadline);
+    }
+    const isSpent = this.#remainingMs <= 0 || this.isHurried;
+    return Math.max(this.#unsent.length, isSpent ? this.finiteCount : 0);
+  }
+
+  get #unsent(): readonly { readonly writableEnded: boolean }[] {
+    const all = [...this.#responses, ...this.#traffic.streams.keys()];
+    return all.filter(({ destroyed, writableLength }) => !destroyed && writableLength > 0);
   }
 
   close(): void {

@@ -104,7 +104,8 @@ describe('the items of a stream', () => {
     });
     const { items, end, error } = await world.read('get');
     expect([items, end, steps]).toEqual([['a'], 'not_serializable', ['closed']]);
-    expect(error?.cause).toMatchObject({ message: expect.stringContaining(text) });
+    expect(error?.message).toContain(text);
+    expect(error?.message).not.toContain('1.1.0');
     expect((await reportOf(world)).lastBug.error).toContain(text);
   });
 
@@ -264,7 +265,8 @@ describe('a reader that leaves', () => {
       const { outcome, pause, users } = await streaming({ get: letters });
       const user = new AbortController();
       const stream = users.stream('get', 0, { signal: user.signal });
-      const leave = () => pause(100).then(() => (way === 'abort' ? user.abort() : stream.return()));
+      const leave = () =>
+        pause(100).then(() => (way === 'abort' ? user.abort() : void stream.return()));
       expect(await outcome(drained(stream, leave))).toMatchObject({
         items: ['a'],
         end: 'cancelled',
@@ -416,6 +418,15 @@ describe.each(['replica', 'node of the replica', 'node of the caller'])(
     });
   },
 );
+
+test('a subscription that a stopping node opens while it waits for a stream fails at once', async () => {
+  const world = await streaming({ watch }, { leaveTimeoutMs: 60_000 });
+  await world.outcome(world.users.stream('watch').next());
+  void world.sim.node('n1').cluster.stop();
+  await world.sim.advance(1_000);
+  const { error } = await world.sim.settle(drained(world.users.stream('watch', 0, ENDLESS)));
+  expect(error).toMatchObject({ reason: 'stopped', delivered: 'no' });
+});
 
 describe('`ask` of a method that streams', () => {
   test('says to use `stream`, and closes the result', async () => {

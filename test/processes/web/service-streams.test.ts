@@ -123,6 +123,36 @@ test('a stopping gateway sends a whole download to a client that has held it bac
   expect(await program.exit()).toBe(0);
 });
 
+test.each([
+  ['download', 600_000, true],
+  ['answer', 600_000, true],
+  ['answer', 200, false],
+])(
+  'with a client that holds back the end of its %s and a `leaveTimeoutMs` of %i, a stopping gateway sends all of it: %s',
+  async (path, leaveTimeoutMs, isWhole) => {
+    const guide = await startGuide(
+      {
+        // The item arrives at once, and then exceeds the buffers of the operating system.
+        ...gatewayWith(`if (path === '/large') {
+          Cluster.status$.subscribe((status) => console.log(status));
+          if (input === 'answer') response.setHeader('content-type', 'text/event-stream');
+          for await (const size of ai.stream('answer', '')) response.write('x'.repeat(Number(size)));
+          return void response.end();
+        }`),
+      },
+      leaveTimeoutMs,
+    );
+    await guide.cluster.actors.serve('ai', { answer: () => 40_000_000 });
+    const { url, program } = await guide.startGateway();
+    const response = await request(`${url}/large?q=${path}`);
+    program.child.kill('SIGTERM');
+    await (isWhole ? program.until(/stopped/) : program.exit());
+    const length = await text(response).then(({ length }) => length, String);
+    expect([length === 40_000_000, await program.exit()]).toEqual([isWhole, 0]);
+    expect(program.stderr.includes('CHARTMESH_REQUESTS_CUT_OFF')).toBe(!isWhole);
+  },
+);
+
 test('a client that reads only after the gateway has exited gets all tokens of its answer', async () => {
   const guide = await startGuide();
   const rest = gate();

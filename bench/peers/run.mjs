@@ -1,5 +1,5 @@
 // Compares requests and sends with other messaging packages, the raw connection and release
-// 0.1.0-a, with both processes on one core.
+// 0.1.0-a, with both processes on one core. Then compares streams, which `--only streams` selects.
 //   node bench/peers/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--payloads small,1k,64k,1m]
 //     [--only nats] [--beside folder] [--json file]
 import { existsSync, writeFileSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { machine } from '../support/machine.mjs';
 import { natsServerVersion } from '../support/nats-server.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { duels, rowsOf, short } from '../support/rounds.mjs';
+import { compareStreams } from './streams/compare.mjs';
 
 const values = readOptions({
   rounds: whole(5, { max: 100 }),
@@ -18,8 +19,8 @@ const values = readOptions({
   payloads: text('small,1k,64k,1m', 'some of small, 1k, 64k and 1m, with commas', (names) =>
     /^(?:small|1k|64k|1m)(?:,(?:small|1k|64k|1m)){0,3}$/.test(names),
   ),
-  /** Selects the packages whose name begins with this text. */
-  only: text('', 'the beginning of a name', () => true),
+  /** Selects the packages whose name begins with this text, or the streams. */
+  only: text('', 'the beginning of a name, or streams', () => true),
   /** Another commit, which then takes the place of release 0.1.0-a. */
   beside: text(undefined, 'the folder of a built checkout', (path) =>
     existsSync(`${path}/dist/parts.js`),
@@ -62,6 +63,23 @@ const PEERS = [
 const packages = new Packages(fileURLToPath(new URL('.', import.meta.url)));
 const problem = packages.install();
 if (problem !== null) console.log(`npm install: ${problem}`);
+
+const { rounds, ms, unpinned, json } = values;
+/** Streams have 32 combinations of program and load, so their slices are shorter. */
+const measureStreams = () =>
+  compareStreams(packages, { rounds, ms: 0.4 * ms, isPinned: !unpinned });
+if (values.only === 'streams') {
+  const results = {
+    machine: machine(),
+    pinned: !unpinned,
+    rounds,
+    ms,
+    streams: await measureStreams(),
+  };
+  if (json) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);
+  process.exit();
+}
+
 const peers = PEERS.map((peer) => ({ ...peer, skipped: skipped(peer) }));
 for (const { name, skipped } of peers) if (skipped) console.log(`${name}: skipped: ${skipped}`);
 const present = peers.filter((peer) => peer.skipped === null);
@@ -72,7 +90,6 @@ function skipped({ needs, server }) {
   return server && server() === null ? 'nats-server is not installed' : null;
 }
 
-const { rounds, ms, unpinned, json } = values;
 const payloads = values.payloads.split(',');
 const others = present.map(({ name }) => ({ name, file: file(`${name}.mjs`) }));
 const found = await duels([...OURS, ...others], {
@@ -151,6 +168,7 @@ const results = {
       Object.entries({ medians, ratios, spreads }).map(([name, of]) => [name, chosen(of)]),
     ),
   })),
+  streams: values.only === '' ? await measureStreams() : undefined,
 };
 console.log(versions.join(', '));
 if (json) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);

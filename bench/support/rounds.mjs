@@ -5,6 +5,8 @@ import { spawn } from '../../harness/child-process.mjs';
 
 /** The core shared by both processes and their child processes. */
 const CORE = '0';
+/** Runs the command that follows it on that core. */
+export const PINNED = ['taskset', '-c', CORE];
 /** A time slice must be long compared with the time that 64 asks take. */
 const sliceMsOf = (payload) => (payload.startsWith('1m') ? 500 : 100);
 

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { SINCE_0_7, SINCE_1_0, SINCE_1_1 } from './plan/features.mjs';
+import { SINCE_0_7, SINCE_1_0, SINCE_1_1, SINCE_1_2 } from './plan/features.mjs';
 
 const ENTRIES = ['client', 'console', 'web', 'sharding', 'testing', 'durable', 'machine'];
 
@@ -20,6 +20,7 @@ export async function loadPackage(folder) {
     ...(chartmesh.nextCronTime ? [] : SINCE_0_7),
     ...(chartmesh.sequence().ifFailed ? [] : SINCE_1_0),
     ...(chartmesh.debounced ? [] : SINCE_1_1),
+    ...(/^(0|1\.[01])\./.test(require('./package.json').version) ? SINCE_1_2 : []),
   ];
   return { ...chartmesh, lacks };
 }

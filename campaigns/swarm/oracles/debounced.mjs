@@ -1,6 +1,6 @@
 // No debounced key ends with a stale input, and each runs one job at a time. The jobs run on the
 // workers with the highest `minorVersion`.
-import { hasEdits } from '../app/debounced.mjs';
+import { hasEdits, rerun } from '../app/debounced.mjs';
 import { groupBy } from '../lists.mjs';
 import { endOf, isHarsh } from './excuses.mjs';
 import { timeOf } from './names.mjs';
@@ -33,8 +33,13 @@ export async function judgeDebounced(world) {
 async function awaitIdleKeys(world) {
   let busy;
   for (let poll = 0; poll < MAX_POLLS; poll += 1) {
-    busy = (await world.api.soon.list()).find(({ value }) => value !== 'idle');
+    const keys = await world.api.soon.list();
+    busy = keys.find(({ value }) => value !== 'idle');
     if (!busy) return;
+    for (const { key } of keys.filter(({ value }) => value === 'stale')) {
+      const outcome = await rerun(world, world.api.soon, key);
+      if (outcome !== true) world.find('a stale key cannot be repaired', `${key}: ${outcome}`);
+    }
     await world.sleep(POLL_MS);
   }
   world.find('a debounced key never rests', JSON.stringify(busy));
@@ -47,10 +52,11 @@ function judgePage(world, edits, calls) {
   const ran = jobs.map(([{ edit }]) => edit);
   const wanted = edits.at(-1).edit;
   // An event whose call has failed with an unknown outcome may be stored after a later one.
-  const mayBeLate = edits.some(
-    ({ edit, delivered }) => edit === ran.at(-1) && delivered === 'maybe',
-  );
-  if (ran.at(-1) !== wanted && !mayBeLate)
+  const mayBeLate = (number) =>
+    edits.some(({ edit, delivered }) => edit === number && delivered === 'maybe');
+  if (ran.some((edit, index) => edit < ran[index - 1] && !mayBeLate(edit)))
+    world.find('an old input runs after a newer one', `${page} has run ${ran}`);
+  if (ran.at(-1) !== wanted && !mayBeLate(ran.at(-1)))
     world.find('a key ends with a stale input', `${page} has run ${ran}, and not ${wanted}`);
   for (const [index, [{ at }]] of jobs.entries()) {
     const running = jobs[index - 1]?.find((call) => endOf(call) > at);

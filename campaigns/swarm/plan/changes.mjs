@@ -1,4 +1,5 @@
-// Adds `debounced` and `minorVersion` to a plan. Like additions.mjs, it has its own random numbers.
+// Adds `debounced`, its repair (`rerun`) and `minorVersion` to a plan. Like additions.mjs, it has its
+// own random numbers.
 import { times } from '../lists.mjs';
 
 export function withChanges(draw, plan) {
@@ -17,9 +18,11 @@ export function withChanges(draw, plan) {
   }));
   const hasBuilds = edits.length > 0 || plan.faults.some(({ type }) => type === 'deploy');
   const minorVersion = hasBuilds ? draw.pick([true, true, undefined]) : undefined;
+  const quietMs = draw.pick([undefined, 200, 2_000]);
+  const rerun = edits.length > 0 ? draw.pick([true, true, undefined]) : undefined;
   return {
     ...plan,
-    options: { ...plan.options, minorVersion, quietMs: draw.pick([undefined, 200, 2_000]) },
+    options: { ...plan.options, minorVersion, quietMs, rerun },
     operations: [...plan.operations, ...edits],
   };
 }

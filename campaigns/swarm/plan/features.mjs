@@ -30,6 +30,9 @@ export const SINCE_1_0 = ['ifFailed', 'runNow', 'trace', 'steady', 'ifThrows'];
 /** The features that plan/changes.mjs adds, and that 1.0.0 lacks. */
 export const SINCE_1_1 = ['debounced', 'minorVersion'];
 
+/** The feature that plan/changes.mjs adds, and that 1.1.0 lacks. */
+export const SINCE_1_2 = ['rerun'];
+
 /** The features that `createDraw` enables. */
 export const DRAWN = [
   ...FATES,
@@ -46,7 +49,7 @@ export const DRAWN = [
   ...['publish', 'setMetadata'],
 ];
 
-export const FEATURES = [...DRAWN, ...SINCE_1_0, ...SINCE_1_1];
+export const FEATURES = [...DRAWN, ...SINCE_1_0, ...SINCE_1_1, ...SINCE_1_2];
 
 /** The features that 0.6.0 lacks. Without `visit`, its options are gone too. */
 export const SINCE_0_7 = [

@@ -270,13 +270,10 @@ has another version. In those two cases the step gets another attempt, and the n
 OUTPUT_DISCARDED.
 
 With --failed, a failed job continues at the step that failed, with the same idempotency key and
-all its retries. Name a KIND or one ENTITY. A job is refused, and stays as it is, if it was
-cancelled or resolved with an error, has a parent, failed in an \`atMostOnce\` step or in
-another entity, or was last written by release 0.6.0 or earlier. Use \`reopen\` to run such a
-job again under a new idempotency key.
-
-For a debounced kind, --failed makes each stale key start a new job with its latest input. Name
-the kind of the keys or of the jobs. Jobs that a newer input has superseded are skipped.
+all its retries, and a stale debounced key runs its latest input again. A job is refused without any
+change if it was cancelled or resolved with an error, has a non-debounced parent, failed in an
+\`atMostOnce\` step or in another entity, or was last written by release 0.6.0 or earlier. Use
+\`reopen\` to run such a job again under a new idempotency key.
 
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.

@@ -50,7 +50,7 @@ export type DebounceMachine<TInput> = StateMachine<
       readonly firstAt: number;
       readonly lastAt: number;
     } | null;
-    /** Why the last job has refused its input (in `refused`) or has failed or was deleted (in `stale`). */
+    /** Why the last job has refused its input (in `refused`) or has not succeeded (in `stale`). */
     readonly error: string | null;
   },
   DebounceEvent<TInput>,
@@ -65,7 +65,8 @@ export type DebounceMachine<TInput> = StateMachine<
   | 'refused'
   | 'stale'
   | 'expired',
-  never,
+  // With `never` for its tags, the type is no `AnyStateMachine`, and `list` accepts no state.
+  string,
   undefined,
   undefined,
   EventObject,

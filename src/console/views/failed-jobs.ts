@@ -24,7 +24,7 @@ const MIN_KEEP_MS = 2_000;
 export async function failedJobsOf(call: Call, total: MachineTotal): Promise<readonly Problem[]> {
   const { world, scene } = call;
   const [kind, failed] = [kindOf(total.machine), total.states[FAILED_STATE]];
-  // The failed jobs of a debounced kind stay after a repair, so its stale keys are reported instead.
+  // The failed jobs of a debounced kind stay after a repair, so report its stale keys instead.
   if (totalOf(call, total.machine + DEBOUNCED_SUFFIX)) return staleKeysOf(total, scene);
   if (kind === undefined || total.total === null || !failed?.count) return [];
   const read = async () => {

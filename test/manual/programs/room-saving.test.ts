@@ -2,6 +2,7 @@
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
+import { fieldsOf } from '../../../src/fields.ts';
 import { rooms } from '../../../src/rooms/index.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
@@ -42,7 +43,7 @@ describePostgres('a room that loads and saves its notes', () => {
     const serve = (node: string) => rooms(sim.node(node).cluster, options);
     let boards = serve('n1');
     const write = (note: string, text = note) =>
-      sim.settle(boards.get(id).ask({ type: 'write', note, text }));
+      sim.settle(boards.get(id).ask({ type: 'write', note, text } as never));
     const answer = async (run = queries.shift()) => {
       await run?.();
       await sim.advance(10);
@@ -61,7 +62,8 @@ describePostgres('a room that loads and saves its notes', () => {
     };
     const stored = async () =>
       (await pool.query('SELECT saved FROM boards WHERE id = $1', [id])).rows[0]?.saved;
-    const context = async () => (await sim.settle(boards.get(id).snapshot()))?.context;
+    const context = async () =>
+      fieldsOf(fieldsOf(await sim.settle(boards.get(id).snapshot())).context);
     await write('a');
     await work();
     return { sim, queries, write, answer, work, end, stored, context };

@@ -20,7 +20,7 @@ async function outage(name: string, count: number) {
   await server.tool('createdb', [name]);
   const { user, host } = server.options;
   const store = postgresStore(`postgres://${user}@/${name}?host=${host}`);
-  const node = await LocalNode.start({ store, guestsMayManage: true });
+  const node = await LocalNode.start({ store, guestsMayManage: true, logger: false });
   const provider = { isDown: true, saves: new Map<string, number[]>() };
   const machine = sequence<{ page: string; revision: number }>()
     .step(
@@ -54,7 +54,9 @@ async function outage(name: string, count: number) {
     return { code: await program.exit(), text: program.log };
   };
   const open = async (path: string) => {
-    const [address = ''] = await start('page', '--port', '0', '--no-open').until(/http:\S+/);
+    const [address = ''] = await start('page', '--port', '0', '--no-open', '--manage').until(
+      /http:\S+/,
+    );
     const browser = await openBrowser();
     onTestFinished(() => browser.close());
     const page = await browser.newPage();

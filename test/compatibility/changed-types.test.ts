@@ -12,8 +12,6 @@ import { ROOT } from '../package/packed.ts';
 import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
-const OLD = '1.0.0';
-
 /** Each group has the imports and declarations that its uses share. */
 const GROUPS = {
   start: {
@@ -236,19 +234,47 @@ const GROUPS = {
   },
 };
 
-const PROGRAMS = Object.entries(GROUPS).flatMap(([group, { head, ...uses }]) =>
-  Object.entries(uses).map(([use, text]) => [`${group}-${use}.ts`, head + text]),
-);
+/** The declarations that have changed since 1.1.0. */
+const SERVICE_GROUPS = {
+  services: {
+    head: `
+      import { Cluster, createCluster, type Service, type ServiceMethods } from 'chartmesh';
+      const { actors } = Cluster;
+      type Users = { get(id: string): number };`,
+    union: `
+      declare const either: typeof actors | ReturnType<typeof createCluster>['actors'];
+      export const users = either.service<Users>('users');
+      declare const handle: Service<Users> | Service<Users & { list(): string[] }>;
+      export const waited = handle.waitFor('get');`,
+    wrapper: `
+      export const spy: typeof actors.service = (...args) => actors.service(...args);
+      export const pass = (...args: Parameters<typeof actors.service>) => actors.service(...args);
+      export const bound = actors.service.bind(actors);
+      export const all = ['a'].map(actors.service, actors);
+      export const serve = <T extends ServiceMethods<T>>(name: string, methods: T) => actors.serve(name, methods);
+      export const boundServe = actors.serve.bind(actors);`,
+    mock: `
+      export const mock: Pick<typeof actors, 'service'> = { service: (name) => actors.service(name) };
+      export const asker: Pick<Service<Users>, 'ask'> = actors.service<Users>('users');`,
+  },
+};
+
+type Groups = Record<string, { readonly head: string } & Record<string, string>>;
+
+const programsOf = (groups: Groups) =>
+  Object.entries(groups).flatMap(([group, { head, ...uses }]) =>
+    Object.entries(uses).map(([use, text]) => [`${group}-${use}.ts`, head + text]),
+  );
 
 /** The compiler's errors for all programs, with the declarations of this build. */
-function errorsWith(build: Build): readonly string[] {
+function errorsWith(build: Build, groups: Groups): readonly string[] {
   const compilerOptions = {
     ...{ strict: true, exactOptionalPropertyTypes: true, noUncheckedIndexedAccess: true },
     ...{ declaration: true, emitDeclarationOnly: true, outDir: 'out' },
     ...{ module: 'nodenext', skipLibCheck: true, types: ['node'] },
   };
   const folder = folderWith({
-    ...Object.fromEntries(PROGRAMS),
+    ...Object.fromEntries(programsOf(groups)),
     'package.json': JSON.stringify({ type: 'module' }),
     'tsconfig.json': JSON.stringify({ compilerOptions, include: ['*.ts'] }),
   });
@@ -267,12 +293,17 @@ function errorsWith(build: Build): readonly string[] {
   return status === 0 ? [] : (stdout + stderr).split(/\n(?=\S)/);
 }
 
-describeRelease(
-  OLD,
-  'unions, wrappers and mocks of the declarations that differ from release',
-  () => {
-    test.each([OLD, 'today'] as const)('compile and emit their declarations with %s', (build) => {
-      expect(errorsWith(build)).toEqual([]);
-    });
-  },
-);
+for (const [old, groups] of [
+  ['1.0.0', GROUPS],
+  ['1.1.0', SERVICE_GROUPS],
+] as const) {
+  describeRelease(
+    old,
+    'unions, wrappers and mocks of the declarations that differ from release',
+    () => {
+      test.each([old, 'today'] as const)('compile and emit their declarations with %s', (build) => {
+        expect(errorsWith(build, groups)).toEqual([]);
+      });
+    },
+  );
+}

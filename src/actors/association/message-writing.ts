@@ -37,8 +37,8 @@ const VALUES_HINT =
   'release 1.1.0 or earlier, so upgrade that node.';
 
 /** Begins a message. @throws OverloadedError if the outbox for the node is full */
-export function openMessage(outbox: Outbox, nodeId: NodeId): Writer {
-  const writer = outbox.open();
+export function openMessage(outbox: Outbox, nodeId: NodeId, mayWait = false): Writer {
+  const writer = outbox.open(false, mayWait);
   if (writer === null) throw new OverloadedError(nodeId);
   return writer;
 }

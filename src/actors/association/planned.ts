@@ -14,6 +14,12 @@ export function oncePerTurn(clock: Clock, run: () => void): () => void {
   };
 }
 
+/** Calls `run` once the event loop has polled for I/O, and as soon afterwards as the clock can. */
+export function atEndOfPoll(clock: Clock, run: () => void): void {
+  if (clock.endOfPoll) clock.endOfPoll(run);
+  else clock.afterPoll(run);
+}
+
 export interface Pause {
   /** Schedules the call, unless it is already scheduled. */
   plan(): void;

@@ -1,10 +1,11 @@
 /**
- * Lets the streams to one node take turns, one item each. They send in rounds of a few bytes, and
+ * Lets the streams to one node take turns, one item each. They send in short rounds, and
  * a round begins only when the one before has left the send queue and the node has polled for I/O.
  * So streams delay other calls by little, and get their share even if the queue is never empty.
  */
 import { SERVICES } from '../../limits/services.ts';
 import type { Association } from '../association/association.ts';
+import { atEndOfPoll } from '../association/planned.ts';
 import type { PartHost } from '../association/service.ts';
 
 /** How often a full send queue is checked for room. */
@@ -21,6 +22,8 @@ export class Turns {
   readonly #roundBytes: number;
   readonly #waiting = new Set<TurnTaker>();
   #leftBytes: number;
+  /** When the first item since the last poll for I/O was sent. */
+  #busySince: number | undefined;
 
   constructor(to: Association, { limits, ports }: Pick<PartHost, 'limits' | 'ports'>) {
     this.#to = to;
@@ -44,12 +47,25 @@ export class Turns {
   /** Ends the turn of a stream, or its wait for one. */
   pass(stream: TurnTaker, sentBytes = 0): void {
     if (this.#waiting.size > 0) this.#waiting.delete(stream);
-    this.#leftBytes -= sentBytes;
+    this.#leftBytes = sentBytes > 0 && this.#isSliceSpent() ? 0 : this.#leftBytes - sentBytes;
     if (this.#leftBytes > 0) return this.#first?.wake();
     const { outbox } = this.#to;
     if (sentBytes > 0)
       outbox?.whenEmpty(() => this.#clock.afterPoll(this.#beginRound), outbox.queuedBytes);
   }
+
+  /** A generator that only computes would otherwise block the node for a whole window of items. */
+  #isSliceSpent(): boolean {
+    const now = this.#clock.now();
+    if (this.#busySince !== undefined) return now - this.#busySince >= SERVICES.sliceMs;
+    this.#busySince = now;
+    atEndOfPoll(this.#clock, this.#notePoll);
+    return false;
+  }
+
+  readonly #notePoll = (): void => {
+    this.#busySince = undefined;
+  };
 
   get #first(): TurnTaker | undefined {
     return this.#waiting.size === 0 ? undefined : this.#waiting.values().next().value;

@@ -73,7 +73,8 @@ function hintOf(error: AskError, isStream: boolean): string {
   const { message } = error.reason === 'not_serializable' ? fieldsOf(error.cause) : {};
   if (isStream && typeof message === 'string') {
     // A replica that can stream gives each value a path that begins with `item`.
-    return /: item\b/.test(message) ? message : `${message}. ${CANNOT_STREAM}`;
+    const isOld = /^The message cannot be sent: (?!item\b)/.test(message);
+    return isOld ? `${message}. ${CANNOT_STREAM}` : message;
   }
   if (isStream) return STREAM_HINTS[error.reason] ?? error.hint;
   if (typeof message === 'string' && message.endsWith(`: it ${IS_STREAM}`)) return USE_STREAM;

@@ -5,6 +5,7 @@
  * The node runs calls for a time slice, and then pauses to read its sockets and to send its
  * replies.
  */
+import { atEndOfPoll } from '../../actors/association/planned.ts';
 import { SERVICES } from '../../limits/services.ts';
 import type { Clock } from '../../ports.ts';
 import { CallQueue, type QueuedCall } from './call-queue.ts';
@@ -78,8 +79,7 @@ export class CallLine {
       if (hasMore && pauseMs < SERVICES.sliceMs) this.#pause(pausedAt);
       else this.#runSlice(pauseMs);
     };
-    if (this.#clock.endOfPoll) this.#clock.endOfPoll(resume);
-    else this.#clock.afterPoll(resume);
+    atEndOfPoll(this.#clock, resume);
   }
 
   #runSlice(pauseMs: number): void {

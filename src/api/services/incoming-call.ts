@@ -2,7 +2,7 @@
 import type { ActorNode } from '../../actors/actor-node.ts';
 import { type Asker, ReplyTo } from '../../actors/association/reply-to.ts';
 import { isThenable } from '../../codec/realm.ts';
-import { type AskReason, OverloadedError } from '../../errors/actors.ts';
+import { AskError, type AskReason, OverloadedError } from '../../errors/actors.ts';
 import { ServiceError } from '../../errors/service.ts';
 import { namedText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -20,7 +20,7 @@ import { type CallRequest, isEndless, writeError, writeResult } from './protocol
 import type { ReplicaCounts } from './replica-counts.ts';
 import { sentError } from './sent-error.ts';
 import type { ServedMethod } from './served-method.ts';
-import { type StreamWriter, UnsendableItem } from './stream-writer.ts';
+import { type StreamedCall, type StreamWriter, UnsendableItem } from './stream-writer.ts';
 
 export interface CallHost {
   readonly node: ActorNode;
@@ -33,7 +33,7 @@ export interface CallHost {
   running(call: IncomingCall, isRunning: boolean): void;
 }
 
-export class IncomingCall implements TimedCall {
+export class IncomingCall implements TimedCall, StreamedCall {
   method: ServedMethod;
   readonly request: CallRequest;
   readonly readAt: number;
@@ -136,6 +136,15 @@ export class IncomingCall implements TimedCall {
     this.#host.loadReports.refused(this.request.method, null);
   }
 
+  /** A subscription never returns, so its first item is its success. */
+  sentFirstItem(): void {
+    if (this.isEndless) this.#host.counts.succeeded(this.request.method);
+  }
+
+  threwLate(error: unknown): void {
+    this.#threw(error);
+  }
+
   cutOff(): void {
     this.#end('stopped', this.isEndless ? null : 'the replica stopped before the method returned');
     this.#replyTo.fail('stopped', 'yes');
@@ -159,7 +168,7 @@ export class IncomingCall implements TimedCall {
       const { clock } = this.#host.node.ports;
       const replyTo = this.#isOver ? cancelledSoon(this.#replyTo, clock) : this.#replyTo;
       const result = this.method.run(input, callArgument(meta, replyTo, clock, this));
-      if (this.#writer) return this.#await(this.#writer.write(result, (late) => this.#threw(late)));
+      if (this.#writer) return this.#await(this.#writer.write(result, this));
       if (isThenable(result)) return this.#await(result);
       this.#returned(result);
     } catch (error) {
@@ -247,6 +256,9 @@ export class IncomingCall implements TimedCall {
   #fail(error: unknown): void {
     if (ServiceError.is(error)) return void this.#reply(writeError(error), error);
     if (this.#isOver) return isCancellation(error) ? this.#noteLateEnd() : this.#log(error);
+    // A deploy behind a method that relays a subscription is no bug of that method.
+    if (this.isEndless && error instanceof AskError && error.reason === 'stopped')
+      return this.cutOff();
     this.#isOver = true;
     const reason = error instanceof UnsendableItem ? 'not_serializable' : 'failed';
     const cause = error instanceof UnsendableItem ? error.cause : error;
@@ -263,7 +275,10 @@ export class IncomingCall implements TimedCall {
     const now = this.#host.node.ports.clock.now();
     if (this.#onAbandoned?.(now)) return;
     // The reader of a stream may leave whenever it has seen enough.
-    if (this.#writer && !this.#writer.isOverdue(now)) return this.#end(undefined, null);
+    if (this.#writer && !this.#writer.isOverdue(now)) {
+      if (this.#writer.hasSent) this.#host.counts.succeeded(this.request.method);
+      return this.#end(undefined, null);
+    }
     const { longestMs = Number.POSITIVE_INFINITY } = this.method;
     const hasTimedOut = isLate(this, now);
     const isUnusual = now - this.readAt >= Math.max(longestMs, SERVICES.earlyCancellationMs);

@@ -3,6 +3,11 @@ import type { Readable } from 'node:stream';
 import { isStream } from '../../codec/realm.ts';
 import { fieldsOf } from '../../fields.ts';
 
+/**
+ * A Readable of bytes joins all that it has buffered into one chunk, which may exceed a message.
+ */
+const MAX_CHUNK_BYTES = 131_072;
+
 export interface ItemSource {
   next(): IteratorResult<unknown> | PromiseLike<IteratorResult<unknown>>;
   /** Ends the source, even while `next` is pending. */
@@ -26,7 +31,19 @@ export function sourceOf(result: unknown): ItemSource {
   if (!isReadable(result)) return { next, close: () => iterator.return?.() };
   // An error without a listener would end the process, and the iterator listens only while it runs.
   result.on('error', ignore);
-  return { next, close: () => void result.destroy() };
+  const close = () => void result.destroy();
+  if (result.readableObjectMode !== false) return { next, close };
+  let rest: unknown;
+  const split = async (): Promise<IteratorResult<unknown>> => {
+    const whole = rest === undefined ? await iterator.next() : { value: rest };
+    const { value } = whole;
+    rest =
+      Buffer.isBuffer(value) && value.length > MAX_CHUNK_BYTES
+        ? value.subarray(MAX_CHUNK_BYTES)
+        : undefined;
+    return rest === undefined ? whole : { value: (value as Buffer).subarray(0, MAX_CHUNK_BYTES) };
+  };
+  return { next: split, close };
 }
 
 /** Closes a result that nobody will read, so that it frees its file or its connection. */

@@ -91,7 +91,12 @@ export class ReplicaActor implements LocalActor, CallHost {
   }
 
   get #isIdle(): boolean {
-    return this.#running.all.length + this.#waiting.all.size === 0;
+    return this.#waiting.all.size === 0 && this.#running.all.every(({ isEndless }) => isEndless);
+  }
+
+  /** The running calls that a stop waits for. */
+  get finiteCount(): number {
+    return this.#running.all.filter(({ isEndless }) => !isEndless).length;
   }
 
   beginStop(): void {

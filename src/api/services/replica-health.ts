@@ -179,12 +179,17 @@ export class ReplicaHealth implements RouteRules {
     return { state, beganAt: successCount, sentAt: now, isProbe };
   }
 
-  succeeded({ state, sentAt }: Attempt): void {
+  succeeded(attempt: Attempt): void {
+    attempt.state.replica.pending -= 1;
+    this.answered(attempt);
+  }
+
+  /** Counts a success, although the call may stay pending, as a subscription does. */
+  answered({ state, sentAt }: Attempt): void {
     state.errors = 0;
     state.successes += 1;
     state.lastSuccessMs = Math.ceil(this.#clock.now() - sentAt);
     successCount += 1;
-    state.replica.pending -= 1;
     state.succeeded();
     state.replica.succeeded();
   }

@@ -99,7 +99,7 @@ async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
     return actor.settled();
   });
   await doneWithin(timeoutMs, finished, node.ports.clock);
-  const { running } = actor.report();
+  const running = actor.finiteCount;
   if (running > 0 && !actor.hasEnded) {
     const message =
       `the service ${preview(service)} stops with unfinished work (running calls: ${running}). ` +

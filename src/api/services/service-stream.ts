@@ -8,8 +8,8 @@ import type { StreamReader } from './stream-reader.ts';
 /** The key under which RxJS and XState look for the observable of an object. */
 const OBSERVABLE: unique symbol = (Symbol.observable ?? '@@observable') as never;
 
-/** The type of the items of a result. A result that is no stream is the only item. */
-export type ItemOf<TResult> = TResult extends AsyncIterable<infer TItem> ? TItem : TResult;
+/** The type of the items of a method's result. A result that is no stream is the only item. */
+export type StreamItem<TResult> = TResult extends AsyncIterable<infer TItem> ? TItem : TResult;
 
 /** A call that has begun. `done` settles once all its items have arrived. */
 export interface BegunCall {

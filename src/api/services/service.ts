@@ -21,7 +21,7 @@ import { namedError, noReplicaError } from './call-errors.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
 import { readReply, writeRequest } from './protocol.ts';
 import { ReplicaHealth } from './replica-health.ts';
-import { type ItemOf, ServiceStream } from './service-stream.ts';
+import { ServiceStream, type StreamItem } from './service-stream.ts';
 import { StreamReader } from './stream-reader.ts';
 
 /** The options of a call. You can also pass the `ServiceCall` that a method has received. */
@@ -141,7 +141,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   stream<TName extends keyof TMethods & string>(
     method: TName,
     ...rest: CallArguments<Parameters<NonNullable<TMethods[TName]>>[0]>
-  ): ServiceStream<ItemOf<Awaited<ReturnType<NonNullable<TMethods[TName]>>>>>;
+  ): ServiceStream<StreamItem<Awaited<ReturnType<NonNullable<TMethods[TName]>>>>>;
   stream(method: string, input?: unknown, options?: ServiceAskOptions): ServiceStream<unknown> {
     const reader = new StreamReader(() => `${this.name}.${method}`);
     return new ServiceStream(this.name, reader, () => ({
@@ -182,6 +182,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     for (;;) {
       const asked: Ref = replica;
       const attempt = health.begin(asked, deadline - timeoutMs);
+      if (reader) reader.onSubscribed = () => health.answered(attempt);
       try {
         const { payloadWarnings } = run.node;
         const { asksWithBuffers } = payloadWarnings;

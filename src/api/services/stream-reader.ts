@@ -25,6 +25,8 @@ export class StreamReader implements ItemReceiver {
   readonly items = new StreamItems();
   /** Whether the caller has left without having waited in vain, which shows no fault. */
   hasLeft = false;
+  /** Called at the first item of a subscription, which never ends with a success. */
+  onSubscribed: (() => void) | undefined;
   /** `service.method` */
   readonly #name: () => string;
   readonly #controller = new AbortController();
@@ -118,6 +120,7 @@ export class StreamReader implements ItemReceiver {
     if (this.#ending) return;
     if (index !== this.#received || this.items.unreadCount > MAX_UNREAD) return this.gone();
     this.#received += 1;
+    if (index === 0 && isEndless(this.#timeoutMs)) this.onSubscribed?.();
     this.items.add(value);
     if (this.items.isAwaited) this.#beginWait();
     this.#confirmRead();

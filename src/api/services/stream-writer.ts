@@ -14,6 +14,13 @@ import { STREAM_END, type StreamRequest, withItemName } from './protocol.ts';
 /** Distinguishes the refusal of an item from an error of the same class that the method throws. */
 export class UnsendableItem extends Error {}
 
+/** The call that a writer sends the items of. */
+export interface StreamedCall {
+  sentFirstItem(): void;
+  /** The source has failed after the caller had left. */
+  threwLate(error: unknown): void;
+}
+
 export class StreamWriter implements ItemSender, TurnTaker {
   readonly #node: ActorNode;
   readonly #to: Association;
@@ -55,16 +62,16 @@ export class StreamWriter implements ItemSender, TurnTaker {
 
   /**
    * Sends the items of a method's result, and resolves to the reply that ends the call. If the
-   * caller leaves, it settles once the source is closed, and passes a later failure to `report`.
+   * caller leaves, it settles once the source is closed.
    */
-  async write(result: unknown, report: (error: unknown) => void): Promise<unknown> {
+  async write(result: unknown, call: StreamedCall): Promise<unknown> {
     const source = sourceOf(isThenable(result) ? await result : result);
     try {
       await new Promise<void>((resolve, reject: (error: unknown) => void) => {
         this.#onClosed = resolve;
-        this.#copy(source).then(resolve, (error: unknown) => {
+        this.#copy(source, call).then(resolve, (error: unknown) => {
           if (!this.#replyTo.isDone) reject(error);
-          else if (fieldsOf(error).code !== 'ERR_STREAM_PREMATURE_CLOSE') report(error);
+          else if (fieldsOf(error).code !== 'ERR_STREAM_PREMATURE_CLOSE') call.threwLate(error);
         });
       });
     } finally {
@@ -94,7 +101,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
     this.#wake?.();
   }
 
-  async #copy(source: ItemSource): Promise<void> {
+  async #copy(source: ItemSource, call: StreamedCall): Promise<void> {
     const replyTo = this.#replyTo;
     while (!replyTo.isDone) {
       let next: IteratorResult<unknown>;
@@ -110,6 +117,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
       while (!replyTo.isDone && !this.#turns.take(this)) await this.#sleep();
       if (replyTo.isDone) return;
       this.#send(next.value);
+      if (this.#sent === 1) call.sentFirstItem();
       if (this.#bytesSinceMark >= SERVICES.streamWindowBytes / 2) await this.#mark();
       this.#dueSince = this.#node.ports.clock.now();
     }

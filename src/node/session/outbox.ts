@@ -24,6 +24,8 @@ export interface OutboxHost {
   readonly hasLeft?: (() => boolean) | undefined;
   /** Schedules `flush` for the end of the tick. */
   plan(): void;
+  /** Schedules `flush` for the end of this iteration of the event loop. Default: `plan`. */
+  planLate?(): void;
   /** Writes a body with free bytes before it for the head of a record and after it for a tag. */
   write(type: number, padded: Buffer): void;
   /** Writes a part of a large message, which has no free bytes around it. */
@@ -59,6 +61,8 @@ export class Outbox {
   readonly #limits: OutboxLimits;
   readonly #writer: Writer;
   #isBegun = false;
+  /** Whether the open record has only messages that may wait, so no early flush is planned. */
+  #mayWait = false;
   /** True between `open` and `close`, when user code may run in a getter. */
   #isWriting = false;
   /** The length of the record before the current message. */
@@ -152,19 +156,26 @@ export class Outbox {
 
   /**
    * Returns the writer for one message. Null if the queue is full, unless the message is urgent.
-   * End the message with `close` or `undo`.
+   * End the message with `close` or `undo`. With `mayWait`, it leaves at the end of this iteration
+   * of the event loop at the latest, so that it shares a record with those of other callbacks.
    */
-  open(isUrgent = false): Writer | null {
+  open(isUrgent = false, mayWait = false): Writer | null {
     if (this.#isWriting) throw new ReentryError();
     if (this.isFull && !isUrgent) return this.#refuse();
     if (!this.#isBegun) {
       this.#begin();
-      this.#host.plan();
+      this.#mayWait = mayWait && this.#host.planLate !== undefined;
+      if (this.#mayWait) this.#host.planLate?.();
+      else this.#host.plan();
     } else if (this.#writer.length + this.#lastBytes > FULL_BYTES) {
       // Start a new record now: another message as long as the last one would not fit, and would
       // have to be copied.
       this.#cut();
       this.#begin();
+    }
+    if (this.#mayWait && !mayWait) {
+      this.#mayWait = false;
+      this.#host.plan();
     }
     this.#mark = this.#writer.length;
     this.#isWriting = true;

@@ -130,6 +130,21 @@ test('a call from the line fails, and the node stays up, if it throws a revoked 
   expect(await burst(2, 10 * MINUTE)).toEqual(['failed', 'failed']);
 });
 
+test('a generator that only computes lets the event loop turn between its items', async () => {
+  const order: unknown[] = [];
+  const { block, shop } = await blocking({
+    async *rows() {
+      setImmediate(() => order.push('turn'));
+      for (let id = 0; id < 6; id += 1) {
+        block(MINUTE);
+        yield order.push(id);
+      }
+    },
+  });
+  for await (const _ of shop.stream('rows', 0, { timeoutMs: 100 * MINUTE }));
+  expect(order).toEqual([0, 1, 2, 'turn', 3, 4, 5]);
+});
+
 test('the calls in the line run when their replica stops', async () => {
   const stops: Promise<void>[] = [];
   const { block, burst, replica } = await blocking({

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { ActorsOwner } from '../../../src/actors/actor-owners.ts';
 import { createGuest, type ServiceCall, ServiceError } from '../../../src/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { fail, simulated } from './simulated.ts';
+import { fail, hang, simulated } from './simulated.ts';
 import { drained, ENDLESS, streaming, watch } from './streaming.ts';
 
 type World = Awaited<ReturnType<typeof streaming>>;
@@ -80,6 +80,15 @@ describe('the items of a stream', () => {
       [false, 2],
     ]);
     expect(warnings).toEqual([]);
+  });
+
+  test('are split if a Readable has buffered more bytes than fit in a message', async () => {
+    const source = new Readable({ read() {} });
+    for (let byte = 0; byte < 40; byte += 1) source.push(Buffer.alloc(50_000, byte));
+    source.push(null);
+    const { items, end } = await (await streaming({ get: () => source })).read('get');
+    const whole = Buffer.concat(items as Buffer[]);
+    expect([end, whole.length, whole[131_072], whole.at(-1)]).toEqual(['done', 2_000_000, 2, 39]);
   });
 
   test('may be lists of more than 65,000 values', async () => {
@@ -426,6 +435,46 @@ test('a subscription that a stopping node opens while it waits for a stream fail
   await world.sim.advance(1_000);
   const { error } = await world.sim.settle(drained(world.users.stream('watch', 0, ENDLESS)));
   expect(error).toMatchObject({ reason: 'stopped', delivered: 'no' });
+});
+
+describe('a subscription', () => {
+  test('counts as a success at its first item, so a broken replica beside it is skipped', async () => {
+    const { on, outcome, tally, users } = await streaming({ watch }, {}, 3);
+    await outcome(on(3).serve('users', { watch: fail }));
+    const counts = await tally(100, () => users.stream('watch', 0, ENDLESS).next());
+    expect(counts.failed).toBeLessThan(15);
+  });
+
+  test('ends the failures in a row of its method', async () => {
+    const world = await streaming({
+      watch: (isBad: boolean, call: ServiceCall) => (isBad ? fail() : watch(0, call)),
+    });
+    for (const isBad of [true, true, true, true, true, false])
+      await world.outcome(world.users.stream('watch', isBad, ENDLESS).next());
+    expect(await reportOf(world)).toMatchObject({ recentFailures: 5, isFailing: false });
+  });
+
+  test('that is relayed ends as `stopped` when its source stops, which is no bug', async () => {
+    const relay = (_: unknown, call: ServiceCall): unknown =>
+      world.on(2).service('source').stream('watch', 0, call);
+    const world: World = await streaming({ relay }, {}, 3);
+    const source = await world.outcome(world.on(3).serve('source', { watch }));
+    const reading = drained(world.users.stream('relay', 0, ENDLESS), () => source.stop());
+    expect((await world.outcome(reading)).end).toBe('stopped');
+    expect(await reportOf(world)).toMatchObject({ recentFailures: 0, lastBug: null });
+  });
+
+  test('that ignores its signal does not delay the stop of its replica', async () => {
+    const world = await streaming({
+      async *watch() {
+        yield* ['first', hang()];
+      },
+    });
+    const warnings = world.eventsOn(2, 'warning');
+    await world.outcome(world.users.stream('watch', 0, ENDLESS).next());
+    await world.sim.settle(world.replica.stop(), { withinMs: 1_000 });
+    expect(warnings).toEqual([]);
+  });
 });
 
 describe('`ask` of a method that streams', () => {

@@ -16,6 +16,7 @@ class Host {
   readonly outbox: Outbox;
   queued = 0;
   plans = 0;
+  latePlans = 0;
   readonly frames: { type: number; body: Uint8Array }[] = [];
 
   constructor(limits: Partial<OutboxLimits> = {}) {
@@ -24,6 +25,9 @@ class Host {
         queuedBytes: () => this.queued,
         plan: () => {
           this.plans += 1;
+        },
+        planLate: () => {
+          this.latePlans += 1;
         },
         write: (type, padded) => {
           const body = padded.slice(RECORD_HEAD_BYTES, padded.length - TAG_BYTES);
@@ -88,6 +92,17 @@ test('the messages of one tick form one record, with one scheduled flush', () =>
   expect(host.types).toEqual([FRAME.data]);
   expect(host.payloads).toEqual(['a', 'b', 'c']);
   expect(host.outbox.isEmpty).toBe(true);
+});
+
+test('messages that may wait schedule a late flush, and any other one still an early flush', () => {
+  const host = new Host();
+  for (const _ of [1, 2]) {
+    host.outbox.open(false, true)?.number(DATA.cancel);
+    host.outbox.close();
+  }
+  expect([host.plans, host.latePlans]).toEqual([0, 1]);
+  for (const payload of ['a', 'b']) host.put(payload);
+  expect([host.plans, host.latePlans]).toEqual([1, 1]);
 });
 
 test('a message that is added to the outbox after a flush schedules another flush', () => {

@@ -135,9 +135,7 @@ describePostgres('stale debounced keys', () => {
       await expect.poll(() => texts('dialog'), PATIENTLY).toContain('A new job may fail again');
       await expectRepaired();
       await visit('.');
-      await expect
-        .poll(() => texts('main'), PATIENTLY)
-        .toMatch(/^(?!.*(are stale|failed)).*files/s);
+      await expect.poll(() => texts('main'), PATIENTLY).toContain('No problems');
     });
 
     test(

@@ -5,6 +5,7 @@ import type { ServiceStream } from 'chartmesh';
 /** Rejects only if the stream fails before its first item, while a status can still be sent. */
 export async function sendEvents(response: ServerResponse, stream: ServiceStream<unknown>) {
   response.setHeader('content-type', 'text/event-stream');
+  response.setHeader('x-accel-buffering', 'no'); // nginx would otherwise hold the events back.
   finished(response, () => stream.return()); // Cancels the call if the client leaves.
   const first = await stream.next().catch((error) => {
     if (!response.destroyed) throw error;

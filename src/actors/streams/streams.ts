@@ -22,6 +22,8 @@ export interface ItemReceiver {
   gone(): void;
   /** This node has begun to stop. */
   stopping(): void;
+  /** The stop of this node waits no longer. */
+  cutOff(): void;
   /** Repeats its last confirmation. */
   repeat(): void;
 }
@@ -110,6 +112,18 @@ export class Streams extends NodePart<StreamsHost> implements ServicePart {
     this.#isStopping = true;
     for (const { receivers } of this.#peers.values())
       for (const receiver of receivers.values()) receiver.stopping();
+  }
+
+  /** The streams that this node reads or sends. One to itself counts twice. */
+  get openCount(): number {
+    const peers = [...this.#peers.values()];
+    return peers.reduce((sum, { receivers, senders }) => sum + receivers.size + senders.size, 0);
+  }
+
+  /** Fails the streams that this node reads as `stopped`, or they would blame a lost node. */
+  cutOff(): void {
+    for (const { receivers } of this.#peers.values())
+      for (const receiver of receivers.values()) receiver.cutOff();
   }
 
   #deny(peer: Association, name: 'stream.drop' | 'stream.gone', token: unknown): void {

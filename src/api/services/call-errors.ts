@@ -38,7 +38,7 @@ const STREAM_HINTS: typeof HINTS = {
   ...HINTS,
   timeout: `No item came in time: raise \`timeoutMs\`, or check what the method waits for. ${UNLESS_UNDELIVERED}`,
   node_down: `That node is gone, or a broken link has lost a part of the stream. ${UNLESS_UNDELIVERED}`,
-  stopped: `The replica or this node has stopped before the stream had ended. ${UNLESS_UNDELIVERED}`,
+  stopped: `The replica or this node has stopped before the stream had ended. If it needed more time, raise \`leaveTimeoutMs\`. ${UNLESS_UNDELIVERED}`,
   cancelled: "The caller's signal was aborted, or `return` was called.",
 };
 

@@ -1,7 +1,7 @@
 /** Reads and closes the kinds of stream that a method may return. */
 import type { Readable } from 'node:stream';
 import { isStream } from '../../codec/realm.ts';
-import { fieldsOf } from '../../fields.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
 
 /**
  * A Readable of bytes joins all that it has buffered into one chunk, which may exceed a message.
@@ -50,6 +50,12 @@ export function sourceOf(result: unknown): ItemSource {
 export function discard(result: unknown): void {
   const close = async () => sourceOf(result).close();
   if (isStream(result)) close().catch(ignore);
+}
+
+/** Closes an item that cannot be sent, or the streams in its fields, as in `{ type, body }`. */
+export function discardAll(item: unknown): void {
+  const fields = isPlain(item) ? Object.values(Object.getOwnPropertyDescriptors(item)) : [];
+  for (const part of [item, ...fields.map(({ value }) => value)]) discard(part);
 }
 
 function isWebStream(stream: object): stream is ReadableStream<unknown> {

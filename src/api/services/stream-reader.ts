@@ -143,7 +143,11 @@ export class StreamReader implements ItemReceiver {
   }
 
   stopping(): void {
-    if (isEndless(this.#timeoutMs)) this.#end('stopped');
+    if (isEndless(this.#timeoutMs)) this.cutOff();
+  }
+
+  cutOff(): void {
+    this.#end('stopped');
   }
 
   repeat(): void {

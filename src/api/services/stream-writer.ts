@@ -4,10 +4,11 @@ import type { Association } from '../../actors/association/association.ts';
 import type { ReplyTo } from '../../actors/association/reply-to.ts';
 import type { ItemSender } from '../../actors/streams/streams.ts';
 import type { Turns, TurnTaker } from '../../actors/streams/turns.ts';
-import { isThenable } from '../../codec/realm.ts';
+import { isStream, isThenable } from '../../codec/realm.ts';
+import { NotSerializableError } from '../../errors/actors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { SERVICES } from '../../limits/services.ts';
-import { type ItemSource, sourceOf } from './item-source.ts';
+import { discard, discardAll, type ItemSource, sourceOf } from './item-source.ts';
 import { isExpiring } from './overload.ts';
 import { STREAM_END, type StreamRequest, withItemName } from './protocol.ts';
 
@@ -112,6 +113,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
         throw error;
       }
       this.#isExhausted = Boolean(next.done);
+      if (next.done && isStream(next.value)) throw returnedStream(next.value);
       if (next.done) return;
       this.#dueSince = null;
       while (!replyTo.isDone && !this.#turns.take(this)) await this.#sleep();
@@ -130,6 +132,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
       const message = ['stream.item', token, this.#sent, item, Buffer.isBuffer(item)] as const;
       bytes = Math.max(this.#to.sendItem(message), SERVICES.minItemBytes);
     } catch (error) {
+      discardAll(item);
       throw new UnsendableItem('', { cause: withItemName(error) });
     } finally {
       this.#turns.pass(this, bytes);
@@ -169,4 +172,11 @@ export class StreamWriter implements ItemSender, TurnTaker {
     this.#onClosed?.();
     this.wake();
   }
+}
+
+/** Without this error, a forgotten `yield*` would give an empty stream that looks complete. */
+function returnedStream(stream: unknown): UnsendableItem {
+  discard(stream);
+  const reason = 'is a stream that the generator has returned: write `yield*` instead of `return`';
+  return new UnsendableItem('', { cause: new NotSerializableError('item', reason) });
 }

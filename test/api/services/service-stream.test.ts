@@ -118,6 +118,24 @@ describe('the items of a stream', () => {
     expect((await reportOf(world)).lastBug.error).toContain(text);
   });
 
+  test.each([
+    ['as an item', (body: Readable) => Readable.from([body]), 'item is a stream'],
+    ['in a field', (body: Readable) => ({ type: 'text', body }), 'item.body is a stream'],
+    [
+      'as the value of a generator',
+      async function* (body: Readable) {
+        yield* [];
+        return body;
+      },
+      'write `yield*` instead of `return`',
+    ],
+  ])('cannot have a stream %s, which is closed', async (_, resultOf, text) => {
+    const body = new PassThrough();
+    const { end, error } = await (await streaming({ get: () => resultOf(body) })).read('get');
+    expect([end, body.destroyed]).toEqual(['not_serializable', true]);
+    expect(error?.message).toContain(text);
+  });
+
   test('precede the exception of the method, which every later read repeats', async () => {
     const { outcome, users } = await streaming({
       async *get() {
@@ -389,7 +407,7 @@ describe.each(['replica', 'node of the replica', 'node of the caller'])(
 
     test.each([
       [1, 'done', 0],
-      [30, expect.stringMatching(/stopped|node_down/), 1],
+      [30, 'stopped', 1],
     ])('a stream that needs %i s ends as %s', async (seconds, end, warningCount) => {
       const world = await streaming({
         async *get() {

@@ -34,8 +34,8 @@ test('the caller prints each token, and the gateway sends the tokens, a file, or
   expect(await answer.text()).toBe(eventsOf(['one', 'two'], 'end'));
   expect((await fetch(`${url}/answer`)).status).toBe(400);
   expect(await (await fetch(`${url}/download?q=report`)).text()).toHaveLength(1_000_000);
-  await expect(fetch(`${url}/download?q=missing`)).rejects.toThrow('fetch failed');
-  await expect(fetch(`${url}/download?q=../ai.ts`)).rejects.toThrow('fetch failed');
+  expect((await fetch(`${url}/download?q=missing`)).status).toBe(503);
+  expect((await fetch(`${url}/download?q=../ai.ts`)).status).toBe(400);
 
   ai.child.kill('SIGTERM');
   expect(await ai.exit(), ai.log).toBe(0);
@@ -87,6 +87,18 @@ test('a client that leaves ends a silent method, before its first item, after it
   await (await fetch(`${url}/download`)).body?.cancel();
   await expect.poll(() => file.destroyed).toBe(true);
   await expect.poll(() => program.stderr).toMatch(/^[^\n]*Premature close\n$/);
+});
+
+test('a client that stops reading is disconnected, which ends its method', async () => {
+  const gateway = gatewayWith('')['gateway.ts']?.replace('120_000', '2_000') ?? '';
+  const guide = await startGuide({ 'gateway.ts': gateway });
+  const file = new PassThrough();
+  file.write(Buffer.alloc(40_000_000));
+  await guide.cluster.actors.serve('ai', { answer() {}, download: () => file });
+  const { url } = await guide.startGateway();
+  const stalled = await fetch(`${url}/download`);
+  await expect.poll(() => file.destroyed).toBe(true);
+  await expect(stalled.arrayBuffer()).rejects.toThrow('terminated');
 });
 
 test('`sendEvents` leaves no stream open if the client has left before it is called', async () => {
@@ -229,8 +241,8 @@ test.each([
 test('without `Readable.from`, a download ends its method only at the chunk after the client has left', async () => {
   const gateway = replaced(
     FILES['gateway.ts'] ?? '',
-    "Readable.from(ai.stream('download', input)), response",
-    "ai.stream('download', input), response.on('close', () => console.log('left'))",
+    'Readable.from(stream), response',
+    "stream, response.on('close', () => console.log('left'))",
   );
   const guide = await startGuide({ 'gateway.ts': gateway });
   const file = new PassThrough();

@@ -3,6 +3,7 @@ import * as texts from '../../src/errors/matched-texts.ts';
 
 test('the texts that code searches for keep the wording of earlier releases', () => {
   expect({ ...texts }).toEqual({
+    SUPERSEDED: 'the failed job is superseded',
     OLDER_RELEASE: 'its release may be older',
     UNREADABLE_RECORD: 'The stored entity cannot be restored',
     INCOMPATIBLE_MACHINE: 'does not fit the machine',

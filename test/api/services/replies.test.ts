@@ -56,8 +56,9 @@ describe('replies that are ready at once', () => {
 describe('while the replies of a method overflow', () => {
   test('its calls are refused as `busy` before they run, and run again afterwards', async () => {
     const { burst, runs, warnings } = await shop();
-    expect(await burst(100, 'now')).toEqual({ document: 10, busy: 90 });
-    expect(runs.now).toBe(10);
+    // The record that is being filled does not count, so the queue takes three more than ten.
+    expect(await burst(100, 'now')).toEqual({ document: 13, busy: 87 });
+    expect(runs.now).toBe(13);
     expect(await burst(5, 'now')).toEqual({ document: 5 });
     expect(warnings).toEqual([]);
   });
@@ -65,7 +66,7 @@ describe('while the replies of a method overflow', () => {
   test('another method of the service is not refused', async () => {
     const { ask, tally } = await shop();
     const outcomes = await tally(40, (index) => ask(index < 30 ? 'now' : 'charge'), 0);
-    expect(outcomes).toEqual({ document: 10, busy: 20, charged: 10 });
+    expect(outcomes).toEqual({ document: 13, busy: 17, charged: 10 });
   });
 
   test('a caller on another node is not refused', async () => {

@@ -65,8 +65,7 @@ export type DebounceMachine<TInput> = StateMachine<
   | 'refused'
   | 'stale'
   | 'expired',
-  // With `never` for its tags, the type is no `AnyStateMachine`, and `list` accepts no state.
-  string,
+  never,
   undefined,
   undefined,
   EventObject,

@@ -3,7 +3,10 @@ import type { AnyStateMachine, StateSchemaFrom } from 'xstate';
 /** The union of a machine's state paths, such as `'charging' | 'charging.calling'`. */
 export type StatePath<TMachine> = TMachine extends AnyStateMachine
   ? PathsBelow<StateSchemaFrom<TMachine>>
-  : never;
+  : // A machine whose tags have the type `never`, as that of `debounced` has, fails the test above.
+    TMachine extends { readonly root: unknown }
+    ? string
+    : never;
 
 /**
  * The paths of the states below `TState`. It falls back to `string` for a machine without `setup`,

@@ -235,7 +235,17 @@ const GROUPS = {
 };
 
 /** The declarations that have changed since 1.1.0. */
-const SERVICE_GROUPS = {
+const LATER_GROUPS = {
+  debounced: {
+    head: `
+      import { Cluster } from 'chartmesh';
+      import { debounced, defineKind, entities } from 'chartmesh/durable';
+      import { sequence } from 'chartmesh/machine';
+      const job = defineKind({ name: 'index', machine: sequence<{ page: string }>().step('a', () => 1).done() });
+      const soon = entities(Cluster, debounced(job));`,
+    wrapper: `
+      export const isIn = async (key: string, state: string) => (await soon.get(key).snapshot())?.matches(state);`,
+  },
   services: {
     head: `
       import { Cluster, createCluster, type Service, type ServiceMethods } from 'chartmesh';
@@ -295,7 +305,7 @@ function errorsWith(build: Build, groups: Groups): readonly string[] {
 
 for (const [old, groups] of [
   ['1.0.0', GROUPS],
-  ['1.1.0', SERVICE_GROUPS],
+  ['1.1.0', LATER_GROUPS],
 ] as const) {
   describeRelease(
     old,

@@ -6,7 +6,6 @@
 import type { AskOptions } from '../../actors/association/association.ts';
 import { EntityError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
-import type { LastFailure } from '../entity/requests/admin-command.ts';
 import { DEBOUNCED_SUFFIX } from '../record/debounced-parent.ts';
 import { isFromOlderNode } from '../routing/older-node.ts';
 import type { Router } from '../routing/router.ts';
@@ -17,7 +16,7 @@ export interface Rerun {
   /** The kind of the debounced key. */
   readonly kind: string;
   readonly key: string;
-  /** The key of the failed job. Default: the debounced key's last failed job. */
+  /** The key of the failed job. Default: the latest job of the debounced key. */
   readonly job?: string | undefined;
   readonly by?: string | undefined;
   /** If true, the call is refused as usual, but runs nothing. */
@@ -25,7 +24,7 @@ export interface Rerun {
 }
 
 /**
- * Resolves to false if the key has no failure to repair.
+ * Resolves to false if no job is named, and the key is not stale.
  *
  * @throws EntityError
  */
@@ -33,23 +32,14 @@ export async function rerun(router: Router, request: Rerun, given: AskOptions): 
   // `snapshot` refuses the other options of `retry`.
   const options = { timeoutMs: given.timeoutMs, signal: given.signal };
   const { kind, key, by, isDryRun } = request;
-  const last =
-    request.job === undefined
-      ? await lastFailureOf(router, request, options)
-      : { job: request.job, isStale: true };
-  if (!last) return false;
-  const { job, isStale } = last;
-  const jobKind = kind.slice(0, -DEBOUNCED_SUFFIX.length);
-  // A key that is not stale needs its job only to explain a refusal.
-  const snapshot = await router
-    .snapshot(jobKind, job, options)
-    .catch((error) => (isStale ? Promise.reject(error) : undefined));
+  const job = request.job ?? (await staleJobOf(router, request, options));
+  if (job === false) return false;
+  const snapshot = await router.snapshot(kind.slice(0, -DEBOUNCED_SUFFIX.length), job, options);
   const { value, context } = fieldsOf(snapshot);
   if (value === 'failed') {
     const input = isDryRun ? undefined : fieldsOf(context).input;
     return (await router.manage(kind, key, { type: 'rerun', job, input, by }, options)) === true;
   }
-  if (!isStale) return false;
   // The job's key is left out, so that a bulk retry counts equal refusals together.
   const problem =
     snapshot === undefined
@@ -61,9 +51,9 @@ export async function rerun(router: Router, request: Rerun, given: AskOptions): 
   });
 }
 
-async function lastFailureOf(router: Router, { kind, key }: Rerun, options: AskOptions) {
+async function staleJobOf(router: Router, { kind, key }: Rerun, options: AskOptions) {
   try {
-    return (await router.manage(kind, key, { type: 'rerun' }, options)) as LastFailure | false;
+    return (await router.manage(kind, key, { type: 'rerun' }, options)) as string | false;
   } catch (error) {
     // Release 1.1.0 lacks the command. That matters only if there is something to repair.
     if (!isFromOlderNode(error)) throw error;

@@ -35,7 +35,7 @@ export type MachineFinding = { readonly machine: string } & (
   | ({ readonly type: 'retention' } & PendingShortening)
   | { readonly type: 'dead_letters'; readonly count: number }
   | ({ readonly type: 'failed_attempts' } & FailingStep)
-  /** `count` has all stored failed jobs. A running node remembers `latest` for an hour. */
+  /** `count` comes from the store. A running node remembers `latest` for an hour. */
   | {
       readonly type: 'failed_jobs';
       readonly count: number;

@@ -33,13 +33,13 @@ describe('retry with failed: true', () => {
     ['waits', 0],
     ['is running', 2_000],
     ['has run', 20_000],
-  ] as const)('it is refused if a newer input %s', async ([what, ms]) => {
+  ] as const)('it runs nothing if a newer input %s', async ([what, ms]) => {
     const { sim, calls, post, jobs, retryKey, retryJob } = await staleKey();
     const [first] = await jobs();
     await post({ text: 'newer', ms: 15_000 }, ms);
     const refused = refusal(`a newer input ${what}`);
-    expect(await retryKey()).toMatchObject(refused);
-    if (what !== 'waits') expect(await retryJob(first?.key)).toMatchObject(refused);
+    expect(await retryJob(first?.key)).toMatchObject(refused);
+    expect(await retryKey()).toBe(false);
     await sim.advance(30_000);
     expect(calls).toEqual(['broken', 'newer']);
   });

@@ -7,7 +7,7 @@ import { SUPERSEDED } from '../../../errors/matched-texts.ts';
 import type { Execution } from '../../executor/execution.ts';
 import { defaultKeyOf } from '../../executor/logic/run-logic.ts';
 import { InvalidEventError, passSchema } from '../kind/event-checks.ts';
-import type { CommandRequest, LastFailure } from '../requests/admin-command.ts';
+import type { CommandRequest } from '../requests/admin-command.ts';
 import type { Command, CommandMachine, CommandResult } from '../requests/command.ts';
 import { answered, failed, type Outcome } from '../requests/outcome.ts';
 import type { Caller } from '../requests/queue.ts';
@@ -43,7 +43,10 @@ export class RerunCommand implements Command {
     const { debounces, schema } = assignment.kind;
     if (!debounces || !schema) return answered({ value: false });
     if (execution?.asks.get(id) ?? record.answerTo(id)) return answered({ value: true });
-    if (job === undefined) return answered({ value: execution ? this.#last(execution) : false });
+    if (job === undefined) {
+      const isStale = execution?.root.getSnapshot().value === 'stale';
+      return answered({ value: execution !== null && isStale && this.#jobKey(execution) });
+    }
     if (execution === null) return superseded(KEY_GONE);
     const obstacle = this.#obstacleTo(job, execution);
     if (obstacle) return obstacle;
@@ -68,17 +71,11 @@ export class RerunCommand implements Command {
   }
 
   /**
-   * The key of the latest job, or of the one `back` jobs before it. A key does not store it, but it
-   * ends with the key's counter, which only the start of a job advances (see `supersede.ts`).
+   * The key of the latest job. A debounced key does not store it, but it ends with that key's
+   * counter, which only the start of a job advances (see `supersede.ts`).
    */
-  #jobKey({ generation, counter }: Execution, back = 0): string {
-    return defaultKeyOf({ key: `${this.#parts.record.id}/${generation}#${counter - back}` });
-  }
-
-  #last(execution: Execution): LastFailure {
-    const { value } = execution.root.getSnapshot();
-    const isStale = value === 'stale';
-    return { isStale, job: this.#jobKey(execution, isStale || value === 'waiting' ? 0 : 1) };
+  #jobKey({ generation, counter }: Execution): string {
+    return defaultKeyOf({ key: `${this.#parts.record.id}/${generation}#${counter}` });
   }
 
   #obstacleTo(job: string, execution: Execution): Outcome | null {

@@ -144,6 +144,7 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
  * may have used the filter for the other case.
  */
 function otherCategory({ filter }: Call): string {
+  if (filter.takesStale) return ' For a debounced kind, --failed selects the stale keys.';
   if (filter.isFailed && filter.cause !== undefined)
     return ' Leave out --cause to see all errors, or try --halted instead of --failed.';
   if (filter.isFailed)

@@ -111,6 +111,10 @@ test('for the failed jobs of a debounced kind, `doctor` counts the stale keys', 
   await expect.poll(() => cli('doctor')).toContain('1 debounced key is stale');
   expect(await cli('doctor')).toContain('chartmesh retry index.debounced --failed');
   await expect.poll(() => cli(...listing.split(' '))).toContain('index.debounced/home');
+  for (const args of [['index.debounced', '--state', 'stale', '--yes'], ['index.debounced/home']]) {
+    const { stderr } = await callProgram(['retry', ...args, '--seed', node.id]);
+    expect(stderr).toMatch(/stale key.* --failed/);
+  }
 });
 
 test('the report of failed jobs survives a restart, and omits kinds whose steps allow only definite failures', async () => {

@@ -168,8 +168,8 @@ function Progress({ result, total }: { result: BatchResult; total: number }) {
       <p role="status">{`${number(done)} of ${number(total)} done${others.join('')}`}</p>
       {superseded > 0 && (
         <p class="soft">
-          {number(superseded)} skipped as superseded: the debounced key has had a newer input, or is
-          deleted.
+          {number(superseded)} skipped as superseded: the debounced key is repaired, has had a newer
+          input, or is deleted.
         </p>
       )}
       {continuing > 0 && (

@@ -97,7 +97,7 @@ test('`doctor` and `ls` report failed jobs without failing `--strict`, until tho
 });
 
 test('for the failed jobs of a debounced kind, `doctor` counts the stale keys', async () => {
-  const node = await LocalNode.start({ store: memoryStore() });
+  const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
   const refuse = () => Promise.reject(new Error('offline'));
   const machine = sequence<object>()
     .step('index', refuse, { mayFail: 'always', retries: 0 })

@@ -73,7 +73,7 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
    * divided by the rate of that alternative.
    */
   const ratioIn = (claim: string, name: string) => {
-    const [, faster, factor] = /^(.*) is ([\d.]+) times as fast$/.exec(claim) ?? [];
+    const [, faster, factor] = /^(.*) ([\d.]+)×$/.exec(claim) ?? [];
     return { name, ratio: faster === name ? 1 / Number(factor) : Number(factor) };
   };
   const figures = text

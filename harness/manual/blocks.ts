@@ -12,11 +12,12 @@ const pagesIn = (folder: string, recursive: boolean) =>
     .filter((name) => name.endsWith('.md'))
     .map((name) => `${folder}${name}`);
 
-const MAPS = ['', 'src/', 'examples/', 'bench/', 'campaigns/', 'harness/'];
+const MAPS = ['', 'src/', 'examples/', 'campaigns/', 'harness/'];
 
 /** The pages at the root, the maps of its folders, and docs/ without the generated reference. */
 export const PAGES = [
   ...MAPS.flatMap((folder) => pagesIn(folder, false)),
+  ...pagesIn('bench/', true).filter((page) => !page.includes('node_modules')),
   ...pagesIn('docs/', true),
 ].filter((page) => !page.startsWith('docs/reference/'));
 

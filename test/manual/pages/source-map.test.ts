@@ -7,7 +7,7 @@ import { bareCode } from '../../architecture/source-text.ts';
 
 const src = fileURLToPath(new URL('../../../src', import.meta.url));
 const map = readFileSync(join(src, 'README.md'), 'utf8');
-const PARTS = ['Cluster', 'In memory', 'Entities', 'Browser', 'Tools'];
+const PARTS = ['Cluster', 'Keyed requests and rooms', 'Entities', 'Browser', 'Tools'];
 
 const foldersOf = (part: string) =>
   backticked(section(map, part)).filter((code) => code.endsWith('/'));

@@ -87,7 +87,7 @@ describeBrowser('the site', () => {
     await page.goto(`${url}internals/state-charts.html`);
     await expect.poll(() => page.locator('.diagram > svg').count()).toBe(6);
     const sections = await page.locator('.VPSidebar h2').allTextContents();
-    expect(sections.slice(0, 4)).toEqual(['Start', 'Entities', 'Cluster', 'Production']);
+    expect(sections.slice(0, 4)).toEqual(['Start', 'Cluster', 'Entities', 'Production']);
 
     await page.getByRole('button', { name: 'Search' }).click();
     await page.getByRole('searchbox').fill('fromKysely');

@@ -28,14 +28,38 @@ test('deploys: a running step finishes once while its node stops', async () => {
   expect(program.stderr).toBe('');
 });
 
+test('checklist: two nodes without a database become ready, and stop on SIGTERM', async () => {
+  const source = onLoopback(blockOf('docs/production/checklist.md', 'healthHandler'));
+  const ports = [await freePort(), await freePort()];
+  const SEEDS = ports.map((port) => `127.0.0.1:${port}`).join();
+  const shared = { SEEDS, CHARTMESH_SECRET: 'x'.repeat(32) };
+  const nodes = [];
+  for (const port of ports) {
+    const health = await freePort();
+    const onPort = replaced(source, 'seeds: SEEDS,', `$& port: ${port},`);
+    nodes.push(run(onPort, { ...shared, NODE_NAME: `greeter-${port}`, PORT: `${health}` }));
+    await expect.poll(async () => (await get(health, '/readyz')).status).toBe(200);
+  }
+  for (const node of nodes) {
+    node.child.kill('SIGTERM');
+    expect(await node.exit(), node.log).toBe(0);
+  }
+});
+
 describeSqlite('monitoring', () => {
   test('the program of the page serves its readiness check, and its metrics count an order that is stuck', async () => {
     const [metrics, health] = [await freePort(), await freePort()];
     const source = onLoopback(blockOf('docs/production/monitoring.md', 'PrometheusExporter'))
       .replace('port: 9464', `host: '127.0.0.1', port: ${metrics}`)
       .replace('8080', `${health}`)
-      .replace('600_000', '1');
-    const program = run(`${source} await orders.create('o-1'); console.log('created');`);
+      .replace("nodeName: 'shop',", "store: sqliteStore('orders.db'),");
+    const program = run(`${source}
+      import { defineKind, entities, sqliteStore } from 'chartmesh/durable';
+      import { createMachine } from 'xstate';
+      const states = { packing: { meta: { stuckAfterMs: 1 } } };
+      const machine = createMachine({ initial: 'packing', states });
+      await entities(Cluster, defineKind({ name: 'orders', machine })).create('o-1');
+      console.log('created');`);
     await program.until(/created/);
     await expect
       .poll(async () => (await get(metrics, '/metrics')).text())
@@ -52,9 +76,9 @@ describePostgres('on PostgreSQL', () => {
     return { server, urlOf: (name: string) => `postgres://${user}@/${name}?host=${host}` };
   }
 
-  test('checklist: two production nodes become ready and stop on SIGTERM, and a staging node on their database fails to start', async () => {
+  test('checklist for entities: two production nodes become ready and stop on SIGTERM, and a staging node on their database fails to start', async () => {
     const { urlOf } = await startServer();
-    const source = onLoopback(blockOf('docs/production/checklist.md', 'healthHandler'));
+    const source = onLoopback(blockOf('docs/production/entity-checklist.md', 'healthHandler'));
     const shared = { DATABASE_URL: urlOf('postgres'), CHARTMESH_SECRET: 'x'.repeat(32) };
     const nodes = [];
     for (const port of [await freePort(), await freePort()]) {

@@ -1,4 +1,4 @@
-/** The program of docs/production/hosting.md. Each namespace stands for an instance. */
+/** The program of docs/production/stored-nodes.md. Each namespace stands for an instance. */
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
@@ -16,12 +16,12 @@ const PROBE = `
   while (!(await isReady()) || Cluster.getConnectedNodeCount() === 0);
   console.log('ready with a peer');`;
 
-describeNetworks('the example program in docs/production/hosting.md', () => {
+describeNetworks('the example program in docs/production/stored-nodes.md', () => {
   describePostgres('on instances that share only the database', () => {
     test('becomes ready with a peer on every instance, and exits with 0 on SIGTERM', async () => {
       const [server, lab] = await Promise.all([PostgresServer.start(), Lab.open(2)]);
       onTestFinished(() => server.stop());
-      const block = blockOf('docs/production/hosting.md', 'healthHandler');
+      const block = blockOf('docs/production/stored-nodes.md', 'healthHandler');
       const source = transformSync(block, { loader: 'ts' }).code + PROBE;
       const env = {
         ...process.env,

@@ -95,7 +95,10 @@ describePostgres('a server that accepts only TLS, with a private CA', () => {
   });
 
   test.each([
-    [blockOf('docs/production/hosting.md', 'sslrootcert').trim().split('?')[1] ?? '', '127.0.0.1'],
+    [
+      blockOf('docs/production/databases.md', 'sslrootcert').trim().split('?')[1] ?? '',
+      '127.0.0.1',
+    ],
     ['sslmode=require&sslrootcert=ca.pem', '127.0.0.1'],
     ['sslmode=verify-ca&uselibpqcompat=true&sslrootcert=ca.pem', '127.0.0.2'],
     ['sslmode=no-verify', '127.0.0.2'],

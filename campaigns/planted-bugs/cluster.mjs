@@ -737,7 +737,7 @@ export const MUTANTS = [
     name: 'shards: a reply is matched to the oldest pending request instead of by id',
     edits: [
       edit(
-        'src/sharding/transport/requester.ts',
+        'src/sharding/requests/requester.ts',
         'const pending = this.#take(exchange);\n    if (pending === undefined) {',
         'const pending = this.#take([...this.#pending.all()][0] ?? exchange);\n    if (pending === undefined) {',
       ),

@@ -73,7 +73,7 @@ const MUTANTS = [
   {
     name: 'a node takes entities that it cannot load',
     test: moves('a node that has reached'),
-    edits: [edit('src/durable/service/store-parts.ts', 'this.table.isCongested(kind)', 'false')],
+    edits: [edit('src/durable/serving/store-parts.ts', 'this.table.isCongested(kind)', 'false')],
   },
   {
     name: 'a turn ignores the order of the queue',

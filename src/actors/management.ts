@@ -3,7 +3,7 @@ import type { Diagnosis } from '../inspect/diagnosis.ts';
 import type { ReplicaReport } from '../inspect/service-reports.ts';
 import { SERVICES } from '../limits/services.ts';
 import type { ReplyTo } from './association/reply-to.ts';
-import type { ServicePart } from './association/service.ts';
+import type { ServicePart } from './association/system.ts';
 import type { Directory } from './names/directory.ts';
 import type { EmptyAsks } from './names/empty-asks.ts';
 

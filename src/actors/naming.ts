@@ -4,7 +4,7 @@ import { AskError, NameError, NameTakenError } from '../errors/actors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Actors, NodeRun } from './actors.ts';
 import type { AskOptions, Association } from './association/association.ts';
-import type { ServiceAsk } from './association/service-messages.ts';
+import type { ServiceAsk } from './association/system-messages.ts';
 import type { Directory } from './names/directory.ts';
 import { isActorName } from './names/entry.ts';
 import { Ref } from './refs/ref.ts';

@@ -2,7 +2,7 @@
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeInfo } from '../membership/node-info.ts';
 import type { Association } from './association/association.ts';
-import type { ServicePart } from './association/service.ts';
+import type { ServicePart } from './association/system.ts';
 
 /**
  * Where to spawn an actor: a node id; 'local' for this node; 'any' for a random node; 'least' for

@@ -1,5 +1,6 @@
 /** A group: actors on any nodes that joined the same name. */
 import type { Observable } from 'rxjs';
+import { checkRef } from '../actors/arguments.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import { timeLimitMs } from '../actors/association/deadlines.ts';
 import {
@@ -15,7 +16,6 @@ import { currentAndChanges } from '../actors/refs/observe.ts';
 import type { Ref } from '../actors/refs/ref.ts';
 import { EmptyGroupError, NotSerializableError } from '../errors/actors.ts';
 import { trackCall } from '../errors/first-calls.ts';
-import { checkRef } from './config/arguments.ts';
 
 export interface GroupAskOptions extends AskOptions {
   /** Default 'roundRobin'. */

@@ -4,8 +4,8 @@ import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { isPlain } from '../fields.ts';
-import { HIDDEN } from '../inventory/redaction.ts';
 import { FIXED } from '../limits.ts';
+import { HIDDEN } from '../redaction/redaction.ts';
 
 /**
  * The key of a private option of `retry` and `repair`, whose value is an array. If the call

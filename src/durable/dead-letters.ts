@@ -9,7 +9,7 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { checkLimit, type EntityDeadLetter } from './query/dead-letter-queries.ts';
-import type { ClusterEntities } from './service/cluster-entities.ts';
+import type { ClusterEntities } from './serving/cluster-entities.ts';
 
 export interface DeadLetterPage {
   /** Lists only the dead letters addressed to the entity with this key. */

@@ -103,12 +103,10 @@ export type {
   LiveShardsOptions,
   NodeOptions,
 } from '../sharding/node/node-options.ts';
-export { shardFromString } from '../sharding/shards/hash.ts';
-export { OwnershipTable, ownerOfShard, shardsForNode } from '../sharding/shards/ownership.ts';
 export type {
   CarriedTransport,
   TransportOptions,
-} from '../sharding/transport/carried-transport.ts';
+} from '../sharding/requests/carried-transport.ts';
 export type {
   ClientTransport,
   CloseOptions,
@@ -127,4 +125,6 @@ export type {
   Subscription,
   Transport,
   TransportLoad,
-} from '../sharding/transport/transport.ts';
+} from '../sharding/requests/transport.ts';
+export { shardFromString } from '../sharding/shards/hash.ts';
+export { OwnershipTable, ownerOfShard, shardsForNode } from '../sharding/shards/ownership.ts';

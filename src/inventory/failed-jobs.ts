@@ -1,8 +1,8 @@
 /** How the commands and the console recognise a sequence that has ended as `failed`. */
 import { fieldsOf } from '../fields.ts';
-import { secretsOfActor } from './quoted-secrets.ts';
-import { redactedText } from './redacted-text.ts';
-import { type IsSecret, withoutQuoted } from './redaction.ts';
+import { secretsOfActor } from '../redaction/quoted-secrets.ts';
+import { redactedText } from '../redaction/redacted-text.ts';
+import { type IsSecret, withoutQuoted } from '../redaction/redaction.ts';
 
 /** The id of the final state of a failed sequence. */
 export const FAILED_STATE = 'sequence.failed';

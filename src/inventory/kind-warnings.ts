@@ -5,7 +5,7 @@
 import { NotDurableError } from '../errors/machines.ts';
 import { shortened } from '../errors/short-text.ts';
 import { EntitiesLeftBehindError } from '../errors/stores.ts';
-import { redactedText } from './redacted-text.ts';
+import { redactedText } from '../redaction/redacted-text.ts';
 
 export interface KindWarning {
   /** The code of the event `entity.troubled`. */

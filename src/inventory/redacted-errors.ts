@@ -2,10 +2,11 @@
  * Removes secrets from the errors and progress reports in rows, views and causes, before a node
  * sends them.
  */
+
+import { redactedSender, redactedText } from '../redaction/redacted-text.ts';
+import { shown, withoutQuoted } from '../redaction/redaction.ts';
 import type { InstanceRow } from './instances.ts';
 import type { JobTrace } from './job-trace.ts';
-import { redactedSender, redactedText } from './redacted-text.ts';
-import { shown, withoutQuoted } from './redaction.ts';
 import type { StoredTrouble } from './stored.ts';
 import type { InstanceView } from './view.ts';
 

@@ -1,7 +1,7 @@
 /** Acts on many entities that an operator has counted and confirmed. */
 import { EntityError } from '../errors/durable.ts';
 import { explainedText, textOf } from '../errors/short-text.ts';
-import { unquotedText } from '../inventory/quoted-secrets.ts';
+import { unquotedText } from '../redaction/quoted-secrets.ts';
 import { FailureTally } from './failure-tally.ts';
 
 /**

@@ -3,8 +3,8 @@ import { isDate, isMap } from '../codec/realm.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { secretsOfActor } from '../inventory/quoted-secrets.ts';
-import { hidden, type IsSecret } from '../inventory/redaction.ts';
+import { secretsOfActor } from '../redaction/quoted-secrets.ts';
+import { hidden, type IsSecret } from '../redaction/redaction.ts';
 
 const CONTEXT = 'context.';
 

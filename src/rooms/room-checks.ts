@@ -17,7 +17,7 @@ import { NotSerializableError } from '../errors/actors.ts';
 import { preview } from '../errors.ts';
 import { MOVES } from '../limits/moves.ts';
 import { FIXED } from '../limits.ts';
-import type { StateCarrier } from '../sharding/transport/shard-keys.ts';
+import type { StateCarrier } from '../sharding/requests/shard-keys.ts';
 import { firstRuns } from '../xstate/first-runs.ts';
 
 export interface CheckedRoom {

@@ -7,7 +7,7 @@ import { InvalidShardingOptionError } from '../errors/sharding.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
-import { checkOptionNames, timeOption } from '../sharding/transport/options.ts';
+import { checkOptionNames, timeOption } from '../sharding/requests/options.ts';
 import { spawnedBy } from '../xstate/logic.ts';
 import { coreOf, invokedBy, type StateNode, statesOf } from '../xstate/machines.ts';
 import { checkXState } from '../xstate/probe.ts';

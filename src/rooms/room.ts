@@ -13,9 +13,9 @@ import type { SavedState } from '../actors/moving/state-codec.ts';
 import { MOVES } from '../limits/moves.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { LOSSES } from '../sharding/carriers/mesh/move-reports.ts';
-import type { HeldKey } from '../sharding/transport/shard-keys.ts';
-import type { ShardSubscription } from '../sharding/transport/shard-subscription.ts';
-import type { HandlerContext } from '../sharding/transport/transport.ts';
+import type { HeldKey } from '../sharding/requests/shard-keys.ts';
+import type { ShardSubscription } from '../sharding/requests/shard-subscription.ts';
+import type { HandlerContext } from '../sharding/requests/transport.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
 import { Journal, type Journals } from './journal.ts';
 import {

@@ -2,12 +2,9 @@
 
 import { memoryTransport } from '../sharding/carriers/memory.ts';
 import { Node } from '../sharding/node/node.ts';
+import type { CarriedTransport, TransportOptions } from '../sharding/requests/carried-transport.ts';
+import type { ServerHandler, ServerTransport } from '../sharding/requests/transport.ts';
 import { OwnershipTable } from '../sharding/shards/ownership.ts';
-import type {
-  CarriedTransport,
-  TransportOptions,
-} from '../sharding/transport/carried-transport.ts';
-import type { ServerHandler, ServerTransport } from '../sharding/transport/transport.ts';
 
 /**
  * A memory transport that closes when its test ends. `cleanUp` registers the teardown: pass

@@ -6,7 +6,7 @@ import { DeadLetters } from '../../src/actors/association/dead-letters.ts';
 import { Deadlines } from '../../src/actors/association/deadlines.ts';
 import { Rounds } from '../../src/actors/association/pending-asks.ts';
 import { RetryQueue } from '../../src/actors/association/retry-queue.ts';
-import type { PartHost } from '../../src/actors/association/service.ts';
+import type { PartHost } from '../../src/actors/association/system.ts';
 import { LIMITS, type Limits } from '../../src/limits.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
 import type { Clock } from '../../src/ports.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hang, simulated } from './services/simulated.ts';
+import { hang, simulated } from '../services/simulated.ts';
 
 /** A group with `busy` members on n2 whose mailboxes are full, and a free member on `freeOn`. */
 async function groupWith(busy: number, freeOn: number) {

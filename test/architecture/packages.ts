@@ -13,7 +13,7 @@ export function packageProblem(path: string, imported: Import): string | null {
     return `loads ${specifier} in client/, which runs in browsers and stays small: import types only`;
   }
   if (isOf(specifier, 'rxjs') && !imported.typeOnly && !mayUseRxjs(path)) {
-    return 'loads rxjs, which belongs to api/, inspect/ and the observe.ts of actors/, sharding/ and durable/: offer a callback here and make the stream there (`import type` is free)';
+    return 'loads rxjs, which belongs to api/, services/, inspect/ and the observe.ts of actors/, sharding/ and durable/: offer a callback here and make the stream there (`import type` is free)';
   }
   if (PURE.includes(part) && (isOf(specifier, 'xstate') || isOf(specifier, '@xstate'))) {
     return `uses xstate in ${part}/, which holds plain values and bytes: what needs a chart goes to machines/`;
@@ -37,7 +37,8 @@ function isOf(specifier: string, name: string): boolean {
 
 function mayUseRxjs(path: string): boolean {
   const part = partOf(path);
-  if (part === 'api' || part === 'inspect' || path.endsWith('/subscriber-errors.ts')) return true;
+  if (['api', 'services', 'inspect'].includes(part)) return true;
+  if (path.endsWith('/subscriber-errors.ts')) return true;
   return ['actors', 'sharding', 'durable'].includes(part) && path.endsWith('/observe.ts');
 }
 

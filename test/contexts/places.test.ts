@@ -22,7 +22,7 @@ import { Client, keyHandler, meshTransport, Node } from '../../src/entries/shard
 import { validated } from '../../src/index.ts';
 import { reply, step, trackPresence } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
-import type { ServerHandler } from '../../src/sharding/transport/transport.ts';
+import type { ServerHandler } from '../../src/sharding/requests/transport.ts';
 import { expose, type Handler, web } from '../../src/web/index.ts';
 import { CALLERS, LONG, type World, worlds } from './world.ts';
 

@@ -1,5 +1,5 @@
 import type { ShardingError } from '../../src/errors/sharding.ts';
-import type { Carrier, OnAnswer, RequestFrame } from '../../src/sharding/transport/carrier.ts';
+import type { Carrier, OnAnswer, RequestFrame } from '../../src/sharding/requests/carrier.ts';
 
 /**
  * A carrier without deliveries of its own. The test decides when and how often each request gets an

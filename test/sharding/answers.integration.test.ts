@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { NoShardSubscriberError, ShardingError } from '../../src/errors/sharding.ts';
 import { Envelope } from '../../src/sharding/envelope/envelope.ts';
 import { writeFailure } from '../../src/sharding/envelope/failure.ts';
-import { CarriedTransport } from '../../src/sharding/transport/carried-transport.ts';
+import { CarriedTransport } from '../../src/sharding/requests/carried-transport.ts';
 import { Puppet } from './answers.fixtures.ts';
 import { PatientClock } from './patient-clock.ts';
 

@@ -6,8 +6,8 @@ import {
 } from '../../src/errors/sharding.ts';
 import { Envelope, type EnvelopeInit } from '../../src/sharding/envelope/envelope.ts';
 import { writeFailure } from '../../src/sharding/envelope/failure.ts';
-import { CarriedTransport } from '../../src/sharding/transport/carried-transport.ts';
-import type { NotifyFailure } from '../../src/sharding/transport/transport.ts';
+import { CarriedTransport } from '../../src/sharding/requests/carried-transport.ts';
+import type { NotifyFailure } from '../../src/sharding/requests/transport.ts';
 import { Puppet } from './answers.fixtures.ts';
 import { failureOf, thrownBy } from './failure-of.ts';
 import { PatientClock } from './patient-clock.ts';

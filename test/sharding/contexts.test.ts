@@ -5,7 +5,7 @@ import type { Server } from '../../src/actors/refs/behavior.ts';
 import { actorHandler } from '../../src/sharding/keys/actor-handler.ts';
 import { keyHandler } from '../../src/sharding/keys/key-handler.ts';
 import { PerKey } from '../../src/sharding/keys/per-key.ts';
-import type { ServerHandler } from '../../src/sharding/transport/transport.ts';
+import type { ServerHandler } from '../../src/sharding/requests/transport.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
 
 const tenant = new AsyncLocalStorage<string>();

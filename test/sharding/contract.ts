@@ -25,14 +25,14 @@ import { keyHandler } from '../../src/sharding/keys/key-handler.ts';
 import type {
   CarriedTransport,
   TransportOptions,
-} from '../../src/sharding/transport/carried-transport.ts';
+} from '../../src/sharding/requests/carried-transport.ts';
 import type {
   HandlerContext,
   NotifyFailure,
   RequestOutcome,
   ServerHandler,
   Subscription,
-} from '../../src/sharding/transport/transport.ts';
+} from '../../src/sharding/requests/transport.ts';
 import { failureOf, shardingFailureOf, thrownBy } from './failure-of.ts';
 
 /** The transports of the client and of the handlers, and a virtual time for both. */

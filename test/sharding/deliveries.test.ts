@@ -4,15 +4,15 @@ import { Node } from '../../src/sharding/node/node.ts';
 import {
   CarriedTransport,
   type TransportOptions,
-} from '../../src/sharding/transport/carried-transport.ts';
+} from '../../src/sharding/requests/carried-transport.ts';
 import type {
   CarriedAnswer,
   Carrier,
   Deliver,
   RequestFrame,
   ShardSubscriber,
-} from '../../src/sharding/transport/carrier.ts';
-import type { HandlerContext, ServerHandler } from '../../src/sharding/transport/transport.ts';
+} from '../../src/sharding/requests/carrier.ts';
+import type { HandlerContext, ServerHandler } from '../../src/sharding/requests/transport.ts';
 import { detachedBytes } from './detached.ts';
 import { failureOf } from './failure-of.ts';
 import { PatientClock } from './patient-clock.ts';

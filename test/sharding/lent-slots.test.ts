@@ -6,7 +6,7 @@ import { Envelope } from '../../src/sharding/envelope/envelope.ts';
 import { actorHandler } from '../../src/sharding/keys/actor-handler.ts';
 import { keyHandler } from '../../src/sharding/keys/key-handler.ts';
 import { type HandlerFailure, Node } from '../../src/sharding/node/node.ts';
-import type { HandlerContext } from '../../src/sharding/transport/transport.ts';
+import type { HandlerContext } from '../../src/sharding/requests/transport.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
 import { asking, codeOf } from './lent-slots.fixtures.ts';
 import { PatientClock } from './patient-clock.ts';

@@ -17,7 +17,7 @@ import {
 } from '../../src/sharding/client/message.ts';
 import { typedRequest } from '../../src/sharding/client/scoped-client.ts';
 import { withHeader } from '../../src/sharding/envelope/envelope.ts';
-import type { ServerHandler } from '../../src/sharding/transport/transport.ts';
+import type { ServerHandler } from '../../src/sharding/requests/transport.ts';
 import { createMemoryTransport, createTestCluster } from '../../src/testing/sharding.ts';
 import { failureOf, thrownBy } from './failure-of.ts';
 

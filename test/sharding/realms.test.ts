@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test } from 'vitest';
 import { actorHandler } from '../../src/sharding/keys/actor-handler.ts';
-import type { ServerHandler } from '../../src/sharding/transport/transport.ts';
+import type { ServerHandler } from '../../src/sharding/requests/transport.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
 import { failureOf } from './failure-of.ts';
 

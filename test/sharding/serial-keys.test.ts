@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Envelope } from '../../src/sharding/envelope/envelope.ts';
 import { type KeyHandler, keyHandler } from '../../src/sharding/keys/key-handler.ts';
 import type { KeyHandlerOptions } from '../../src/sharding/keys/key-options.ts';
-import type { HandlerContext } from '../../src/sharding/transport/transport.ts';
+import type { HandlerContext } from '../../src/sharding/requests/transport.ts';
 
 class Gate {
   open: () => void = () => {};

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ShardingError } from '../../src/errors/sharding.ts';
 import type { Clock } from '../../src/ports.ts';
 import { Envelope } from '../../src/sharding/envelope/envelope.ts';
-import type { HandlerContext } from '../../src/sharding/transport/transport.ts';
+import type { HandlerContext } from '../../src/sharding/requests/transport.ts';
 import type { MakeWorld } from './contract.ts';
 
 /** The duration of a handler, its reaction to its signal, and its result. */

@@ -4,7 +4,7 @@ import { Client } from '../../src/sharding/client/client.ts';
 import { type KeyHandler, keyHandler } from '../../src/sharding/keys/key-handler.ts';
 import type { CreateForKey } from '../../src/sharding/keys/key-options.ts';
 import { Node } from '../../src/sharding/node/node.ts';
-import type { ServerHandler } from '../../src/sharding/transport/transport.ts';
+import type { ServerHandler } from '../../src/sharding/requests/transport.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
 import { PatientClock } from './patient-clock.ts';
 

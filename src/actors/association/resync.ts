@@ -5,7 +5,7 @@
  */
 import type { Association } from './association.ts';
 import { pauseBefore } from './planned.ts';
-import type { PartHost, ServicePart } from './service.ts';
+import type { PartHost, ServicePart } from './system.ts';
 
 /** The minimum interval between two resyncs, however often a peer reports losses. */
 const PAUSE_MS = 100;

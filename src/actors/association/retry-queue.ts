@@ -7,7 +7,7 @@ import type { Clock } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
 import type { Association } from './association.ts';
 import { type Pause, pauseBefore } from './planned.ts';
-import type { ServiceSend } from './service-messages.ts';
+import type { ServiceSend } from './system-messages.ts';
 
 /** The retry interval. A full outbox usually takes longer than this to drain. */
 const RETRY_MS = 50;

@@ -10,8 +10,8 @@ import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';
 import type { Association } from '../association/association.ts';
-import { NodePart, type PartHost } from '../association/service.ts';
-import type { ServiceAsk } from '../association/service-messages.ts';
+import { NodePart, type PartHost } from '../association/system.ts';
+import type { ServiceAsk } from '../association/system-messages.ts';
 import { pieceBytes } from '../names/entry.ts';
 
 /** The delay before retrying a message that found the outbox full, or got no reply. */

@@ -20,7 +20,7 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 import { isActorName } from '../names/entry.ts';
 import { type Announcement, Announcements } from './announcements.ts';
 

@@ -12,8 +12,8 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
-import type { ServiceSend } from '../association/service-messages.ts';
+} from '../association/system.ts';
+import type { ServiceSend } from '../association/system-messages.ts';
 import type { Endpoint, Endpoints } from '../endpoints/endpoints.ts';
 import type { Directory } from '../names/directory.ts';
 import { type Change, chunksOf, pieceBytes, writeChange } from '../names/entry.ts';

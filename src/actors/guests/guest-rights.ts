@@ -3,8 +3,8 @@
  * Every guest may read, and send to actors and entities.
  */
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
-import type { RefusalCheck } from '../association/service.ts';
-import type { ServiceAsks, ServiceSends } from '../association/service-messages.ts';
+import type { RefusalCheck } from '../association/system.ts';
+import type { ServiceAsks, ServiceSends } from '../association/system-messages.ts';
 
 type Names = ReadonlySet<unknown>;
 

@@ -10,10 +10,10 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type Service,
   type ServicePart,
-} from '../association/service.ts';
-import type { ServiceSend } from '../association/service-messages.ts';
+  type SystemActor,
+} from '../association/system.ts';
+import type { ServiceSend } from '../association/system-messages.ts';
 import type { Endpoints } from '../endpoints/endpoints.ts';
 import { runKeyOf } from './guest-news.ts';
 
@@ -28,7 +28,7 @@ const UID = /^[0-9a-f]{32}$/;
 
 export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQueue'> {
   readonly endpoints: Endpoints;
-  readonly service: Pick<Service, 'needs' | 'receive'>;
+  readonly service: Pick<SystemActor, 'needs' | 'receive'>;
   association(nodeId: NodeId): Association | undefined;
   isLinked(association: Association): boolean;
   /** The nodes with a link. */

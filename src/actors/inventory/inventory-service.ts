@@ -4,16 +4,16 @@ import type { Inventory } from '../../inventory/inventory.ts';
 import { isStored } from '../../inventory/machine-id.ts';
 import type { NewsSource } from '../../inventory/news.ts';
 import { redactedRow, redactedTrouble, redactedView } from '../../inventory/redacted-errors.ts';
-import { isSecretName } from '../../inventory/redaction.ts';
 import type { StoredInstances, StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
+import { isSecretName } from '../../redaction/redaction.ts';
 import type { ReplyTo } from '../association/reply-to.ts';
 import {
   type AskHandlers,
   NodePart,
   type PartHost,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 import { readFilter } from './answers.ts';
 
 interface InventoryHost extends Pick<PartHost, 'ports' | 'self'> {

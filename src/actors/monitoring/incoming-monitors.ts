@@ -10,8 +10,8 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
-import type { ServiceSend } from '../association/service-messages.ts';
+} from '../association/system.ts';
+import type { ServiceSend } from '../association/system-messages.ts';
 
 interface IncomingMonitor {
   readonly association: Association;

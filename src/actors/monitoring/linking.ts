@@ -7,8 +7,8 @@ import {
 } from '../../errors/actors.ts';
 import type { AskOptions, Association } from '../association/association.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../association/deadlines.ts';
-import type { PartHost } from '../association/service.ts';
-import type { LinkOutcome, ServiceAsk } from '../association/service-messages.ts';
+import type { PartHost } from '../association/system.ts';
+import type { LinkOutcome, ServiceAsk } from '../association/system-messages.ts';
 import type { Ref, RefHost } from '../refs/ref.ts';
 
 interface LinkingHost extends RefHost {

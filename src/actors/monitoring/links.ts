@@ -13,8 +13,8 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
-import type { LinkOutcome } from '../association/service-messages.ts';
+} from '../association/system.ts';
+import type { LinkOutcome } from '../association/system-messages.ts';
 import { Ref } from '../refs/ref.ts';
 import type { DownReason } from './down.ts';
 import type { IncomingMonitors } from './incoming-monitors.ts';

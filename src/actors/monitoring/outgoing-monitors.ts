@@ -8,7 +8,7 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 import { type MonitorHandler, readDownReason } from './down.ts';
 
 interface OutgoingMonitor {

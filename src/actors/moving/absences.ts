@@ -8,7 +8,7 @@ import { MOVES } from '../../limits/moves.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
 import type { Association } from '../association/association.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
+import { NodePart, type PartHost, type ServicePart } from '../association/system.ts';
 
 interface AbsenceHost extends Pick<PartHost, 'ports'> {
   readonly host: Pick<DataPlaneHost, 'redials'>;

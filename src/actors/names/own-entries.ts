@@ -1,7 +1,7 @@
 import type { Association } from '../association/association.ts';
 import { pauseBefore } from '../association/planned.ts';
-import { NodePart, type PartHost } from '../association/service.ts';
-import type { ServiceSend } from '../association/service-messages.ts';
+import { NodePart, type PartHost } from '../association/system.ts';
+import type { ServiceSend } from '../association/system-messages.ts';
 import { type Change, chunksOf, keyOf, type NameEntry, pieceBytes, writeChange } from './entry.ts';
 import type { Owner, Registry } from './registry.ts';
 

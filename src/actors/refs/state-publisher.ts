@@ -14,7 +14,7 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 
 /** The delay before retrying a message that found the outbox full, which can last for seconds. */
 export const RETRY_MS = 100;

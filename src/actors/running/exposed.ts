@@ -7,7 +7,7 @@ import { refuseXState6 } from '../../xstate/unsupported.ts';
 import { ActorRefBase } from '../association/actor-ref-base.ts';
 import type { ActorHost } from '../association/actor-table.ts';
 import { pauseBefore } from '../association/planned.ts';
-import { NodePart, type ServicePart } from '../association/service.ts';
+import { NodePart, type ServicePart } from '../association/system.ts';
 import { hasMethods } from '../refs/behavior.ts';
 import { LogicActor } from './logic-actor.ts';
 import type { ActorServices } from './spawn-service.ts';

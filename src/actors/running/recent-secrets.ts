@@ -1,7 +1,7 @@
 import type { ActorRefLike, InspectionEvent } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
-import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
-import { type IsSecret, secretsIn } from '../../inventory/redaction.ts';
+import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
+import { type IsSecret, secretsIn } from '../../redaction/redaction.ts';
 
 /** An error may appear a few transitions after the event or the step that it quotes. */
 const MAX_UNSEARCHED = 4;

@@ -5,7 +5,7 @@
  */
 import type { ActorRefLike, AnyActorRef, AnyEventObject, InspectionEvent } from 'xstate';
 import { fieldsOf, isPlain } from '../../fields.ts';
-import { HIDDEN, type IsSecret, shown } from '../../inventory/redaction.ts';
+import { HIDDEN, type IsSecret, shown } from '../../redaction/redaction.ts';
 import { logicOf, parentOf, setParent } from '../../xstate/actors.ts';
 import { edgesIn } from '../../xstate/inspection.ts';
 import { ActorRefBase } from '../association/actor-ref-base.ts';

@@ -8,7 +8,7 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
 
 export interface Spawned {

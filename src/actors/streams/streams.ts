@@ -11,7 +11,7 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 import { Turns } from './turns.ts';
 
 /** The caller's end of a stream. */

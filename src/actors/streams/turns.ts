@@ -6,7 +6,7 @@
 import { SERVICES } from '../../limits/services.ts';
 import type { Association } from '../association/association.ts';
 import { atEndOfPoll } from '../association/planned.ts';
-import type { PartHost } from '../association/service.ts';
+import type { PartHost } from '../association/system.ts';
 
 /** How often a full send queue is checked for room. */
 const RETRY_MS = 10;

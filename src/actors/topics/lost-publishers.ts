@@ -21,7 +21,7 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 import type { TopicSubscribers } from './subscribers.ts';
 
 interface NoticeHost extends Pick<PartHost, 'ports' | 'self'> {

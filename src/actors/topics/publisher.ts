@@ -11,7 +11,7 @@ import { SERVICE } from '../../wire/data.ts';
 import type { Association } from '../association/association.ts';
 import { pauseBefore } from '../association/planned.ts';
 import { isSent } from '../association/retry-queue.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
+import { NodePart, type PartHost, type ServicePart } from '../association/system.ts';
 import { TopicEncoder } from './encoder.ts';
 import type { TopicSubscribers } from './subscribers.ts';
 

@@ -9,7 +9,7 @@ import {
   type PartHost,
   type SendHandlers,
   type ServicePart,
-} from '../association/service.ts';
+} from '../association/system.ts';
 import type { LostPublishers } from './lost-publishers.ts';
 import type { TopicSubscribers } from './subscribers.ts';
 

@@ -1,10 +1,10 @@
 /** Validates the option `tls` of `start`, and the argument of `setTls`. */
 
+import { isOptionsObject, refuseUnknown } from '../../actors/arguments.ts';
 import { isBytes } from '../../codec/realm.ts';
 import { InvalidClusterConfigError, preview } from '../../errors.ts';
 import { certificatesProblem } from '../../transport/tls-check.ts';
 import type { TlsCertificates, TlsSettings } from '../../transport/tls-settings.ts';
-import { isOptionsObject, refuseUnknown } from './arguments.ts';
 
 export type Pem = string | Uint8Array;
 

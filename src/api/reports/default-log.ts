@@ -8,8 +8,8 @@ import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import { ReportLimiter } from '../../inspect/reporter.ts';
 import { troubleCodeOf } from '../../inspect/trouble-code.ts';
-import type { IsSecret } from '../../inventory/redaction.ts';
 import type { Clock, Timer } from '../../ports.ts';
+import type { IsSecret } from '../../redaction/redaction.ts';
 import { ErrorRedactor } from './error-redactor.ts';
 import { describe, singleLine, withLocation } from './log.ts';
 

@@ -2,15 +2,15 @@
 import { isError } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
-import { FailureSecrets } from '../../inventory/failure-secrets.ts';
-import { quotableBy } from '../../inventory/quoted-secrets.ts';
+import { FailureSecrets } from '../../redaction/failure-secrets.ts';
+import { quotableBy } from '../../redaction/quoted-secrets.ts';
 import {
   HIDDEN,
   hidden,
   type IsSecret,
   secretsIn,
   withoutQuoted,
-} from '../../inventory/redaction.ts';
+} from '../../redaction/redaction.ts';
 
 export class ErrorRedactor {
   readonly #isSecret: IsSecret;

@@ -9,11 +9,11 @@ import {
 import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
-import { withoutRequests } from '../../inventory/http-requests.ts';
-import { isSecretName } from '../../inventory/redaction.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { isGuestId } from '../../membership/node-name.ts';
 import type { Logger } from '../../ports.ts';
+import { withoutRequests } from '../../redaction/http-requests.ts';
+import { isSecretName } from '../../redaction/redaction.ts';
 import { guarded } from './callbacks.ts';
 import { ErrorRedactor } from './error-redactor.ts';
 

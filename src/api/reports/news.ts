@@ -2,8 +2,8 @@
 
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NewsItem } from '../../inventory/news.ts';
-import { isSecretName } from '../../inventory/redaction.ts';
 import type { Clock } from '../../ports.ts';
+import { isSecretName } from '../../redaction/redaction.ts';
 import { ErrorRedactor } from './error-redactor.ts';
 import { describe, levelOf } from './log.ts';
 

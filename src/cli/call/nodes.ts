@@ -1,7 +1,7 @@
 /** Finds the node that an argument names, and sends it service requests such as `diagnose`. */
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
-import type { ServiceAsk } from '../../actors/association/service-messages.ts';
+import type { ServiceAsk } from '../../actors/association/system-messages.ts';
 import type { LocalCluster } from '../../api/cluster.ts';
 import { AskError } from '../../errors/actors.ts';
 import { ClusterError } from '../../errors.ts';

@@ -5,9 +5,9 @@
 
 import { fieldsOf } from '../../fields.ts';
 import { failureIn } from '../../inventory/failed-jobs.ts';
-import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
-import { redactedSender, redactedText } from '../../inventory/redacted-text.ts';
-import { hidden, type IsSecret, isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
+import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
+import { redactedSender, redactedText } from '../../redaction/redacted-text.ts';
+import { hidden, type IsSecret, isSecretName, withoutQuoted } from '../../redaction/redaction.ts';
 import type { Call } from './call.ts';
 import { askNode } from './nodes.ts';
 

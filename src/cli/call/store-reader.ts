@@ -17,14 +17,12 @@ import { thrownText } from '../../errors/short-text.ts';
 import { failureIn } from '../../inventory/failed-jobs.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { positionText } from '../../inventory/machine-record.ts';
-import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
 import {
   redactedRow,
   redactedTrouble,
   redactedView,
   unquotedView,
 } from '../../inventory/redacted-errors.ts';
-import { isSecretName, shown } from '../../inventory/redaction.ts';
 import { LONG_STATE } from '../../inventory/stored.ts';
 import type {
   ClusterCounts,
@@ -33,6 +31,8 @@ import type {
   InstanceQuery,
 } from '../../operations/inventory/reader.ts';
 import type { MachineTotal } from '../../operations/inventory/totals.ts';
+import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
+import { isSecretName, shown } from '../../redaction/redaction.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { ListFilter } from './arguments.ts';
 import type { Reader } from './reader.ts';

@@ -6,7 +6,7 @@ import type { Difference } from '../../durable/entity/repair/value-differences.t
 import { RepairError } from '../../durable/repair-error.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { isPlain } from '../../fields.ts';
-import { HIDDEN } from '../../inventory/redaction.ts';
+import { HIDDEN } from '../../redaction/redaction.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';

@@ -12,8 +12,8 @@ import {
   InvalidClusterConfigError,
 } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { redactedText } from '../../inventory/redacted-text.ts';
-import { isSecretName } from '../../inventory/redaction.ts';
+import { redactedText } from '../../redaction/redacted-text.ts';
+import { isSecretName } from '../../redaction/redaction.ts';
 import { jsonText, printable } from './printer.ts';
 
 const SEE_HELP = 'See chartmesh --help.';

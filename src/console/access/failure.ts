@@ -4,7 +4,7 @@ import type { Reason } from '../../client/protocol.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { explainedText } from '../../errors/short-text.ts';
-import { unquotedText } from '../../inventory/quoted-secrets.ts';
+import { unquotedText } from '../../redaction/quoted-secrets.ts';
 import { Refusal } from '../../web/refusal.ts';
 import type { Failure } from '../protocol/views.ts';
 

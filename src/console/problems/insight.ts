@@ -2,8 +2,9 @@
  * Finds the context values that the stuck instances of a state have in common, and when the
  * instances entered that state.
  */
-import { HIDDEN } from '../../inventory/redaction.ts';
+
 import { NodeId } from '../../membership/node-id.ts';
+import { HIDDEN } from '../../redaction/redaction.ts';
 import type { Insight, Shared } from '../protocol/views.ts';
 import { type InstanceRow, listPages, type Source } from './source.ts';
 

@@ -1,8 +1,8 @@
 /** The request and the shared services that the console passes to each of its views and actions. */
 import type { Chart } from '../../inventory/chart.ts';
-import { redactedSender } from '../../inventory/redacted-text.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
+import { redactedSender } from '../../redaction/redacted-text.ts';
 import { Refusal } from '../../web/refusal.ts';
 import { type ConsoleUser, senderOf } from '../access/user.ts';
 import type { MachineTotal } from '../problems/source.ts';

@@ -1,8 +1,8 @@
 /** The dead letters of a kind, or of one entity. */
 import type { DeadLetterPage } from '../../durable/dead-letters.ts';
 import { EntityError, isEntityErrorReason } from '../../errors/durable.ts';
-import { withoutQuoted } from '../../inventory/redaction.ts';
 import type { Handle } from '../../operations/handles.ts';
+import { withoutQuoted } from '../../redaction/redaction.ts';
 import type { Letter, LettersView } from '../protocol/views.ts';
 import { type Call, kindIn, PATIENTLY, senderIn } from './call.ts';
 import { gapsIn, unlessSlow } from './gaps.ts';

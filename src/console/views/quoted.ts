@@ -1,9 +1,9 @@
 /** Hides the secret values of an entity where an error that the console shows quotes them. */
 
 import { EntityError } from '../../errors/durable.ts';
-import { secretsOfActor, withoutQuotedIn, withQuotable } from '../../inventory/quoted-secrets.ts';
-import { withoutQuoted } from '../../inventory/redaction.ts';
 import type { Handle } from '../../operations/handles.ts';
+import { secretsOfActor, withoutQuotedIn, withQuotable } from '../../redaction/quoted-secrets.ts';
+import { withoutQuoted } from '../../redaction/redaction.ts';
 import type { Timeline } from '../protocol/views.ts';
 import { type Call, entityIn, kindIn, PATIENTLY } from './call.ts';
 import { history } from './timeline.ts';

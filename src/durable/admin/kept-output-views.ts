@@ -1,5 +1,5 @@
-import { HIDDEN, shown } from '../../inventory/redaction.ts';
 import type { InstanceView } from '../../inventory/view.ts';
+import { HIDDEN, shown } from '../../redaction/redaction.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { Envelope } from '../record/envelope.ts';
 

@@ -5,8 +5,8 @@
 import { type AnyStateMachine, assign, setup } from 'xstate';
 import { shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
-import { secretsIn, withoutQuoted } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import { secretsIn, withoutQuoted } from '../../redaction/redaction.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import { hostOf } from '../executor/logic/hosts.ts';
 import { now } from '../machine/now.ts';

@@ -9,9 +9,9 @@
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
-import { withQuotable } from '../../inventory/quoted-secrets.ts';
-import { type IsSecret, secretsIn } from '../../inventory/redaction.ts';
 import { FEEDS } from '../../limits/transitions.ts';
+import { withQuotable } from '../../redaction/quoted-secrets.ts';
+import { type IsSecret, secretsIn } from '../../redaction/redaction.ts';
 import { readEntry } from '../record/transition-entry.ts';
 import type { FeedSession, FeedTransaction, WaitingEntry } from '../store/feed-session.ts';
 import type { HandlerTransaction } from '../store/transaction.ts';

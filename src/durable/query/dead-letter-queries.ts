@@ -3,8 +3,8 @@
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { type IsSecret, redactedError, shown } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import { type IsSecret, redactedError, shown } from '../../redaction/redaction.ts';
 import { checkKey } from '../entity/kind/checked-strings.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { unwrapped } from '../record/child-message.ts';

@@ -2,7 +2,7 @@
 
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { AskOptions, Association } from '../../actors/association/association.ts';
-import type { ServiceAsk } from '../../actors/association/service-messages.ts';
+import type { ServiceAsk } from '../../actors/association/system-messages.ts';
 import {
   readChart,
   readCounts,

@@ -2,7 +2,7 @@ import { NoShardSubscriberError, ShardOverloadedError } from '../../errors/shard
 import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
-import { CarriedTransport, type TransportOptions } from '../transport/carried-transport.ts';
+import { CarriedTransport, type TransportOptions } from '../requests/carried-transport.ts';
 import {
   type CarriedAnswer,
   type Carrier,
@@ -11,7 +11,7 @@ import {
   type RequestFrame,
   remainingAfter,
   type ShardSubscriber,
-} from '../transport/carrier.ts';
+} from '../requests/carrier.ts';
 
 /** After this many flushes in a row, the carrier yields to the event loop for I/O and timers. */
 const MAX_FLUSHES = 64;

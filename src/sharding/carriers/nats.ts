@@ -5,9 +5,9 @@ import {
   CarriedTransport,
   TRANSPORT_OPTIONS,
   type TransportOptions,
-} from '../transport/carried-transport.ts';
-import { checkOptionNames } from '../transport/options.ts';
-import { markRejection } from '../transport/send-errors.ts';
+} from '../requests/carried-transport.ts';
+import { checkOptionNames } from '../requests/options.ts';
+import { markRejection } from '../requests/send-errors.ts';
 import { NatsCarrier } from './nats/carrier.ts';
 import { connectToNats, type NatsConnection, type NatsServerOptions } from './nats/connection.ts';
 import { checkPrefix } from './nats/subjects.ts';

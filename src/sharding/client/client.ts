@@ -9,10 +9,10 @@ import { systemClock } from '../../system/clock.ts';
 import type { Bytes } from '../envelope/bytes.ts';
 import { Envelope, type EnvelopeInit, type EnvelopeOption } from '../envelope/envelope.ts';
 import { checkKeyLength, headersWithKey } from '../envelope/headers.ts';
+import { checkOptionNames, timeOption } from '../requests/options.ts';
+import { markSendErrors } from '../requests/send-errors.ts';
+import type { ClientTransport, NotifyFailure, RequestOptions } from '../requests/transport.ts';
 import { checkPart, checkShardCount, KeyShards } from '../shards/hash.ts';
-import { checkOptionNames, timeOption } from '../transport/options.ts';
-import { markSendErrors } from '../transport/send-errors.ts';
-import type { ClientTransport, NotifyFailure, RequestOptions } from '../transport/transport.ts';
 import { type ClientOption, ScopedClient } from './scoped-client.ts';
 
 const REQUEST_OPTIONS = ['timeoutMs', 'signal', 'within'];

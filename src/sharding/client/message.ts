@@ -6,8 +6,8 @@ import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { type PayloadSide, readPayload, writePayload } from '../envelope/json-payload.ts';
-import { checkOptionNames } from '../transport/options.ts';
-import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
+import { checkOptionNames } from '../requests/options.ts';
+import type { HandlerContext, ServerHandler } from '../requests/transport.ts';
 
 /** A schema with static types. */
 export type TypedSchema = StandardSchema & {

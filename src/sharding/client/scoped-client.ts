@@ -4,8 +4,8 @@ import { thrownText } from '../../errors/short-text.ts';
 import type { EnvelopeInit, EnvelopeOption } from '../envelope/envelope.ts';
 import { readPayload, writePayload } from '../envelope/json-payload.ts';
 import { NODE_INFO_TYPE, readNodeInfo, type ShardNodeInfo } from '../node/node-info.ts';
-import { markSendErrors } from '../transport/send-errors.ts';
-import type { RequestOptions } from '../transport/transport.ts';
+import { markSendErrors } from '../requests/send-errors.ts';
+import type { RequestOptions } from '../requests/transport.ts';
 import { checkMessage, isMessage, type Message, messageTypeOf } from './message.ts';
 
 /** `withHeader`, `withTtl`, or a `RequestOptions` object. Later options override earlier ones. */

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import { SHARDING } from '../../limits/sharding.ts';
-import { limitOption } from '../transport/options.ts';
+import { limitOption } from '../requests/options.ts';
 import type { KeySlot } from './key-slot.ts';
 
 /** The largest finite `cacheSize`. The LRU cache allocates its full size at once. */

@@ -4,7 +4,7 @@ import { preview } from '../../errors.ts';
 import type { Clock } from '../../ports.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
-import type { ServerHandler } from '../transport/transport.ts';
+import type { ServerHandler } from '../requests/transport.ts';
 import type { KeyHandling, KeyLease } from './key-slot.ts';
 
 /** Creates the handler of a key. If it throws, all messages that are waiting for the key fail. */

@@ -2,10 +2,10 @@
 import { InvalidShardError, InvalidShardingOptionError } from '../../errors/sharding.ts';
 import type { Clock, Logger, Random } from '../../ports.ts';
 import { systemRandom } from '../../system/random.ts';
+import { checkOptionNames } from '../requests/options.ts';
+import type { LiveTransport, ServerHandler, ServerTransport } from '../requests/transport.ts';
 import { checkPart, checkShard, checkShardCount } from '../shards/hash.ts';
 import { OwnershipTable } from '../shards/ownership.ts';
-import { checkOptionNames } from '../transport/options.ts';
-import type { LiveTransport, ServerHandler, ServerTransport } from '../transport/transport.ts';
 import { givenShards, type ShardAssignment, type ShardAssignmentHost } from './given-shards.ts';
 import { liveShards } from './live-shards.ts';
 import { shardScheme } from './shard-scheme.ts';

@@ -2,8 +2,8 @@
 import { ShardsDifferError } from '../../errors/sharding.ts';
 import { preview } from '../../errors.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
+import type { ServerHandler, Stranger } from '../requests/transport.ts';
 import { KeyShards } from '../shards/hash.ts';
-import type { ServerHandler, Stranger } from '../transport/transport.ts';
 
 /** The name of the hash function. A new function needs a new name. */
 const HASH = 'blake2b-64';

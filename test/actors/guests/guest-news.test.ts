@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Actors } from '../../../src/actors/actors.ts';
 import { Association } from '../../../src/actors/association/association.ts';
-import type { ServiceSend } from '../../../src/actors/association/service-messages.ts';
+import type { ServiceSend } from '../../../src/actors/association/system-messages.ts';
 import { Endpoints } from '../../../src/actors/endpoints/endpoints.ts';
 import { GuestNews } from '../../../src/actors/guests/guest-news.ts';
 import { Directory } from '../../../src/actors/names/directory.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { ServiceSend } from '../../../src/actors/association/service-messages.ts';
+import type { ServiceSend } from '../../../src/actors/association/system-messages.ts';
 import { keyOf, type NameEntry, readChange } from '../../../src/actors/names/entry.ts';
 import { DirectorySync } from '../../../src/actors/names/own-entries.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { run } from '../../../src/cli/run.ts';
-import { hidden, isSecretName, redactedError, shown } from '../../../src/inventory/redaction.ts';
+import { hidden, isSecretName, redactedError, shown } from '../../../src/redaction/redaction.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { openShop } from '../shop.ts';
 

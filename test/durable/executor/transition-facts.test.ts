@@ -5,8 +5,8 @@ import {
   hiddenFacts,
   openFacts,
 } from '../../../src/durable/executor/transition-facts.ts';
-import { hasNothingToHide, isSecretName } from '../../../src/inventory/redaction.ts';
 import { HISTORY } from '../../../src/limits/transitions.ts';
+import { hasNothingToHide, isSecretName } from '../../../src/redaction/redaction.ts';
 import { allOrFew } from '../../support/cases.ts';
 
 const name = fc.constantFrom(

@@ -8,9 +8,9 @@ import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import { type AnyKind, defineKind, migrateAll } from '../../../src/durable/index.ts';
 import { NOTHING_FOREIGN } from '../../../src/durable/record/envelope.ts';
 import { type JobTrace, UNKNOWN_TRACE } from '../../../src/inventory/job-trace.ts';
-import { isSecretName } from '../../../src/inventory/redaction.ts';
 import { type StepArgs, sequence } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
+import { isSecretName } from '../../../src/redaction/redaction.ts';
 import { KindNode } from '../entities/kind-node.ts';
 
 const QUICK = { minDelayMs: 10, maxDelayMs: 10 };

@@ -16,7 +16,7 @@ import type {
   NotifyFailure,
   RequestOptions,
   ServerHandler,
-} from '../../../src/sharding/transport/transport.ts';
+} from '../../../src/sharding/requests/transport.ts';
 import { createMemoryTransport, createTestCluster } from '../../../src/testing/sharding.ts';
 import { failureOf, thrownBy } from '../failure-of.ts';
 import { PatientClock } from '../patient-clock.ts';

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { createActor } from 'xstate';
 import type { Server } from '../../../src/actors/refs/behavior.ts';
 import { ShardOverloadedError } from '../../../src/errors/sharding.ts';
-import type { NotifyFailure } from '../../../src/sharding/transport/transport.ts';
+import type { NotifyFailure } from '../../../src/sharding/requests/transport.ts';
 import { failureOf } from '../failure-of.ts';
 import { counter, setUp } from './actor-handler.fixtures.ts';
 

@@ -17,7 +17,7 @@ import {
   type KeyBehavior,
 } from '../../../src/sharding/keys/actor-handler.ts';
 import type { KeyFailure } from '../../../src/sharding/keys/key-options.ts';
-import type { HandlerContext, NotifyFailure } from '../../../src/sharding/transport/transport.ts';
+import type { HandlerContext, NotifyFailure } from '../../../src/sharding/requests/transport.ts';
 import { failureOf, thrownBy } from '../failure-of.ts';
 import { counter, type Event, setUp } from './actor-handler.fixtures.ts';
 

@@ -1,6 +1,6 @@
 import { Envelope } from '../../../src/sharding/envelope/envelope.ts';
 import type { KeyHandler } from '../../../src/sharding/keys/key-handler.ts';
-import type { HandlerContext } from '../../../src/sharding/transport/transport.ts';
+import type { HandlerContext } from '../../../src/sharding/requests/transport.ts';
 
 /** Each message has its own signal. */
 export const contextOf = (): HandlerContext => ({

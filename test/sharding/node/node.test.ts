@@ -13,7 +13,7 @@ import { Envelope } from '../../../src/sharding/envelope/envelope.ts';
 import { keyHandler } from '../../../src/sharding/keys/key-handler.ts';
 import { type HandlerFailure, Node } from '../../../src/sharding/node/node.ts';
 import type { GivenShardsOptions } from '../../../src/sharding/node/node-options.ts';
-import type { ServerHandler, ServerTransport } from '../../../src/sharding/transport/transport.ts';
+import type { ServerHandler, ServerTransport } from '../../../src/sharding/requests/transport.ts';
 import { seededRandom } from '../../../src/testing/clock/random.ts';
 import { failureOf } from '../failure-of.ts';
 import { PatientClock } from '../patient-clock.ts';

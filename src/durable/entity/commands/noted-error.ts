@@ -1,6 +1,6 @@
 import { shortened } from '../../../errors/short-text.ts';
-import { redactedText } from '../../../inventory/redacted-text.ts';
-import { isSecretName } from '../../../inventory/redaction.ts';
+import { redactedText } from '../../../redaction/redacted-text.ts';
+import { isSecretName } from '../../../redaction/redaction.ts';
 import type { EntityHost } from '../host/entity-host.ts';
 
 /**

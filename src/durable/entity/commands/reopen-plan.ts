@@ -3,8 +3,8 @@
  * record that `reopen` would store.
  */
 import type { StateValue } from 'xstate';
-import { secretsOfActor } from '../../../inventory/quoted-secrets.ts';
-import { isSecretName, shown } from '../../../inventory/redaction.ts';
+import { secretsOfActor } from '../../../redaction/quoted-secrets.ts';
+import { isSecretName, shown } from '../../../redaction/redaction.ts';
 import type { ReopenRisk } from '../../executor/reopening/risks.ts';
 import type { EntityRecord, StoredActor } from '../../record/entity-record.ts';
 import { eventHash } from '../../record/event-hash.ts';

@@ -5,7 +5,7 @@
  */
 
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
-import { isSecretName, shown } from '../../../inventory/redaction.ts';
+import { isSecretName, shown } from '../../../redaction/redaction.ts';
 import { isMachine } from '../../../xstate/machines.ts';
 import type { Execution } from '../../executor/execution.ts';
 import { halts } from '../../executor/migration/incompatibilities.ts';

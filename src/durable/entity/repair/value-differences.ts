@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isPlain } from '../../../fields.ts';
-import { shownPart } from '../../../inventory/redaction.ts';
+import { shownPart } from '../../../redaction/redaction.ts';
 
 /** A value that `repair` or `reopen` changes. */
 export interface Difference {

@@ -4,7 +4,7 @@
  * compare-and-swap, so no number can be skipped or used twice.
  */
 
-import { type IsSecret, isSecretName } from '../../../inventory/redaction.ts';
+import { type IsSecret, isSecretName } from '../../../redaction/redaction.ts';
 import type { TransitionReaders, Transitions } from '../../executor/transition-log.ts';
 import type { LastTransition } from '../../record/envelope.ts';
 import type { Outgoing } from '../../record/message.ts';

@@ -8,8 +8,8 @@ import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { fieldsOf } from '../../../fields.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { JobTrace, TracedStep } from '../../../inventory/job-trace.ts';
-import { redactedSender, redactedText } from '../../../inventory/redacted-text.ts';
-import { type IsSecret, withoutQuoted } from '../../../inventory/redaction.ts';
+import { redactedSender, redactedText } from '../../../redaction/redacted-text.ts';
+import { type IsSecret, withoutQuoted } from '../../../redaction/redaction.ts';
 
 const MAX_STEPS = 5;
 /**

@@ -1,6 +1,6 @@
 import { MOVES } from '../../../limits/moves.ts';
 import type { Clock } from '../../../ports.ts';
-import { type RequestFrame, remainingAfter } from '../../transport/carrier.ts';
+import { type RequestFrame, remainingAfter } from '../../requests/carrier.ts';
 
 export interface HeldFrame<TSender> {
   readonly frame: RequestFrame;

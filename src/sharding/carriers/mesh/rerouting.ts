@@ -9,7 +9,7 @@ import type { Association } from '../../../actors/association/association.ts';
 import { Deadlines } from '../../../actors/association/deadlines.ts';
 import { MOVES } from '../../../limits/moves.ts';
 import type { Clock } from '../../../ports.ts';
-import type { RequestFrame } from '../../transport/carrier.ts';
+import type { RequestFrame } from '../../requests/carrier.ts';
 import { isSameTarget, type Target } from './frames.ts';
 import { HeldFrames } from './held-frames.ts';
 import type { Routes } from './routes.ts';

@@ -14,7 +14,7 @@ import type {
   OnLost,
   RequestFrame,
   ShardSubscriber,
-} from '../../transport/carrier.ts';
+} from '../../requests/carrier.ts';
 import type { NatsConnection, NatsMessage } from './connection.ts';
 import { ExpiringMap } from './expiring-map.ts';
 import { extrasHeader, KIND, readAnswer, readTake, writeRequest } from './frame.ts';

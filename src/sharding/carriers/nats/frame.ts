@@ -14,7 +14,7 @@ import {
   readExtras,
   remainingAfter,
   writeExtras,
-} from '../../transport/carrier.ts';
+} from '../../requests/carrier.ts';
 import type { NatsMessage } from './connection.ts';
 
 export const KIND = {

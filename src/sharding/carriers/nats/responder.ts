@@ -10,7 +10,7 @@ import type { Clock } from '../../../ports.ts';
 import { runWithoutContext } from '../../../system/no-context.ts';
 import { utf8Text } from '../../envelope/bytes.ts';
 import { writeFailure } from '../../envelope/failure.ts';
-import type { CarriedAnswer, RequestFrame, ShardSubscriber } from '../../transport/carrier.ts';
+import type { CarriedAnswer, RequestFrame, ShardSubscriber } from '../../requests/carrier.ts';
 import type { NatsMessage, NatsSubscription } from './connection.ts';
 import { extrasOf, KIND, readRequest, writeAnswer, writeTake } from './frame.ts';
 import type { NatsInbox, NatsLink } from './link.ts';

@@ -1,6 +1,6 @@
 /** The subjects of messages: `<prefix>.shard.<shard>` for requests, and an inbox for answers. */
 import { InvalidShardingOptionError } from '../../../errors/sharding.ts';
-import type { NotifyId, RequestFrame } from '../../transport/carrier.ts';
+import type { NotifyId, RequestFrame } from '../../requests/carrier.ts';
 
 /** The queue group of all subscribers. The server gives each message to one member of the group. */
 export const OWNERS = 'owners';

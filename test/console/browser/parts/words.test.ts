@@ -6,7 +6,7 @@ import {
   parseObject,
   sizeText,
 } from '../../../../src/console/browser/parts/words.ts';
-import { shown } from '../../../../src/inventory/redaction.ts';
+import { shown } from '../../../../src/redaction/redaction.ts';
 
 test('an overdue delay is shown as late', () => {
   expect([86_400_000, 65_000, -1_000, -120_000].map(countdown)).toEqual([

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { natsTransport } from '../../../../src/sharding/carriers/nats.ts';
 import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
-import type { CarriedTransport } from '../../../../src/sharding/transport/carried-transport.ts';
+import type { CarriedTransport } from '../../../../src/sharding/requests/carried-transport.ts';
 import { describeNats, NatsServer } from '../../../support/nats-server.ts';
 import { failureOf } from '../../failure-of.ts';
 

@@ -5,7 +5,7 @@ import { writeAnswer } from '../../../../src/sharding/carriers/nats/frame.ts';
 import { natsTransport } from '../../../../src/sharding/carriers/nats.ts';
 import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
 import { writeFailure } from '../../../../src/sharding/envelope/failure.ts';
-import type { CarriedTransport } from '../../../../src/sharding/transport/carried-transport.ts';
+import type { CarriedTransport } from '../../../../src/sharding/requests/carried-transport.ts';
 import { describeNats, NatsServer } from '../../../support/nats-server.ts';
 import { failureOf } from '../../failure-of.ts';
 import { PatientClock } from '../../patient-clock.ts';

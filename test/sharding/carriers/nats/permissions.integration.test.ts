@@ -7,7 +7,7 @@ import {
   natsTransport,
 } from '../../../../src/sharding/carriers/nats.ts';
 import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
-import type { NotifyFailure } from '../../../../src/sharding/transport/transport.ts';
+import type { NotifyFailure } from '../../../../src/sharding/requests/transport.ts';
 import { describeNats, NatsServer } from '../../../support/nats-server.ts';
 import { failureOf } from '../../failure-of.ts';
 

@@ -1,5 +1,5 @@
 import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
-import type { CarriedTransport } from '../../../../src/sharding/transport/carried-transport.ts';
+import type { CarriedTransport } from '../../../../src/sharding/requests/carried-transport.ts';
 
 export const ask = (transport: CarriedTransport, data = '') =>
   transport

@@ -6,7 +6,7 @@ import {
   natsTransport,
 } from '../../../../src/sharding/carriers/nats.ts';
 import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
-import type { CarriedTransport } from '../../../../src/sharding/transport/carried-transport.ts';
+import type { CarriedTransport } from '../../../../src/sharding/requests/carried-transport.ts';
 import { describeNats, NatsServer } from '../../../support/nats-server.ts';
 import { ask } from './strangers.fixtures.ts';
 

@@ -1,0 +1,103 @@
+/** The errors that the caller of a service gets. Each names the service and the method. */
+import type { GroupTable } from '../actors/names/registry.ts';
+import { serviceGroup } from '../actors/names/service-groups.ts';
+import type { Ref } from '../actors/refs/ref.ts';
+import { IS_STREAM } from '../codec/payload-fault.ts';
+import {
+  AskError,
+  type AskReason,
+  EmptyGroupError,
+  isDialFailure,
+  NotSerializableError,
+} from '../errors/actors.ts';
+import { ClusterError, preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { withArgumentName } from './protocol.ts';
+import { suggestionFor } from './suggestions.ts';
+
+const NO_OTHER = 'and no other replica could take the call.';
+const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call.';
+const UNLESS_UNDELIVERED =
+  'Unless `delivered` is `no`, the method may have run, so repeat only an idempotent call.';
+
+/** These replace the hints of an ask, which speak of actors and messages. */
+const HINTS: Partial<Record<AskReason, string>> = {
+  failed:
+    'The log of that node shows the file and line. The method threw the error in `error.cause`.',
+  timeout: `No reply came in time: raise \`timeoutMs\`, or check what the method waits for. ${UNLESS_UNDELIVERED}`,
+  node_down: `That node is gone. ${UNLESS_UNDELIVERED}`,
+  no_actor: `That node no longer serves the method, ${NO_OTHER}`,
+  stopping: `That node is stopping, ${NO_OTHER}`,
+  busy: `The call has not run. That replica has too many waiting calls, running calls or unsent replies, ${NO_OTHER} Repeat it later. \`chartmesh doctor\` shows the cause.`,
+  stopped: `The replica stopped before the method returned. ${MAY_HAVE_RUN}`,
+  not_serializable:
+    'The method has run, but its reply cannot be sent. A reply must be plain data, and fit in `limits.maxMessageBytes`. If it is too large, stream it in parts, or raise that limit on all nodes.',
+};
+
+const STREAM_HINTS: typeof HINTS = {
+  ...HINTS,
+  timeout: `No item came in time: raise \`timeoutMs\`, or check what the method waits for. ${UNLESS_UNDELIVERED}`,
+  node_down: `That node is gone, or a broken link has lost a part of the stream. ${UNLESS_UNDELIVERED}`,
+  stopped: `The replica or this node has stopped before the stream had ended. If it needed more time, raise \`leaveTimeoutMs\`. ${UNLESS_UNDELIVERED}`,
+  cancelled: "The caller's signal was aborted, or `return` was called.",
+};
+
+const CANNOT_STREAM = 'If that replica runs release 1.1.0, it cannot stream, so upgrade it.';
+const USE_STREAM = 'The method has returned a stream, so call it with `stream` instead of `ask`.';
+
+const errorsOfThrows = new WeakSet<object>();
+
+/** Whether a call has failed with this error because its method threw. */
+export function isErrorOfThrow(error: unknown): boolean {
+  return error instanceof AskError && errorsOfThrows.has(error);
+}
+
+/** Adds the name of the call and the caller's stack to an error that an ask has just created. */
+export function namedError(given: unknown, name: string, replica: Ref, isStream = false): unknown {
+  const error = given instanceof NotSerializableError ? withArgumentName(given) : given;
+  if (!(error instanceof ClusterError)) return error;
+  const start = `The call of ${name} on ${replica.nodeId} failed`;
+  if (error instanceof AskError) {
+    if (error.reason === 'failed') errorsOfThrows.add(error);
+    const hint = hintOf(error, isStream);
+    const reason = error.reason === 'failed' ? '' : ` (${error.reason})`;
+    Object.assign(error, { hint, message: `${start}${reason}: ${hint.replace(/\.$/, '')}` });
+  } else error.message = `${start}: ${error.message}`;
+  // The error was created when the reply arrived, so its stack lacks the caller.
+  Error.captureStackTrace(error, namedError);
+  return error;
+}
+
+function hintOf(error: AskError, isStream: boolean): string {
+  if (isDialFailure(error)) return error.hint;
+  const { message } = error.reason === 'not_serializable' ? fieldsOf(error.cause) : {};
+  if (isStream && typeof message === 'string') {
+    // A replica that can stream gives each value a path that begins with `item`.
+    const isOld = /^The message cannot be sent: (?!item\b)/.test(message);
+    return isOld ? `${message}. ${CANNOT_STREAM}` : message;
+  }
+  if (isStream) return STREAM_HINTS[error.reason] ?? error.hint;
+  if (typeof message === 'string' && message.endsWith(`: it ${IS_STREAM}`)) return USE_STREAM;
+  return HINTS[error.reason] ?? error.hint;
+}
+
+/** The error for a method that no replica has. It suggests a similar name, if there is one. */
+export function noReplicaError(
+  groups: GroupTable,
+  service: string,
+  method: string,
+  waitedMs?: number,
+): EmptyGroupError {
+  const meant = suggestionFor(groups, service, method);
+  const problem =
+    groups.members(serviceGroup(service)).length > 0
+      ? `No replica of the service ${preview(service)} has the method ${preview(method)}`
+      : `The service ${preview(service)} has no replica for the method ${preview(method)}`;
+  const waited = waitedMs === undefined ? '' : ` after ${waitedMs} ms`;
+  const message = `${problem}${waited}${meant === null ? '' : `; did you mean ${preview(meant)}?`}`;
+  const hint =
+    'Start a replica, and wait for it with `waitFor`. `chartmesh ls services` lists the services of the cluster.';
+  const error = Object.assign(new EmptyGroupError(`${service}.${method}`), { message, hint });
+  Error.captureStackTrace(error, noReplicaError);
+  return error;
+}

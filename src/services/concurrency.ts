@@ -1,0 +1,84 @@
+/** The option `concurrency` of `actors.serve`. */
+
+import { checkOptions } from '../actors/arguments.ts';
+import { InvalidArgumentError } from '../errors/actors.ts';
+import { unknownName } from '../errors/unknown-name.ts';
+import { preview } from '../errors.ts';
+import { isPlain } from '../fields.ts';
+import { CallQueue } from './call-queue.ts';
+
+/** The options of `actors.serve`. */
+export interface ReplicaOptions<TMethod extends string = string> {
+  /**
+   * How many calls this replica runs at once. Further calls wait, and the wait counts towards their
+   * timeout. Set it to the size of the pool that the methods use, because chartmesh can protect a
+   * replica from overload only if calls wait here. By default there is no limit.
+   *
+   * A number is shared by all methods. An object has a number for each method, and does not limit
+   * the methods that it omits. Use an object if the service calls itself, or has methods that stay
+   * open or may hang, because those could otherwise hold all slots.
+   */
+  readonly concurrency?: number | { readonly [K in TMethod]?: number | undefined } | undefined;
+}
+
+/** A call needs one of these slots from before its start until its promise has settled. */
+export class Slots {
+  readonly size: number;
+  /** The calls that wait for a slot. */
+  readonly queue = new CallQueue();
+  /** How often a slot has been released. */
+  releases = 0;
+  /** Negative while more calls of replaced methods are running than there are slots. */
+  #free: number;
+
+  constructor(size: number) {
+    this.size = size;
+    this.#free = size;
+  }
+
+  take(): boolean {
+    if (this.#free <= 0) return false;
+    this.#free -= 1;
+    return true;
+  }
+
+  /** Takes a slot for a call that is already running, even if none is free. */
+  seize(): void {
+    this.#free -= 1;
+  }
+
+  /** `mayStart` allows the next call to start before this function returns. */
+  release(mayStart = false): void {
+    this.releases += 1;
+    if (this.queue.first && this.#free === 0) this.queue.first.takeTurn(mayStart);
+    else this.#free += 1;
+  }
+}
+
+/** Returns the slots of each limited method. @throws InvalidArgumentError */
+export function checkedSlots(
+  options: ReplicaOptions,
+  methods: readonly string[],
+): ReadonlyMap<string, Slots> {
+  checkOptions('serve', options, ['concurrency']);
+  const { concurrency = {} } = options;
+  if (!isPlain(concurrency)) {
+    const shared = slotsOf(concurrency, 'concurrency', ', or an object with one for each method');
+    return new Map(methods.map((name) => [name, shared]));
+  }
+  const unknown = unknownName(Object.keys(concurrency), methods, 'method');
+  if (unknown !== null) {
+    throw new InvalidArgumentError(`concurrency has an ${unknown}`, 'concurrency');
+  }
+  const limited = Object.entries(concurrency).filter(([, size]) => size !== undefined);
+  return new Map(
+    limited.map(([name, size]) => [name, slotsOf(size, `the concurrency of ${preview(name)}`)]),
+  );
+}
+
+function slotsOf(size: unknown, subject: string, alternative = ''): Slots {
+  const isCount = Number.isInteger(size) || size === Number.POSITIVE_INFINITY;
+  if (typeof size === 'number' && isCount && size > 0) return new Slots(size);
+  const message = `${subject} must be a positive integer${alternative}, got ${preview(size)}`;
+  throw new InvalidArgumentError(message, 'concurrency');
+}

@@ -1,0 +1,193 @@
+/**
+ * Starts the calls of one replica, or lets them wait: first for a slot of `concurrency`, and then
+ * in the node's line. A call that fails here has not run, and its caller is told so.
+ */
+import type { ActorNode } from '../actors/actor-node.ts';
+import { Association } from '../actors/association/association.ts';
+import type { Sender } from '../actors/association/reply-to.ts';
+import { serviceGroup } from '../actors/names/service-groups.ts';
+import { SERVICES } from '../limits/services.ts';
+import type { Timer } from '../ports.ts';
+import { runWithoutContext } from '../system/no-context.ts';
+import { CallLine } from './call-line.ts';
+import { QueuedCall } from './call-queue.ts';
+import type { IncomingCall } from './incoming-call.ts';
+import type { LoadReports } from './load-reports.ts';
+import {
+  afterRefusal,
+  isExpiring,
+  isLate,
+  isOverloaded,
+  mustRefuse,
+  patienceMs,
+} from './overload.ts';
+import type { ServedMethod } from './served-method.ts';
+
+/** The replicas of a node share its thread, and so its line. */
+const lines = new WeakMap<ActorNode, CallLine>();
+
+interface WaitingHost {
+  readonly node: ActorNode;
+  readonly service: string;
+  readonly loadReports: LoadReports;
+  /** Called when a waiting call has started or failed. */
+  checkIdle(): void;
+}
+
+export class WaitingCalls {
+  readonly host: WaitingHost;
+  readonly line: CallLine;
+  readonly all = new Set<WaitingCall>();
+  readonly #maxQueueBytes: number;
+  #isStopping = false;
+
+  constructor(host: WaitingHost) {
+    const { node } = host;
+    this.host = host;
+    this.line = lines.get(node) ?? new CallLine(node.ports.clock);
+    lines.set(node, this.line);
+    this.#maxQueueBytes = SERVICES.queuesPerLine * node.limits.maxDataQueueBytes;
+  }
+
+  enter(call: IncomingCall, from: Sender): void {
+    const { slots } = call.method;
+    if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
+    if (!slots || slots.take()) {
+      if (this.line.admits(call, call.readAt) || this.#isStopping) return call.start(call.readAt);
+      this.line.add(new WaitingCall(this, call, true));
+    } else if (this.#isStopping && this.#hasOtherReplica(call)) call.refuse('no_actor');
+    else if (slots.queue.bytes >= this.#maxQueueBytes) {
+      this.host.loadReports.refused(call.request.method, 'full');
+      call.refuse('busy');
+    } else {
+      slots.queue.add(new WaitingCall(this, call, false));
+      this.host.loadReports.watchSlots(slots, call.request.method, call.timeoutMs);
+    }
+    this.#makeRoom(from);
+  }
+
+  /**
+   * A full line refuses nothing. Its oldest calls run without a pause, so that TCP holds further
+   * ones back. Waiting calls are pending asks, so the line is also full at that limit.
+   */
+  #makeRoom(from: Sender): void {
+    const { maxPendingAsks } = this.host.node.limits;
+    const asks = () => (from instanceof Association ? from.incomingAsks.open.size : 0);
+    this.line.runWhile(() => this.line.bytes > this.#maxQueueBytes || asks() >= maxPendingAsks);
+  }
+
+  /** Lets the calls wait for new methods, because the old ones may have lost their resources. */
+  moveTo(methods: ReadonlyMap<string, ServedMethod>): void {
+    const calls = [...this.all].map((waiting) => waiting.leave());
+    for (const call of calls) {
+      const method = methods.get(call.request.method);
+      if (method) call.moveTo(method);
+      if (!method) call.refuse('no_actor');
+      else if (!method.slots || method.slots.take())
+        this.line.add(new WaitingCall(this, call, true));
+      else method.slots.queue.add(new WaitingCall(this, call, false));
+    }
+  }
+
+  /** Hands back the calls with `concurrency` that another replica can take, and runs the line. */
+  beginStop(): void {
+    this.#isStopping = true;
+    for (const waiting of this.all) {
+      const { call } = waiting;
+      if (call.isEndless || (call.method.slots && this.#hasOtherReplica(call)))
+        waiting.refuse('no_actor');
+    }
+    // The stop may have been called by a method, whose caller should get its reply first.
+    this.host.node.ports.clock.endOfTurn(() => this.line.runWhile(() => true));
+  }
+
+  /** Returns all waiting calls to their callers, who then ask another replica. */
+  handBack(): void {
+    for (const waiting of this.all) waiting.refuse('no_actor');
+  }
+
+  #hasOtherReplica({ request }: IncomingCall): boolean {
+    const { node, service } = this.host;
+    const members = node.directory.groups.members(serviceGroup(service, request.method));
+    return members.some(({ uid }) => uid !== node.self.uid);
+  }
+}
+
+class WaitingCall extends QueuedCall {
+  readonly call: IncomingCall;
+  readonly readAt: number;
+  readonly timeoutMs: number;
+  readonly bytes: number;
+  readonly #owner: WaitingCalls;
+  readonly #timer: Timer = null;
+  /** False while it waits for a slot. */
+  #isInLine: boolean;
+
+  constructor(owner: WaitingCalls, call: IncomingCall, isInLine: boolean) {
+    super();
+    this.call = call;
+    this.readAt = call.readAt;
+    this.timeoutMs = call.timeoutMs;
+    this.bytes = call.bytes;
+    this.#owner = owner;
+    this.#isInLine = isInLine;
+    owner.all.add(this);
+    call.wait((now) => this.#abandoned(now));
+    if (!isOverloaded(call.method.load, call, call.readAt)) return;
+    const { clock } = owner.host.node.ports;
+    const shed = () => isOverloaded(call.method.load, call, clock.now()) && this.#shed(clock.now());
+    this.#timer = clock.setTimeout(shed, patienceMs(call));
+  }
+
+  takeTurn(mayStart = false): void {
+    const { call } = this;
+    const { host, line } = this.#owner;
+    const now = host.node.ports.clock.now();
+    if (!this.#isInLine) {
+      this.queue?.remove(this);
+      this.#isInLine = true;
+      if (!mayStart || !line.admits(this, now)) return line.add(this);
+    }
+    if (now - this.readAt >= this.timeoutMs) return this.#expire(now);
+    if (mustRefuse(call.method.load, call, now)) return this.#shed(now);
+    this.leave();
+    runWithoutContext(() => call.start(now));
+    host.checkIdle();
+  }
+
+  refuse(reason: 'busy' | 'timeout' | 'no_actor' | 'cancelled'): void {
+    this.leave();
+    this.call.refuse(reason);
+    if (this.#isInLine) this.call.method.slots?.release();
+    this.#owner.host.checkIdle();
+  }
+
+  /** Returns whether the call has ended here. */
+  #abandoned(now: number): boolean {
+    const { isStream, method } = this.call;
+    // Without `concurrency` a cancelled ask still starts, because a caller may rely on its effect.
+    if (!method.slots && !isStream && !isExpiring(this, now)) return false;
+    if (isLate(this, now)) this.#expire(now);
+    else this.refuse('cancelled');
+    return true;
+  }
+
+  #shed(now: number): void {
+    const { method, request } = this.call;
+    method.load = afterRefusal(method.load, now);
+    this.#owner.host.loadReports.refused(request.method, 'overloaded');
+    this.refuse('busy');
+  }
+
+  #expire(now: number): void {
+    this.call.missed(now);
+    this.refuse('timeout');
+  }
+
+  leave(): IncomingCall {
+    this.queue?.remove(this);
+    this.#owner.all.delete(this);
+    this.#owner.host.node.ports.clock.clearTimeout(this.#timer);
+    return this.call;
+  }
+}

@@ -1,0 +1,173 @@
+/** Methods that block the thread. They advance the replica's clock instead of taking real time. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { expect, onTestFinished, test } from 'vitest';
+import type { ClusterConfig, ServiceMethod } from '../../src/index.ts';
+import { systemClock } from '../../src/system/clock.ts';
+import { LocalNode } from '../support/local-node.ts';
+
+const MINUTE = 60_000;
+
+async function blocking(
+  methods: Record<string, ServiceMethod>,
+  config: Partial<ClusterConfig> = {},
+) {
+  let blockedMs = 0;
+  const clock = { ...systemClock, now: () => systemClock.now() + blockedMs };
+  const { cluster } = await LocalNode.start({ nodeName: 'replica', ...config }, { clock });
+  const block = (ms: number) => {
+    blockedMs += ms;
+  };
+  const replica = await cluster.actors.serve('shop', methods);
+  const shop = cluster.actors.service('shop');
+  const burst = (count: number, timeoutMs: number, input: (id: number) => unknown = (id) => id) =>
+    Promise.all(
+      Array.from({ length: count }, (_, id) =>
+        shop.ask('work', input(id), { timeoutMs }).catch(({ reason }) => reason),
+      ),
+    );
+  return { block, burst, cluster, replica, shop };
+}
+
+test('a burst of blocking calls runs in order, and lets the event loop turn between slices', async () => {
+  const order: unknown[] = [];
+  const { block, burst } = await blocking({
+    work(id) {
+      if (id === 0) setImmediate(() => order.push('turn'));
+      order.push(id);
+      block(MINUTE);
+    },
+  });
+  await burst(3, 10 * MINUTE);
+  expect(order).toEqual([0, 'turn', 1, 2]);
+});
+
+test('`call.timeoutMs` includes the wait, and a call that expires in the line never starts', async () => {
+  const minutesLeft: number[] = [];
+  const { block, burst } = await blocking({
+    work(_, { timeoutMs }) {
+      minutesLeft.push(Math.round(timeoutMs / MINUTE));
+      block(4 * MINUTE);
+    },
+  });
+  const outcomes = await burst(6, 10 * MINUTE);
+  // The calls behind the first are read only when it has ended.
+  expect(minutesLeft).toEqual([10, 10, 6, 2]);
+  expect(outcomes.slice(4)).toEqual(['timeout', 'timeout']);
+});
+
+test('a full line refuses nothing, but runs its oldest calls without a pause', async () => {
+  const order: unknown[] = [];
+  const { block, burst } = await blocking(
+    {
+      work(id) {
+        if (id === 0) setImmediate(() => order.push('turn'));
+        order.push(id);
+        block(MINUTE);
+      },
+    },
+    { limits: { maxDataQueueBytes: 16_384, maxMessageBytes: 8_192 } },
+  );
+  // 63 calls fill the line, because each counts for 512 bytes besides its message.
+  expect(new Set(await burst(100, 1_000 * MINUTE))).toEqual(new Set([undefined]));
+  expect(order.indexOf('turn')).toBe(37);
+});
+
+test('a call whose caller cancels it early still runs from the line, and then sees the abort', async () => {
+  const seen: string[] = [];
+  const user = new AbortController();
+  const { block, shop } = await blocking({
+    work() {
+      block(MINUTE);
+      user.abort();
+    },
+    poll(_, { signal }) {
+      seen.push(`starts, aborted: ${signal.aborted}`);
+      return new Promise(() => signal.addEventListener('abort', () => seen.push('aborted')));
+    },
+  });
+  const options = { timeoutMs: 10 * MINUTE, signal: user.signal };
+  await Promise.allSettled([shop.ask('work', 0, options), shop.ask('poll', 0, options)]);
+  await expect.poll(() => seen).toEqual(['starts, aborted: false', 'aborted']);
+});
+
+test('a call that is cancelled after half of its timeout still runs from the line', async () => {
+  const ran: unknown[] = [];
+  const user = new AbortController();
+  const { block, shop } = await blocking({
+    work(id) {
+      ran.push(id);
+      block(id === 1 ? 6 * MINUTE : MINUTE);
+      if (id === 1) user.abort();
+    },
+  });
+  const options = { timeoutMs: 10 * MINUTE, signal: user.signal };
+  await Promise.allSettled([0, 1, 2].map((id) => shop.ask('work', id, options)));
+  await expect.poll(() => ran).toEqual([0, 1, 2]);
+});
+
+test('the calls in the line start the new methods once `serve` has replaced the old ones', async () => {
+  const reloads: Promise<unknown>[] = [];
+  const { block, burst, cluster } = await blocking({
+    work(id) {
+      if (id === 1) reloads.push(cluster.actors.serve('shop', { work: () => 'new' }));
+      block(MINUTE);
+      return 'old';
+    },
+  });
+  expect(await burst(4, 10 * MINUTE)).toEqual(['old', 'old', 'new', 'new']);
+  await Promise.all(reloads);
+});
+
+test('a call from the line fails, and the node stays up, if it throws a revoked proxy', async () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const { block, burst } = await blocking({
+    work() {
+      block(MINUTE);
+      throw proxy;
+    },
+  });
+  expect(await burst(2, 10 * MINUTE)).toEqual(['failed', 'failed']);
+});
+
+test('a generator that only computes lets the event loop turn between its items', async () => {
+  const order: unknown[] = [];
+  const { block, shop } = await blocking({
+    async *rows() {
+      setImmediate(() => order.push('turn'));
+      for (let id = 0; id < 6; id += 1) {
+        block(MINUTE);
+        yield order.push(id);
+      }
+    },
+  });
+  for await (const _ of shop.stream('rows', 0, { timeoutMs: 100 * MINUTE }));
+  expect(order).toEqual([0, 1, 2, 'turn', 3, 4, 5]);
+});
+
+test('the calls in the line run when their replica stops', async () => {
+  const stops: Promise<void>[] = [];
+  const { block, burst, replica } = await blocking({
+    work(id) {
+      if (id === 1) stops.push(replica.stop({ timeoutMs: 1 }));
+      block(MINUTE);
+      return id;
+    },
+  });
+  expect(await burst(5, 10 * MINUTE)).toEqual([0, 1, 2, 3, 4]);
+  await Promise.all(stops);
+});
+
+test('a call from the line does not see the AsyncLocalStorage context of the call before it', async () => {
+  const users = new AsyncLocalStorage<string>();
+  onTestFinished(() => users.disable());
+  const { block, burst } = await blocking({
+    work(id) {
+      const before = users.getStore() ?? 'none';
+      users.enterWith('ann');
+      if (id === 0) block(MINUTE);
+      return before;
+    },
+  });
+  expect(await burst(4, 10 * MINUTE)).toEqual(['none', 'none', 'none', 'none']);
+});

@@ -1,11 +1,11 @@
 /** Checks the arguments of `repair` and `reopen`. Each check throws `InvalidEntityOptionError`. */
 import { Walk } from '../codec/walk.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
-import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { HIDDEN } from '../redaction/redaction.ts';
+import { type OptionRules, optionProblem } from './option-rules.ts';
 
 /**
  * The key of a private option of `retry` and `repair`, whose value is an array. If the call
@@ -13,10 +13,6 @@ import { HIDDEN } from '../redaction/redaction.ts';
  * array.
  */
 export const DISCARDING = Symbol('discarding');
-
-type Rule = readonly [isValid: (value: unknown) => boolean, expected: string, need?: 'required'];
-
-export type OptionRules = Readonly<Record<string, Rule>>;
 
 export function invalidOption(call: string, name: string, expected: string, value: unknown): Error {
   return new InvalidEntityOptionError(
@@ -26,14 +22,8 @@ export function invalidOption(call: string, name: string, expected: string, valu
 
 export function checkOptions(call: string, options: unknown, rules: OptionRules): void {
   if (!isPlain(options)) throw invalidOption(call, 'the options', 'an object', options);
-  const known = [...Object.keys(rules), 'by', 'timeoutMs', 'signal'];
-  const problem = unknownName(Object.keys(options), known);
+  const problem = optionProblem(options, rules, ['by', 'timeoutMs', 'signal']);
   if (problem !== null) throw new InvalidEntityOptionError(`${call}(): ${problem}`);
-  for (const [name, [isValid, expected, need]] of Object.entries(rules)) {
-    const value = options[name];
-    if ((need || value !== undefined) && !isValid(value))
-      throw invalidOption(call, name, expected, value);
-  }
 }
 
 export function checkPlaceholders(call: string, value: unknown): void {

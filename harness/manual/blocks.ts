@@ -12,7 +12,7 @@ const pagesIn = (folder: string, recursive: boolean) =>
     .filter((name) => name.endsWith('.md'))
     .map((name) => `${folder}${name}`);
 
-const MAPS = ['', 'src/', 'examples/', 'campaigns/', 'harness/'];
+const MAPS = ['', 'src/', 'src/durable/', 'examples/', 'campaigns/', 'harness/'];
 
 /** The pages at the root, the maps of its folders, and docs/ without the generated reference. */
 export const PAGES = [

@@ -10,7 +10,7 @@ export interface QueuedStep {
 
 /**
  * The reasons are listed in the order in which an entity meets them between becoming due and
- * running, as ARCHITECTURE.md describes.
+ * running, as src/durable/README.md describes.
  */
 export type Holder =
   | {

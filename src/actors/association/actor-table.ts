@@ -2,7 +2,9 @@ import type { DeadLetterReason } from '../../inspect/dead-letter.ts';
 import type { ActorException } from '../../inspect/reporter.ts';
 import type { ReplyTo, Sender } from './reply-to.ts';
 
-/** Whether a number from a peer can identify an actor. Number 0 is reserved for the service. */
+/**
+ * Whether a number from a peer can identify an actor. Number 0 is reserved for the system actor.
+ */
 export function isActorNumber(number: unknown): number is number {
   return Number.isSafeInteger(number) && typeof number === 'number' && number > 0;
 }
@@ -15,7 +17,7 @@ export class ActorTable extends Map<number, LocalActor> {
   /** Actors with a reserved slot that do not run yet. */
   #starting = 0;
 
-  /** Whether `maxActors` actors run or are being started, not counting the service. */
+  /** Whether `maxActors` actors run or are being started, not counting the system actor. */
   isFull(maxActors: number): boolean {
     return this.size + this.#starting > maxActors;
   }

@@ -155,8 +155,8 @@ export class IncomingAsks implements Asker {
 
   /**
    * Sends a short failure reply even though the outbox is full, for at most `maxPendingAsks` asks.
-   * Further callers time out. Asks to the service never get such a reply: its callers assume that a
-   * request was not carried out if it fails with anything but a timeout.
+   * Further callers time out. Asks to the system actor never get such a reply: its callers assume
+   * that a request was not carried out if it fails with anything but a timeout.
    */
   #refuse(by: number, ask: number, reason: AskReason, delivered: Delivered): void {
     if (by === SERVICE || this.#refusalsBeyondLimit >= this.#host.limits.maxPendingAsks) return;
@@ -176,8 +176,8 @@ export class IncomingAsks implements Asker {
     if (outbox === null) return;
     const { foreign, limits } = this.#host;
     const { isFull } = outbox;
-    // An answer of the service must not overtake earlier messages of the service, which may wait
-    // outside a full outbox.
+    // An answer of the system actor must not overtake earlier messages of the system actor, which
+    // may wait outside a full outbox.
     const target = by === SERVICE ? SERVICE : null;
     const isUrgent =
       isFull &&

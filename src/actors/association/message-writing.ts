@@ -68,7 +68,8 @@ export function writePayload(
   foreign: Foreign,
   target: number | null,
 ): void {
-  // Messages of the service keep the limit of values, as their receivers copy them or pass them on.
+  // Messages of the system actor keep the limit of values, as their receivers copy them or pass
+  // them on.
   const takesMany = outbox.takesManyValues && target !== SERVICE;
   let excess: Excess | null = null;
   try {

@@ -15,7 +15,7 @@ export interface PendingAsk extends Waiting {
 
 /**
  * The number of slots in the table. Each pending ask needs one, so this exceeds the most asks that
- * an association can have pending, including those to the service.
+ * an association can have pending, including those to the system actor.
  */
 const SLOTS = 2 * FIXED.maxPendingAsks;
 const MAX_ROUND = 2 ** 31 - 1;

@@ -15,7 +15,7 @@ export interface Resync extends ServicePart {
   request(association: Association): void;
 }
 
-/** `resend` makes each part of the service resend its state to the node. */
+/** `resend` makes each part of the system actor resend its state to the node. */
 export function createResync(
   { ports, retryQueue }: Pick<PartHost, 'ports' | 'retryQueue'>,
   resend: (association: Association) => void,

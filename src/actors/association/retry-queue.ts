@@ -38,7 +38,7 @@ export class RetryQueue {
     return this.#queues.get(association)?.length ?? 0;
   }
 
-  /** Sends to the service of the node. Never throws. */
+  /** Sends to the system actor of the node. Never throws. */
   sendToService(
     association: Association,
     message: ServiceSend,

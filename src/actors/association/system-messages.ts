@@ -1,5 +1,5 @@
 /**
- * The messages with which nodes manage each other's actors. They go to actor 0, the service.
+ * The messages with which nodes manage each other's actors. They go to actor 0, the system actor.
  *
  * Each method here is a message, which travels as `[name, ...parameters]`. Names, order and types
  * can never change; new parameters go to the end. To follow a message, search for its name: the

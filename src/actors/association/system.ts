@@ -1,5 +1,5 @@
 /**
- * The service is the built-in actor with the number 0 on every node. It handles the management
+ * The system actor is built into every node, with the number 0. It handles the management
  * messages that are declared in `service-messages.ts`.
  */
 import type { Limits } from '../../limits.ts';
@@ -37,19 +37,19 @@ type Fields = readonly unknown[];
 type SendHandler = (fields: Fields, from: Association) => void;
 type AskHandler = (fields: Fields, replyTo: ReplyTo, from: Association) => void;
 
-/** One run of this node, for the parts of its service. Each part picks the members it uses. */
+/** One run of this node, for the parts of its system actor. Each part picks the members it uses. */
 export interface PartHost extends AssociationHost {
   readonly self: { readonly id: NodeId; readonly uid: string };
   readonly ports: Pick<Ports, 'clock' | 'random' | 'counters'>;
   readonly limits: Limits;
   readonly table: ActorTable;
-  /** Queues service messages that must not be dropped while an outbox is full. */
+  /** Queues system messages that must not be dropped while an outbox is full. */
   readonly retryQueue: RetryQueue;
 }
 
 /**
- * A part of the service. It handles some of the messages, and is notified of nodes that come and
- * go.
+ * A part of the system actor. It handles some of the messages, and is notified of nodes that come
+ * and go.
  */
 export interface ServicePart {
   readonly sends?: SendHandlers;

@@ -8,7 +8,7 @@ import type { ServiceAsks, ServiceSends } from '../association/system-messages.t
 
 type Names = ReadonlySet<unknown>;
 
-/** Messages to the service of a node, and requests about entities. */
+/** Messages to the system actor of a node, and requests about entities. */
 type Name = keyof ServiceAsks | keyof ServiceSends | 'retry' | 'forget' | 'manage';
 
 function named(...names: readonly Name[]): Names {

@@ -63,7 +63,7 @@ export function readChange(wire: unknown): Change | null {
   if (kind !== 'name' && kind !== 'member') return null;
   if (typeof isPresent !== 'boolean' || !isActorName(name)) return null;
   if (!isWhole(number) || !isWhole(stamp)) return null;
-  // Actor 0 is the service of the node, and has no names.
+  // Actor 0 is the system actor of the node, and has no names.
   return number === 0 ? null : { entry: { kind, name, number, stamp }, isPresent };
 }
 

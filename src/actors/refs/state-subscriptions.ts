@@ -184,7 +184,9 @@ export class StateSubscriptions implements ServicePart {
   }
 }
 
-/** Asks the service about an actor. An AskError names the actor in place of the service. */
+/**
+ * Asks the system actor about an actor. An AskError names the actor in place of the system actor.
+ */
 export async function askAboutActor(
   association: Association,
   number: number,

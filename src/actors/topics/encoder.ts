@@ -5,7 +5,10 @@ import { ReentryError } from '../../node/session/outbox.ts';
 import { DATA, SERVICE } from '../../wire/data.ts';
 import { refusalOf, tooLarge } from '../association/message-writing.ts';
 
-/** Begins a one-way message to the service, whose payload is a MessagePack array of three items. */
+/**
+ * Begins a one-way message to the system actor, whose payload is a MessagePack array of three
+ * items.
+ */
 const HEAD = Uint8Array.of(DATA.send, SERVICE, 0x93);
 
 export class TopicEncoder {

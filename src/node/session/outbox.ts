@@ -185,9 +185,9 @@ export class Outbox {
   /**
    * Ends a message. Returns false, and drops the message, if it is too large.
    *
-   * Messages with the same `target` actor keep their order. Those for target 0, the service, keep
-   * their order with all others. With null the order does not matter. `isOneWay` means that the
-   * sender awaits no reply, so `abandon` counts the message.
+   * Messages with the same `target` actor keep their order. Those for target 0, the system actor,
+   * keep their order with all others. With null the order does not matter. `isOneWay` means that
+   * the sender awaits no reply, so `abandon` counts the message.
    */
   close(target: number | null = null, isOneWay = false): boolean {
     this.#isWriting = false;

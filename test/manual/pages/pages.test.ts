@@ -46,7 +46,7 @@ describe.each(PAGES)('the page %s', (page) => {
 });
 
 test('the layers in ARCHITECTURE.md include every folder of src/, and its drawing agrees with its table', () => {
-  const drawn = blockOf('ARCHITECTURE.md', '-> sharding ->');
+  const drawn = blockOf('ARCHITECTURE.md', '-> actors ->');
   const layers = drawn.split(/->|,|[{}\s]/).filter((word) => word !== '');
   const present = readdirSync(join(root, 'src'))
     .filter((name) => name !== 'README.md')
@@ -72,15 +72,24 @@ test('ARCHITECTURE.md names folders, files and classes that exist', () => {
   const text = sources.filter((name) => name.endsWith('.ts')).map((name) => read(`src/${name}`));
   const declared = [...text.join().matchAll(/\b(?:class|interface|const) (\w+)/g)];
   const known = new Set(declared.map(([, name]) => name));
+  const entities = read('src/durable/README.md');
   const diagrams = fencesOf('ARCHITECTURE.md')
     .map(({ code }) => code)
     .join();
   const named = [
-    ...backticked(page).filter((code) => /^[A-Z][a-z]+[A-Za-z]*$/.test(code)),
+    ...backticked(page + entities).filter((code) => /^[A-Z][a-z]+[A-Za-z]*$/.test(code)),
     ...(diagrams.match(/\b(?:[A-Z][a-z]+){2,}\b/g) ?? []),
   ];
   expect(named.length).toBeGreaterThan(10);
   expect(named.filter((name) => !known.has(name))).toEqual([]);
+});
+
+test('the map of entities lists each sub-folder of src/durable/', () => {
+  const rows = tableRows(section(read('src/durable/README.md'), 'Sub-folders'));
+  const folders = readdirSync(join(root, 'src/durable'), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => `${name}/`);
+  expect(rows.flatMap(([folder = '']) => backticked(folder)).sort()).toEqual(folders.sort());
 });
 
 test('SECURITY.md says how much a node reads before authentication', () => {

@@ -51,7 +51,9 @@ async function generate() {
   app.renderer.on(typedoc.Renderer.EVENT_END, () => {
     const { router } = app.renderer;
     for (const each of router.getLinkTargets()) {
-      targets.set(router.getFullUrl(each), each.getFriendlyFullName().split('.').slice(1));
+      // The URL of a member has the anchor of its owner too, but a link to that member does not.
+      const url = router.getFullUrl(each).replace(/#.*#/, '#');
+      targets.set(url, each.getFriendlyFullName().split('.').slice(1));
     }
   });
   try {

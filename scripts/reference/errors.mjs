@@ -8,7 +8,14 @@ const COMMON = ['code', 'hint', 'retryable', 'constructor', 'is', '[hasInstance]
 export const isError = ({ name, flags }, declaration, ts) =>
   name.endsWith('Error') && ts.isClassDeclaration(declaration) && !flags.isAbstract;
 
-export function errorSection(ts, source, { reflection, declaration, entries }, declarations) {
+/** `usualEntry` is the entry point that the page names once for all its errors. */
+export function errorSection(
+  ts,
+  source,
+  { reflection, declaration, entries },
+  declarations,
+  usualEntry,
+) {
   const member = (name) => reflection.children?.find((child) => child.name === name);
   const [errorCode, hint] = ['code', 'hint'].map((name) => member(name)?.type?.value);
   const fields = (reflection.children ?? [])
@@ -18,9 +25,15 @@ export function errorSection(ts, source, { reflection, declaration, entries }, d
       return `- ${code(field.name)}${comment && `: ${comment}`}`;
     });
   const from = new Intl.ListFormat('en-GB').format(entries.map(code));
+  const origin = [
+    errorCode && code(errorCode),
+    from !== code(usualEntry) && `${errorCode ? 'from' : 'From'} ${from}`,
+  ]
+    .filter(Boolean)
+    .join(', ');
   return blocks(
     `## ${reflection.name}`,
-    `${errorCode ? `${code(errorCode)}, from` : 'From'} ${from}. ${source.commentOf(declaration)}`.trim(),
+    `${origin && `${origin}.`} ${source.commentOf(declaration)}`.trim(),
     hint && `Hint: ${hint}`,
     fields.join('\n'),
     reasonTable(ts, source, declaration),

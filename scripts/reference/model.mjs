@@ -1,6 +1,7 @@
 // Rearranges TypeDoc's model, which has a module for each entry point, into one for each page.
 import { errorSection, isError } from './errors.mjs';
 import { slugOf } from './markdown.mjs';
+import { linkRepeats } from './repeats.mjs';
 import { Source } from './source.mjs';
 import { tableOf } from './tables.mjs';
 import { errorPageOf, TOPICS, topicOf } from './topics.mjs';
@@ -57,9 +58,8 @@ export class Model {
       const file = fileOf(declaration).slice('src/'.length);
       const topic = topicOf(reflection.name, file, entries);
       if (!KEEP_ERRORS.includes(topic.name) && isError(reflection, declaration, ts)) {
-        this.pages
-          .get(errorPageOf(file))
-          .errors.push(errorSection(ts, this.source, each, this.#declarations));
+        const { errors, entry } = this.pages.get(errorPageOf(file));
+        errors.push(errorSection(ts, this.source, each, this.#declarations, entry));
         continue;
       }
       if (!this.pages.has(topic.name)) this.pages.set(topic.name, newPage(topic));
@@ -81,14 +81,19 @@ export class Model {
 
   #simplify(project, exported) {
     const { IntrinsicType, ReflectionKind } = this.#typedoc;
-    const described = new Set(exported.map(({ declaration }) => declaration));
-    for (const [reflection, declaration] of this.#declarations) {
-      // An inherited member is described with its own type, if that is exported and named as a base.
-      const bases = this.#declarations.get(reflection.parent)?.heritageClauses ?? [];
-      const isNamed = bases.some((base) =>
-        base.getText().split(/\W+/).includes(declaration.parent.name?.text),
+    const basesOf = (declaration) => {
+      const names = (declaration?.heritageClauses ?? []).flatMap((each) =>
+        each.getText().split(/\W+/),
       );
-      const isRepeated = reflection.inheritedFrom && isNamed && described.has(declaration.parent);
+      return exported
+        .filter((each) => each.declaration !== declaration && names.includes(each.reflection.name))
+        .flatMap((each) => [each.declaration, ...basesOf(each.declaration)]);
+    };
+    for (const [reflection, declaration] of this.#declarations) {
+      // An inherited member is described with its own type, if the links to the bases lead there.
+      const isRepeated =
+        reflection.inheritedFrom &&
+        basesOf(this.#declarations.get(reflection.parent)).includes(declaration.parent);
       if (isRepeated || isForXState(reflection, declaration)) project.removeReflection(reflection);
     }
     // A mapped type, like that of the option `limits`, would repeat the table that it maps.
@@ -107,14 +112,16 @@ export class Model {
   /** Call it after the conversion, when links are resolved and members are grouped. */
   arrange() {
     const { ReflectionGroup } = this.#typedoc;
-    for (const { module, exports } of this.pages.values()) {
-      if (!module) continue;
-      for (const { reflection } of exports) this.#moveDetails(reflection);
+    const modules = [...this.pages.values()].flatMap(({ module }) => module ?? []);
+    for (const module of modules) {
       const sorted = module.groups.flatMap(({ children }) => children.toSorted(byName));
       const group = new ReflectionGroup('Exports', module);
       group.children = sorted.toSorted((a, b) => rankOf(b) - rankOf(a));
       module.groups = [group];
     }
+    const exports = modules.flatMap(({ groups }) => groups[0].children);
+    linkRepeats(this.#typedoc, exports);
+    for (const each of exports) this.#moveDetails(each);
   }
 
   /** A cell holds one paragraph, so the rest of a property's comment gets a heading below. */
@@ -147,10 +154,10 @@ const byName = (a, b) => (a.name < b.name ? -1 : 1);
 /** A page begins with its main exports, which are those with an example. */
 function rankOf(reflection) {
   const comments = [reflection, ...(reflection.signatures ?? [])].map(({ comment }) => comment);
-  return (
-    Number(/^(?:Cluster(?:Config|Event|Error)?|WarningCode)$/.test(reflection.name)) * 2 +
-    Number(comments.some((comment) => comment?.getTag('@example')))
+  const isFirst = /^(?:Cluster(?:Config|Event|Error)?|EntitiesOf|WarningCode)$/.test(
+    reflection.name,
   );
+  return Number(isFirst) * 2 + Number(comments.some((comment) => comment?.getTag('@example')));
 }
 
 function move(reflection, module) {

@@ -11,7 +11,7 @@ const NOTICE =
  * comment adds to it.
  */
 const REPEATS =
-  /^#+ (?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of|Extended by)\n/;
+  /^#+ (?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of|Extended by|Type Declaration)\n/;
 
 const TABLES = { metrics: metricTables, commands: commandTables, 'command-rules': commandRules };
 
@@ -24,12 +24,18 @@ export function pagesOf({ pages, source }, written) {
           .slice(1)
       : [];
     const [first, ...rest] = sections.map((section) =>
-      withErrorLinks(exportSection(section, page.tables), page, [...pages.values()]),
+      withErrorLinks(
+        withReasonLink(exportSection(section, page.tables), [...pages.values()]),
+        page,
+        [...pages.values()],
+      ),
     );
     const text = blocks(
       `# ${page.title}`,
       NOTICE,
-      page.errors.length > 0 ? page.about : `${page.about} ${importsOf(page.exports)}`.trim(),
+      page.errors.length > 0
+        ? `${page.about} Import an error from ${code(page.entry)}, unless its section names other entry points.`
+        : `${page.about} ${importsOf(page.exports)}`.trim(),
       first,
       ...page.errors.toSorted(),
       ...rest,
@@ -69,6 +75,8 @@ function exportSection(written, tables) {
     .replaceAll('\n***\n', '')
     .replace(/<a id="[^"]*"><\/a> /g, '')
     .replace(/^(#+) `abstract` /gm, '$1 ')
+    // The code of an accessor or a constructor begins with `get` or `new`, so it needs no label.
+    .replace(/^#+ (?:Get Signature|Constructor)\n\n/gm, '')
     // Markdown needs no escape inside a word, where it hides a name from a search of the text.
     .replace(/(?<=[A-Za-z\d])\\_(?=[A-Za-z\d])/g, '_')
     .split(/^(?=#+ )/m);
@@ -98,6 +106,26 @@ function withErrorLinks(section, page, allPages) {
   return section.replace(/(?<=^#+ Throws\n\n).+/gm, (line) =>
     line.replace(/(?<![`[#])\b\w+Error\b/g, linked),
   );
+}
+
+/** A type that lists the reasons of an error links to that error's table, which explains them. */
+function withReasonLink(section, allPages) {
+  return section.replace(/^One of `.+/m, (line) => {
+    const reasons = line.match(/\w+(?='`)/g).join();
+    for (const { name: page, errors } of allPages) {
+      const error = errors.find(
+        (each) =>
+          each
+            .match(/(?<=^\| `)\w+(?=` \|)/gm)
+            ?.toSorted()
+            .join() === reasons,
+      );
+      if (!error?.includes('\n- `reason`')) continue;
+      const [{ name, anchor }] = headingsOf(error);
+      return `A reason of [${name}](${page}.md#${anchor}).`;
+    }
+    return line;
+  });
 }
 
 /** "Default 3." or "Default: none.", up to the end of the sentence. */

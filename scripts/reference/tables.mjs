@@ -81,7 +81,9 @@ function eventTable(source, declaration) {
       at === 0 ? code(type) : '',
       code(`${field.name.text}${field.questionToken ? '?' : ''}`),
       code(field.type.getText()),
-      source.commentOf(field),
+      field.parent.name?.text === 'DeadLetter' && source.commentOf(field)
+        ? 'See [DeadLetter](actors.md#deadletter).'
+        : source.commentOf(field),
     ]),
   );
   return blocks(

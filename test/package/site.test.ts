@@ -67,7 +67,7 @@ describeBrowser('the site', () => {
     });
 
     await page.goto(url);
-    await expect.poll(() => page.locator('h1').textContent()).toContain('Statecharts that outlive');
+    await expect.poll(() => page.locator('h1').textContent()).toContain('A cluster of statecharts');
     const paths = page.locator('section:has(#choose-your-path) article li:first-child a');
     await expect
       .poll(() => paths.evaluateAll((links) => links.map((link) => link.getAttribute('href'))))

@@ -1,8 +1,8 @@
-/** The home page of the site: its program does what the page says. */
+/** The home page of the site: its programs do what the page says. */
 import { expect, test } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
 import { describeSqlite } from '../../support/sqlite.ts';
-import { runFiles } from '../pages/run-program.ts';
+import { runFiles, runProgram } from '../pages/run-program.ts';
 import { folderWith, replaced } from './load-source.ts';
 
 const program = blockOf('docs/home.md', '// shop.ts');
@@ -11,7 +11,22 @@ const TO_THE_END = `
   console.log((await order.snapshot())?.value);
   await Cluster.stop();`;
 
-describeSqlite('the program of the home page', () => {
+test('the first program of the home page, started as the page says, calls the service of another process', async () => {
+  const source = blockOf('docs/home.md', '// greet.mjs');
+  const page = sourceOf('docs/home.md')
+    .replaceAll('4001', `${await freePort()}`)
+    .replaceAll('4002', `${await freePort()}`);
+  const [first = '', second = ''] = page.match(/(?<=`node greet\.mjs )[^`]+/g) ?? [];
+  const server = runProgram(`${source}console.log('ready');`, { args: first.split(' ') });
+  await server.until(/ready\n/);
+
+  const caller = runProgram(source, { args: second.split(' ') });
+  await caller.until(/\n/);
+  expect(page).toContain(`prints \`${caller.stdout.trim()}\``);
+  expect(server.stderr + caller.stderr).toBe('');
+});
+
+describeSqlite('the order on the home page', () => {
   test('charges the order, and does not charge it again when the program runs a second time', async () => {
     const cwd = folderWith({});
     for (const printed of [/^charging with the key orders\/o-17\S+\npaid\n$/, /^paid\n$/]) {

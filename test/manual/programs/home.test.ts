@@ -1,9 +1,10 @@
 /** The home page of the site: its programs do what the page says. */
 import { expect, test } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
+import { freePort } from '../../support/free-port.ts';
 import { describeSqlite } from '../../support/sqlite.ts';
 import { runFiles, runProgram } from '../pages/run-program.ts';
-import { folderWith, replaced } from './load-source.ts';
+import { folderWith, replaced, sourceOf } from './load-source.ts';
 
 const program = blockOf('docs/home.md', '// shop.ts');
 const TO_THE_END = `

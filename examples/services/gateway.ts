@@ -4,7 +4,10 @@ import { sendEvents } from './events.ts';
 import { startNode } from './node.ts';
 import type { methods } from './pricing.ts';
 
-const pricing = Cluster.actors.service<typeof methods>('pricing', { by: 'leastPending' });
+const pricing = Cluster.actors.service<typeof methods>('pricing', {
+  by: 'leastPending',
+  timeoutMs: 5_000,
+});
 
 async function route(url: string, meta: object) {
   if (url === '/nodes') {

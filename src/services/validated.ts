@@ -5,6 +5,7 @@ import {
   type StandardSchema,
   validatorOf,
 } from '../actors/running/standard-schema.ts';
+import { isPrompt } from '../actors/running/zod-validator.ts';
 import { isThenable } from '../codec/realm.ts';
 import { InvalidArgumentError } from '../errors/actors.ts';
 import { ServiceError } from '../errors/service.ts';
@@ -56,7 +57,7 @@ export function validated<TInput, TOutput, TReply, TMeta extends object = Record
     if (isThenable(result)) {
       result = await result;
       // A test that calls the method directly may pass no call, or one without a signal.
-      call?.signal?.throwIfAborted();
+      if (!isPrompt(result)) call?.signal?.throwIfAborted();
     }
     if (result.issues === undefined) return await run.call(this, result.value as TOutput, call);
     const issues = plainIssues(result.issues, SERVICES.maxIssues);

@@ -23,6 +23,29 @@ describeRelease(OLD, 'programs for release', () => {
     expect(resultsOf(OLD, program)).toEqual(Array(2).fill(['ann', 'count']));
   });
 
+  test.each(['zod', 'zod/v3', 'zod/mini'])(
+    'with a synchronous schema of %s, calls run in order, even if they are cancelled',
+    (library) => {
+      const program = `
+        import { validated } from 'chartmesh';
+        import { createSimulation } from 'chartmesh/testing';
+        import { z } from ${JSON.stringify(import.meta.resolve(library))};
+        const sim = createSimulation({ seed: 1, nodes: 1 });
+        sim.start();
+        await sim.waitForConvergence();
+        const { actors } = sim.node('n1').cluster;
+        const result = [];
+        const add = validated(z.array(z.number()), (rows) => result.push(rows.length));
+        await sim.settle(actors.serve('rows', { add }));
+        const user = new AbortController();
+        const ask = (count, options) => actors.service('rows').ask('add', Array(count).fill(1), options);
+        const calls = [ask(20_000, { signal: user.signal }), ask(1, { signal: user.signal }), ask(2)];
+        user.abort();
+        await sim.settle(Promise.allSettled(calls));`;
+      expect(resultsOf(OLD, program)).toEqual(Array(2).fill([20_000, 1, 2]));
+    },
+  );
+
   test('a late HTTP/2 request that waits for the node to stop is answered', () => {
     const code = `const session = http.connect(url);
       const call = async () => (session.request().resume(), (await once(server, 'stream'))[0]);

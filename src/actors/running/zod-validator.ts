@@ -33,8 +33,14 @@ export function isZodSchema(schema: StandardSchema): schema is ZodSchema {
 /** With zod 3 and zod/mini, the result is always a promise. */
 export function zodValidator(schema: ZodSchema): Validate {
   if (isChained(schema)) return singleRun(schema);
-  const validate = (value: unknown) => schema.safeParseAsync(value).then(resultOf);
-  return '_zod' in schema ? validate : inOrder(validate);
+  return inOrder((value) => schema.safeParseAsync(value).then(resultOf));
+}
+
+const promptResults = new WeakSet<SchemaResult>();
+
+/** Whether this result has come as a promise although no check of its schema had to wait. */
+export function isPrompt(result: SchemaResult): boolean {
+  return promptResults.has(result);
 }
 
 /** For where a schema must be synchronous. No value affects the result for a later one. */
@@ -89,10 +95,15 @@ function singleRun(schema: ChainedSchema): Validate {
 function inOrder(validate: (value: unknown) => Promise<SchemaResult>): Validate {
   return async (value) => {
     const result = validate(value);
-    result.catch(() => {});
+    let prompt: SchemaResult | undefined;
+    const note = (settled: SchemaResult) => {
+      prompt = settled;
+    };
+    result.then(note, () => {});
     // Only a tick that is requested from a microtask runs after all microtasks.
     await undefined;
     await new Promise<void>((resolve) => systemClock.endOfTurn(resolve));
+    if (prompt) promptResults.add(prompt);
     return result;
   };
 }

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
@@ -61,6 +62,19 @@ describe.each([
     state.isDown = false;
     await expect(add('ann', undefined as never)).rejects.toMatchObject({ code: 'invalid' });
     expect([await add('bob', undefined as never), state.queries]).toEqual(['bob', 3]);
+  });
+
+  test('a call that is cancelled while a check waits does not run', async () => {
+    const user = new AbortController();
+    const isFree = () => setImmediate(true).finally(() => user.abort());
+    const add = validated(schemaOf(isFree), (name) => name);
+    const call = add('bob', { signal: user.signal } as never);
+    await expect(call).rejects.toMatchObject({ name: 'AbortError' });
+  });
+
+  test('a cancelled call runs if no check had to wait', async () => {
+    const add = validated(schemaOf(database().isFree), () => 'ran');
+    expect(await add(undefined, { signal: AbortSignal.abort() } as never)).toBe('ran');
   });
 
   test('messages that need no asynchronous check are accepted after one that did', async () => {

@@ -53,6 +53,8 @@ export class WaitingCalls {
     const { slots } = call.method;
     if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
     if (!slots || slots.take()) {
+      // In a stop the call starts at once, but it must not overtake those that wait.
+      if (this.#isStopping) this.line.runWhile(() => true);
       if (this.line.admits(call, call.readAt) || this.#isStopping) return call.start(call.readAt);
       this.line.add(new WaitingCall(this, call, true));
     } else if (this.#isStopping && this.#hasOtherReplica(call)) call.refuse('no_actor');

@@ -72,9 +72,65 @@ describeRelease(OLD, 'programs for release', () => {
       IDS,
     ],
     [
+      'calls that arrive in a stop do not overtake the backlog',
+      blocking(`const result = [];
+        const replica = await actors.serve('shop', { work: (id) => block() && result.push(id) });
+        actors.behaviors.register('stopper', () => void replica.stop({ timeoutMs: 600_000 }));
+        const stopper = await actors.spawn('stopper');
+        await burst((id) => (id === 10 && stopper.send('stop'), id));`),
+      IDS,
+    ],
+    [
+      'a message that is sent after the replies of a backlog is handled after all its calls',
+      blocking(`const seen = [];
+        await actors.serve('shop', { work: (id) => block() && seen.push(id) });
+        actors.behaviors.register('commit', () => seen);
+        const commit = await actors.spawn('commit');
+        await burst((id) => id);
+        const result = await commit.ask('commit');`),
+      IDS,
+    ],
+    [
+      'nested calls in a backlog have time left',
+      blocking(`await actors.serve('stock', { count: (id, { timeoutMs }) => timeoutMs > 0 && id });
+        await actors.serve('shop', { work: (id, call) => block() && actors.service('stock').ask('count', id, call) });
+        const result = await burst((id) => id);`),
+      IDS,
+    ],
+    [
+      'a cancellation reaches a nested call whose outer method never reads its signal',
+      blocking(`const user = new AbortController();
+        const aborted = new Promise((resolve) => actors.serve('stock', {
+          count(_, { signal }) {
+            signal.addEventListener('abort', () => resolve('aborted'));
+            user.abort();
+            return aborted;
+          },
+        }));
+        await actors.serve('shop', { work: (id, call) => actors.service('stock').ask('count', id, call) });
+        const outcome = actors.service('shop').ask('work', 1, { signal: user.signal, timeoutMs: 600_000 });
+        const result = [await outcome.catch(({ reason }) => reason), await aborted];`),
+      ['cancelled', 'aborted'],
+    ],
+    [
       '`service` is a callback of `map`',
       blocking(`const result = ['a', 'b'].map(actors.service, actors).map(({ name }) => name);`),
       ['a', 'b'],
+    ],
+    [
+      'a burst of large calls is shared by the replicas in turn, and each call runs once',
+      simulated(`const ran = [];
+        for (const n of [2, 3]) await sim.settle(on(n).serve('shop', { work: ({ id }) => ran.push(id) && n }));
+        const ask = (_, id) => on(1).service('shop').ask('work', { id, bytes: new Uint8Array(500_000) });
+        const replies = await sim.settle(Promise.all(Array.from({ length: 40 }, ask)));
+        const result = [ran.length, new Set(ran).size, replies.filter((n) => n === 2).length];`),
+      [40, 40, 20],
+    ],
+    [
+      'a method takes and returns a list just within the old limit',
+      simulated(`await sim.settle(on(2).serve('shop', { work: (rows) => rows }));
+        const result = (await sim.settle(on(1).service('shop').ask('work', Array(64_000).fill(1)))).length;`),
+      64_000,
     ],
     [
       'a method whose database was down refuses nothing afterwards',

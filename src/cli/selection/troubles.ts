@@ -208,7 +208,10 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const what = finding.isDebounced
         ? `debounced ${finding.count === 1 ? 'key is' : 'keys are'} stale`
         : 'failed';
-      const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. Fix the cause, ${next}`;
+      const fix = finding.isDebounced
+        ? 'If a job is gone, post `run` or `cancel` to its key. Otherwise fix'
+        : 'Fix';
+      const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. ${fix} the cause, ${next}`;
       return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}${what}${detail}`, remedy);
     }
     case 'late':

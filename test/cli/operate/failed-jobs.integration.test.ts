@@ -109,7 +109,7 @@ test('for the failed jobs of a debounced kind, `doctor` counts the stale keys', 
 
   const listing = 'ls entities index.debounced --state stale';
   await expect.poll(() => cli('doctor')).toContain('1 debounced key is stale');
-  expect(await cli('doctor')).toContain('chartmesh retry index.debounced --failed');
+  expect(await cli('doctor')).toMatch(/is gone, post `run` .* retry index\.debounced --failed/);
   await expect.poll(() => cli(...listing.split(' '))).toContain('index.debounced/home');
   for (const args of [['index.debounced', '--state', 'stale', '--yes'], ['index.debounced/home']]) {
     const { stderr } = await callProgram(['retry', ...args, '--seed', node.id]);

@@ -130,8 +130,17 @@ export class Audit {
     if (link.queuedAtMs === null || link.isClosed || link.isEnding) return;
     // Only sessions are monitored; before that, the handshake timeouts apply.
     const mostMs = 1.1 * silenceLimitMs + 3_600 + 2 * this.#frozenMs(watch, link.queuedAtMs);
-    if (this.#scene.now() <= link.queuedAtMs + mostMs) return;
+    if (this.#scene.now() <= link.queuedAtMs + mostMs + this.#peerFrozenMs(watch, link)) return;
     this.#note(watch, 'D8', `keeps a link to ${to} that takes nothing since ${link.queuedAtMs}`);
+  }
+
+  /** A peer reports how long it has received nothing, and leaves its own pauses out of that time. */
+  #peerFrozenMs({ words }: Watch, link: TappedLink): number {
+    const { troubles, now, plan } = this.#scene;
+    const peer = [...words.values()].find((word) => word.link === link);
+    if (!peer || link.queuedAtMs === null) return 0;
+    const { lastedMs } = troubles.within(node(peer.index), 'frozen', link.queuedAtMs, now());
+    return Math.min(lastedMs, 2 * plan.silenceLimitMs);
   }
 
   #frozenMs({ member }: Watch, sinceMs: number): number {

@@ -4,6 +4,7 @@ import { resultsOf } from './outputs.ts';
 import { describeRelease } from './release.ts';
 
 const OLD = '1.1.0';
+const CHILD_PROCESS = new URL('../../harness/child-process.mjs', import.meta.url).href;
 
 /** The job fails for the text `bad`, and keeps retrying for the text `slow`. */
 const KINDS = `
@@ -49,7 +50,7 @@ describeRelease(OLD, 'programs for release', () => {
     [
       '`doctor --strict` succeeds although a key is stale',
       `${KINDS}
-        import { spawn } from 'node:child_process';
+        import { spawn } from '${CHILD_PROCESS}';
         import { once } from 'node:events';
         import { setTimeout as sleep } from 'node:timers/promises';
         import { createTestCluster } from 'chartmesh/testing';

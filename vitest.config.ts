@@ -20,9 +20,13 @@ const MOCKING = [
 
 /**
  * Without the certificates of the machine, which Node.js and `openssl` would read at each start.
- * That takes longer than the rest of the start.
+ * That takes longer than the rest of the start. A test that installs packages restores them.
  */
-const env = { NODE_EXTRA_CA_CERTS: '', SSL_CERT_FILE: '/dev/null' };
+const env = {
+  NODE_EXTRA_CA_CERTS: '',
+  SSL_CERT_FILE: '/dev/null',
+  CHARTMESH_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
+};
 
 /** The gate names a file for each run, and prints its summary from these reports. */
 const report = process.env.CHARTMESH_REPORT;

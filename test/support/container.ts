@@ -45,8 +45,11 @@ function copy(files: readonly string[], patterns: readonly string[], to: string)
   }
 }
 
-/** The environment without the variables that `npm run` and the test runner set. */
+/**
+ * The environment without the variables that `npm run` and the test runner set. It has the
+ * machine's certificates, because npm may need them to reach its registry.
+ */
 function ownEnv(): NodeJS.ProcessEnv {
   const { NODE_ENV: _, NODE_OPTIONS: __, INIT_CWD: ___, ...env } = process.env;
-  return env;
+  return { ...env, NODE_EXTRA_CA_CERTS: env.CHARTMESH_EXTRA_CA_CERTS };
 }

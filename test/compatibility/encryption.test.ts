@@ -1,9 +1,9 @@
-/** Links to earlier releases stay signed, while those between nodes of today are encrypted. */
+/** Links to releases before 1.1.0 stay signed, while those between later nodes are encrypted. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterConfig } from '../../src/index.ts';
 import { type Build, Member, type Scene } from './member.ts';
 import { SECRET } from './mixed-cluster.ts';
-import { describeRelease, describeReleases } from './release.ts';
+import { describeRelease, describeReleases, isSince } from './release.ts';
 
 async function start(build: Build, config: ClusterConfig) {
   const member = await Member.start(build, { ...config, clusterSecret: SECRET });
@@ -30,7 +30,8 @@ describeReleases('a link with a secret to release', (release) => {
           );
           return { isEchoed, ...opened };
         }, old.id);
-        expect(await link).toMatchObject({ isEchoed: true, isEncrypted: tls });
+        const isEncrypted = tls || isSince('1.1.0', release);
+        expect(await link).toMatchObject({ isEchoed: true, isEncrypted });
       }
     },
   );

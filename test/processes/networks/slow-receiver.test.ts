@@ -155,7 +155,7 @@ describe('a member that does not read its answers', () => {
       'slow receiver, 16 MiB wait for it, some time after the flood: round trips of others, p99, against those without',
       MOST,
       least,
-      'times',
+      'times as long',
     );
   });
 });

@@ -34,6 +34,8 @@ const PROVIDER_WELL_AT_MS = 140_000;
 const STUCK_MS = 150_000;
 /** Longer than any retention of a plan, and than an entity stays in memory. */
 const COOL_DOWN_MS = 70_000;
+/** An entity's node keeps the last request of a watcher, and its timer, for up to 48 s. */
+const LAST_WATCH_MS = 50_000;
 const MAX_REPAIR_ROUNDS = 8;
 const OPERATIONS = { chat, debounced: editPage, pause, publish, setMetadata, steady, visit };
 const DIARY_ORACLES = [
@@ -89,8 +91,14 @@ async function playPhases(world) {
   judgeServices(world);
   judgeAvailability(world);
   await judgeRecords(world);
-  for (const { subscription } of world.diary.watches) subscription.unsubscribe();
+  await endWatches(world);
   await judgeRest(world, baseline);
+}
+
+async function endWatches(world) {
+  const open = world.diary.watches.filter(({ subscription }) => !subscription.closed);
+  for (const { subscription } of open) subscription.unsubscribe();
+  if (open.length > 0) await world.sleep(LAST_WATCH_MS);
 }
 
 async function playOperations(world) {

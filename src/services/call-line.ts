@@ -18,6 +18,9 @@ export class CallLine {
   #tickAt: number | undefined;
   /** True from the end of a slice until the line is empty and the node has had a pause. */
   #isPaused = false;
+  #isSettling = false;
+  /** How many waiting calls of each method have started since the last slice began. */
+  readonly #starts = new Map<string, number>();
   /** When the last slice began, and the length of the pause before it. */
   #sliceAt = Number.NEGATIVE_INFINITY;
   #pauseMs = 0;
@@ -32,6 +35,11 @@ export class CallLine {
     return this.#queue.bytes;
   }
 
+  /** True from a call of `letSettle` until the next slice. */
+  get isSettling(): boolean {
+    return this.#isSettling;
+  }
+
   /** Whether a call may start at once. */
   admits(call: TimedCall, now: number): boolean {
     if (this.#tickAt === undefined) {
@@ -44,6 +52,19 @@ export class CallLine {
 
   add(call: QueuedCall): void {
     this.#queue.add(call);
+    if (!this.#isPaused) this.#pause();
+  }
+
+  /** Notes the start of a waiting call, and returns the count of its method in this slice. */
+  countStart(method: string): number {
+    const count = (this.#starts.get(method) ?? 0) + 1;
+    this.#starts.set(method, count);
+    return count;
+  }
+
+  /** Ends the slice early, so that the promises of running calls can settle. */
+  letSettle(): void {
+    this.#isSettling = true;
     if (!this.#isPaused) this.#pause();
   }
 
@@ -85,8 +106,10 @@ export class CallLine {
   #runSlice(pauseMs: number): void {
     this.#sliceAt = this.#clock.now();
     this.#pauseMs = pauseMs;
-    this.runWhile((next) => this.#isInSlice(next, this.#clock.now()));
-    if (this.#queue.first || this.#needsPause(this.#sliceAt)) this.#pause();
+    this.#isSettling = false;
+    this.#starts.clear();
+    this.runWhile((next) => !this.#isSettling && this.#isInSlice(next, this.#clock.now()));
+    if (this.#queue.first || this.#isSettling || this.#needsPause(this.#sliceAt)) this.#pause();
     else this.#isPaused = false;
   }
 }

@@ -30,6 +30,7 @@ interface WaitingHost {
   readonly node: ActorNode;
   readonly service: string;
   readonly loadReports: LoadReports;
+  hasFullMailbox(method: string): boolean;
   /** Called when a waiting call has started or failed. */
   checkIdle(): void;
 }
@@ -53,10 +54,9 @@ export class WaitingCalls {
     const { slots } = call.method;
     if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
     if (!slots || slots.take()) {
-      // In a stop the call starts at once, but it must not overtake those that wait.
-      if (this.#isStopping) this.line.runWhile(() => true);
-      if (this.line.admits(call, call.readAt) || this.#isStopping) return call.start(call.readAt);
+      if (this.line.admits(call, call.readAt)) return call.start(call.readAt);
       this.line.add(new WaitingCall(this, call, true));
+      if (this.#isStopping) this.#runLine();
     } else if (this.#isStopping && this.#hasOtherReplica(call)) call.refuse('no_actor');
     else if (slots.queue.bytes >= this.#maxQueueBytes) {
       this.host.loadReports.refused(call.request.method, 'full');
@@ -74,8 +74,15 @@ export class WaitingCalls {
    */
   #makeRoom(from: Sender): void {
     const { maxPendingAsks } = this.host.node.limits;
+    const { line } = this;
     const asks = () => (from instanceof Association ? from.incomingAsks.open.size : 0);
-    this.line.runWhile(() => this.line.bytes > this.#maxQueueBytes || asks() >= maxPendingAsks);
+    const hasTooManyAsks = () => asks() >= maxPendingAsks && !line.isSettling;
+    line.runWhile(() => line.bytes > this.#maxQueueBytes || hasTooManyAsks());
+  }
+
+  /** Runs the line without waiting for its slices, because a stop has little time. */
+  #runLine(): void {
+    this.line.runWhile(() => !this.line.isSettling);
   }
 
   /** Lets the calls wait for new methods, because the old ones may have lost their resources. */
@@ -100,7 +107,7 @@ export class WaitingCalls {
         waiting.refuse('no_actor');
     }
     // The stop may have been called by a method, whose caller should get its reply first.
-    this.host.node.ports.clock.endOfTurn(() => this.line.runWhile(() => true));
+    this.host.node.ports.clock.endOfTurn(() => this.#runLine());
   }
 
   /** Returns all waiting calls to their callers, who then ask another replica. */
@@ -153,8 +160,22 @@ class WaitingCall extends QueuedCall {
     if (now - this.readAt >= this.timeoutMs) return this.#expire(now);
     if (mustRefuse(call.method.load, call, now)) return this.#shed(now);
     this.leave();
+    const hadRoom = !host.hasFullMailbox(call.request.method);
     runWithoutContext(() => call.start(now));
+    if (hadRoom) this.#started();
     host.checkIdle();
+  }
+
+  /**
+   * Even a quick `async` method counts as running until the next pause, so a slice ends once it has
+   * filled a mailbox. That does not apply if most of those calls are older. Their method is slow,
+   * and waiting for it would hold up the other methods.
+   */
+  #started(): void {
+    const { host, line } = this.#owner;
+    const { method, request } = this.call;
+    const areMostNew = 2 * line.countStart(method.fullName) > host.node.limits.maxMailbox;
+    if (areMostNew && host.hasFullMailbox(request.method)) line.letSettle();
   }
 
   refuse(reason: 'busy' | 'timeout' | 'no_actor' | 'cancelled'): void {

@@ -72,6 +72,24 @@ describeRelease(OLD, 'programs for release', () => {
       IDS,
     ],
     [
+      'a stop answers a backlog of more quick `async` calls than a mailbox holds',
+      blocking(`let count = 0;
+        const replica = await actors.serve('shop', { work: async () => (count++ < 200 && block(), 'ok') });
+        let senders = 0;
+        actors.behaviors.register('stopper', () => void (++senders === 3 && replica.stop({ timeoutMs: 600_000 })));
+        const callers = [createTestCluster(), createTestCluster(), createTestCluster()];
+        const config = { host: '127.0.0.1', port: 0, seeds: [cluster.getLocalNodeId()] };
+        for (const [n, caller] of callers.entries()) await caller.start({ ...config, nodeName: 'c' + n });
+        const ask = (caller) => caller.actors.service('shop').ask('work', 0, { timeoutMs: 600_000 });
+        await Promise.all(callers.map(ask));
+        const stoppers = await Promise.all(callers.map((caller) => caller.actors.spawn('stopper', { on: config.seeds[0] })));
+        const calls = callers.flatMap((caller) => Array.from({ length: 6_000 }, () => ask(caller).catch(({ reason }) => reason)));
+        for (const stopper of stoppers) stopper.send('stop');
+        const result = [...new Set(await Promise.all(calls))];
+        for (const caller of callers) await caller.stop();`),
+      ['ok'],
+    ],
+    [
       'calls that arrive in a stop do not overtake the backlog',
       blocking(`const result = [];
         const replica = await actors.serve('shop', { work: (id) => block() && result.push(id) });

@@ -1,5 +1,6 @@
 /** Methods that block the thread. They advance the replica's clock instead of taking real time. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { EventEmitter, once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterConfig, ServiceMethod } from '../../src/index.ts';
 import { systemClock } from '../../src/system/clock.ts';
@@ -70,6 +71,75 @@ test('a full line refuses nothing, but runs its oldest calls without a pause', a
   // 63 calls fill the line, because each counts for 512 bytes besides its message.
   expect(new Set(await burst(100, 1_000 * MINUTE))).toEqual(new Set([undefined]));
   expect(order.indexOf('turn')).toBe(37);
+});
+
+test.each([
+  ['in slices', {}, false],
+  ['in a stop', {}, true],
+  ['at the limit of pending asks', { maxPendingAsks: 20 }, false],
+])('quick `async` calls that leave the line %s do not fill the mailbox', async (_, more, stops) => {
+  const stopped: Promise<void>[] = [];
+  const { block, burst, replica } = await blocking(
+    {
+      async work(id) {
+        if (id === 0) block(MINUTE);
+        if (id === 0 && stops) stopped.push(replica.stop({ timeoutMs: MINUTE }));
+        return id;
+      },
+    },
+    { limits: { maxMailbox: 3, ...more } },
+  );
+  expect(await burst(20, 10 * MINUTE)).toEqual([...Array(20).keys()]);
+  await Promise.all(stopped);
+});
+
+test('a method whose mailbox holds mostly older calls is refused, and does not end the slice', async () => {
+  const gate = new EventEmitter();
+  const order: string[] = [];
+  const { block, shop } = await blocking(
+    {
+      slow: () => once(gate, 'open').then(() => 'done'),
+      // The long pause makes the next slice so long that no delay of this test can use it up.
+      pause() {
+        setImmediate(() => block(MINUTE));
+        block(11 * MINUTE);
+      },
+      first: () => void setImmediate(() => order.push('turn')),
+      last: () => order.push('last') && gate.emit('open'),
+    },
+    { limits: { maxMailbox: 2 } },
+  );
+  const ask = (method: string) =>
+    shop.ask(method, 0, { timeoutMs: 100 * MINUTE }).catch(({ reason }) => reason);
+  const methods = ['pause', 'slow', 'pause', 'first', 'slow', 'slow', 'slow', 'last'];
+  const outcomes = (await Promise.all(methods.map(ask))).filter((_, id) => methods[id] === 'slow');
+  expect([outcomes, order[0]]).toEqual([['done', 'done', 'busy', 'busy'], 'last']);
+});
+
+test('a call that arrives in a stop runs after the older calls, without waiting for a slice', async () => {
+  const order: unknown[] = [];
+  const { block, cluster, replica, shop } = await blocking({
+    work: (id) => order.push(id) && block(MINUTE),
+  });
+  cluster.actors.behaviors.register('clerk', (message: string) => {
+    if (message === 'stop') void replica.stop({ timeoutMs: 10 * MINUTE });
+    else order.push(message);
+  });
+  const clerk = await cluster.actors.spawn('clerk');
+  const ask = (id: number) => shop.ask('work', id, { timeoutMs: 10 * MINUTE });
+  await Promise.all([ask(0), ask(1), clerk.send('stop'), ask(2), clerk.send('note')]);
+  expect(order).toEqual([0, 1, 2, 'note']);
+});
+
+test('a call that arrives in a stop does not start if it expires behind older calls', async () => {
+  const { block, cluster, replica, shop } = await blocking({ work: () => block(2 * MINUTE) });
+  cluster.actors.behaviors.register('stopper', () => void replica.stop({ timeoutMs: 10 * MINUTE }));
+  const stopper = await cluster.actors.spawn('stopper');
+  const ask = (timeoutMs: number) =>
+    shop.ask('work', 0, { timeoutMs }).catch(({ reason }) => reason);
+  const older = [ask(10 * MINUTE), ask(10 * MINUTE)];
+  stopper.send('stop');
+  expect(await Promise.all([...older, ask(MINUTE)])).toEqual([undefined, undefined, 'timeout']);
 });
 
 test('a call whose caller cancels it early still runs from the line, and then sees the abort', async () => {

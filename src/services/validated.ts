@@ -2,15 +2,16 @@ import {
   isSchema,
   issuesText,
   plainIssues,
+  type SchemaResult,
   type StandardSchema,
   validatorOf,
 } from '../actors/running/standard-schema.ts';
-import { isPrompt } from '../actors/running/zod-validator.ts';
 import { isThenable } from '../codec/realm.ts';
 import { InvalidArgumentError } from '../errors/actors.ts';
 import { ServiceError } from '../errors/service.ts';
 import { preview } from '../errors.ts';
 import { SERVICES } from '../limits/services.ts';
+import { runContained } from '../system/no-context.ts';
 import type { ServiceCall } from './methods.ts';
 
 /** A Standard Schema, with the types of the values that it takes and returns. */
@@ -53,14 +54,18 @@ export function validated<TInput, TOutput, TReply, TMeta extends object = Record
   }
   const validate = validatorOf(schema);
   return async function (this: unknown, input, call) {
-    let result = validate(input);
-    if (isThenable(result)) {
-      result = await result;
-      // A test that calls the method directly may pass no call, or one without a signal.
-      if (!isPrompt(result)) call?.signal?.throwIfAborted();
-    }
-    if (result.issues === undefined) return await run.call(this, result.value as TOutput, call);
-    const issues = plainIssues(result.issues, SERVICES.maxIssues);
-    throw new ServiceError('invalid', `Invalid input: ${issuesText(result.issues)}`, { issues });
+    const pending = validate(input);
+    if (!isThenable(pending)) return await run.call(this, outputOf<TOutput>(pending), call);
+    const result = await pending;
+    // A test that calls the method directly may pass no call, or one without a signal.
+    call?.signal?.throwIfAborted();
+    // Until a store is first used, Node.js 20 and 22 resume all promises in one shared context.
+    return await runContained(() => run.call(this, outputOf<TOutput>(result), call));
   };
+}
+
+function outputOf<TOutput>(result: SchemaResult): TOutput {
+  if (result.issues === undefined) return result.value as TOutput;
+  const issues = plainIssues(result.issues, SERVICES.maxIssues);
+  throw new ServiceError('invalid', `Invalid input: ${issuesText(result.issues)}`, { issues });
 }

@@ -2,9 +2,9 @@
 import { hash } from 'node:crypto';
 import type { EventObject } from 'xstate';
 import {
+  asyncValidatorOf,
   plainIssues,
   type StandardSchema,
-  validatorOf,
 } from '../actors/running/standard-schema.ts';
 import { copyOf } from '../codec/copy.ts';
 import type { Seen } from '../durable/live.ts';
@@ -199,7 +199,7 @@ async function resultOf(
   data: unknown,
   settings: Settings,
 ): Promise<unknown> {
-  const result = await inTime(validatorOf(schema)(data), 'A schema', settings);
+  const result = await inTime(asyncValidatorOf(schema)(data), 'A schema', settings);
   if (result.issues === undefined) return result.value;
   throw new Refusal('invalid', { issues: plainIssues(result.issues, WEB.maxIssues) });
 }

@@ -46,6 +46,31 @@ describeRelease(OLD, 'programs for release', () => {
     },
   );
 
+  test.each(['zod', 'zod/v3', 'zod/mini'])(
+    'with a synchronous schema of %s, a method starts before later calls and before its abort',
+    (library) => {
+      const program = `
+        import { validated } from 'chartmesh';
+        import { createSimulation } from 'chartmesh/testing';
+        import { z } from ${JSON.stringify(import.meta.resolve(library))};
+        const sim = createSimulation({ seed: 1, nodes: 1 });
+        sim.start();
+        await sim.waitForConvergence();
+        const { actors } = sim.node('n1').cluster;
+        const result = [];
+        const poll = validated(z.string(), (_, { signal }) => new Promise(() => {
+          result.push('poll');
+          signal.addEventListener('abort', () => result.push('abort'));
+        }));
+        await sim.settle(actors.serve('news', { poll, read: () => result.push('read') }));
+        const [news, user] = [actors.service('news'), new AbortController()];
+        const calls = [news.ask('poll', 'sport', { signal: user.signal }), news.ask('read')];
+        user.abort();
+        await sim.settle(Promise.allSettled(calls));`;
+      expect(resultsOf(OLD, program)).toEqual(Array(2).fill(['poll', 'read', 'abort']));
+    },
+  );
+
   test('a late HTTP/2 request that waits for the node to stop is answered', () => {
     const code = `const session = http.connect(url);
       const call = async () => (session.request().resume(), (await once(server, 'stream'))[0]);

@@ -4,6 +4,7 @@
 import * as v from 'valibot';
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
+import * as mini from 'zod/mini';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { expose, web } from '../../src/web/index.ts';
 import { exposeOrders, orderKind } from './orders.ts';
@@ -12,8 +13,8 @@ import { framesOf, requestOf, statesIn, WebNodes } from './web-nodes.ts';
 const never = () => new Promise<never>(() => {});
 
 /** The kind takes sizes up to 10, and the rules take any number. */
-async function padsOf(shop: WebNodes) {
-  const events = {} as { type: 'grow'; size: number } | { type: 'check' };
+async function padsOf(shop: WebNodes, isFree: () => Promise<boolean> = never) {
+  const events = {} as { type: 'grow'; size: number } | { type: 'check' } | { type: 'claim' };
   const kind = defineKind({
     name: 'pads',
     machine: createMachine({ types: { events }, on: { grow: {} } }),
@@ -29,6 +30,7 @@ async function padsOf(shop: WebNodes) {
     events: {
       grow: v.object({ size: v.number() }),
       check: v.pipeAsync(v.object({}), v.checkAsync(never)),
+      claim: mini.object({}).check(mini.refine(isFree)),
     },
     create: () => true,
   });
@@ -54,6 +56,17 @@ test('an async event schema that hangs is reported to `onError`, and the page ge
   const answer = await post({ type: 'check' });
   expect(answer).toMatchObject({ error: { reason: 'unavailable', delivered: 'no' } });
   expect(String(shop.errors[0]?.error)).toContain('A schema did not return');
+});
+
+test('an async check of zod/mini that rejects runs once, and is reported to `onError`', async () => {
+  const shop = await WebNodes.open();
+  let queries = 0;
+  const post = await padsOf(shop, async () => {
+    queries += 1;
+    throw new Error('the database is down');
+  });
+  expect(await post({ type: 'claim' })).toMatchObject({ error: { delivered: 'no' } });
+  expect([String(shop.errors[0]?.error), queries]).toEqual(['Error: the database is down', 1]);
 });
 
 test('a caller’s `until` in seconds instead of milliseconds causes a 500, and an error that says so', async () => {

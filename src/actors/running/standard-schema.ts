@@ -3,7 +3,13 @@
 import { isThenable } from '../../codec/realm.ts';
 import { shortened, textOf } from '../../errors/short-text.ts';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './schema-types.ts';
-import { isZodSchema, syncZodValidator, type Validate, zodValidator } from './zod-validator.ts';
+import {
+  asyncZodValidator,
+  isZodSchema,
+  syncZodValidator,
+  type Validate,
+  zodValidator,
+} from './zod-validator.ts';
 
 export type { SchemaIssue, SchemaResult, StandardSchema };
 
@@ -27,9 +33,11 @@ export function isSchema(value: unknown): value is StandardSchema {
   return version === 1 && typeof validate === 'function';
 }
 
-/** The function that runs a schema where the result may be a promise. */
+/** The function that runs a schema. It returns a promise only if the schema does. */
 export const validatorOf = cachedValidators(zodValidator);
-/** Like `validatorOf`, but the function returns a promise only if the schema does. */
+/** Like `validatorOf`, but the function may return a promise for any schema. */
+export const asyncValidatorOf = cachedValidators(asyncZodValidator);
+/** Like `validatorOf`, for where a promise is an error. */
 const syncValidatorOf = cachedValidators(syncZodValidator);
 
 function cachedValidators(forZod: typeof zodValidator): (schema: StandardSchema) => Validate {

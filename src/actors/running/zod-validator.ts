@@ -3,7 +3,6 @@
  * check returns a promise, it drops that promise and starts again. A check that then rejects is an
  * unhandled rejection, which ends the process. zod's asynchronous parser runs each check once.
  */
-import { systemClock } from '../../system/clock.ts';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './schema-types.ts';
 
 export type Validate = (value: unknown) => SchemaResult | Promise<SchemaResult>;
@@ -30,25 +29,23 @@ export function isZodSchema(schema: StandardSchema): schema is ZodSchema {
   return schema['~standard'].vendor === 'zod' && 'safeParseAsync' in schema;
 }
 
-/** With zod 3 and zod/mini, the result is always a promise. */
+/**
+ * Returns the result of a synchronous schema at once, so that no later call overtakes this one. With
+ * zod 3 and zod/mini only the Standard Schema can do that, so its fault remains for them.
+ */
 export function zodValidator(schema: ZodSchema): Validate {
-  if (isChained(schema)) return singleRun(schema);
-  return inOrder((value) => schema.safeParseAsync(value).then(resultOf));
-}
-
-const promptResults = new WeakSet<SchemaResult>();
-
-/** Whether this result has come as a promise although no check of its schema had to wait. */
-export function isPrompt(result: SchemaResult): boolean {
-  return promptResults.has(result);
+  return isChained(schema) ? singleRun(schema) : (value) => schema['~standard'].validate(value);
 }
 
 /** For where a schema must be synchronous. No value affects the result for a later one. */
 export function syncZodValidator(schema: ZodSchema): Validate {
-  if (isChained(schema)) return singleRun(schema);
-  if ('_zod' in schema) return (value) => schema['~standard'].validate(value);
   // The Standard Schema of zod 3 stays asynchronous once a check has returned a promise.
-  return (value) => resultOf(schema.safeParse(value));
+  return '_zod' in schema ? zodValidator(schema) : (value) => resultOf(schema.safeParse(value));
+}
+
+/** For where the result is always awaited. */
+export function asyncZodValidator(schema: ZodSchema): Validate {
+  return (value) => schema.safeParseAsync(value).then(resultOf);
 }
 
 function resultOf(parsed: Parsed): SchemaResult {
@@ -84,26 +81,5 @@ function singleRun(schema: ChainedSchema): Validate {
     return (
       result ?? parsed.then((late) => (late.success ? (late.data as SchemaResult) : late.error))
     );
-  };
-}
-
-/**
- * The asynchronous parser of zod 3 takes more microtasks for some inputs than for others, even in a
- * synchronous schema. Each result therefore waits until no microtask is left, so that the calls of
- * a method start in the order of their arrival.
- */
-function inOrder(validate: (value: unknown) => Promise<SchemaResult>): Validate {
-  return async (value) => {
-    const result = validate(value);
-    let prompt: SchemaResult | undefined;
-    const note = (settled: SchemaResult) => {
-      prompt = settled;
-    };
-    result.then(note, () => {});
-    // Only a tick that is requested from a microtask runs after all microtasks.
-    await undefined;
-    await new Promise<void>((resolve) => systemClock.endOfTurn(resolve));
-    if (prompt) promptResults.add(prompt);
-    return result;
   };
 }

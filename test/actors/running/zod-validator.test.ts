@@ -3,7 +3,11 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
 import { z as z3 } from 'zod/v3';
-import { check, validatorOf } from '../../../src/actors/running/standard-schema.ts';
+import {
+  asyncValidatorOf,
+  check,
+  validatorOf,
+} from '../../../src/actors/running/standard-schema.ts';
 import { validated } from '../../../src/index.ts';
 
 /** Vitest fails the run if one of the rejections of this check is unhandled. */
@@ -54,14 +58,24 @@ describe.each([
   ['zod/mini', (isFree: IsFree) => mini.optional(mini.string().check(mini.refine(isFree)))],
   ['zod 3', (isFree: IsFree) => z3.string().refine(isFree).optional()],
 ])('with %s', (_, schemaOf) => {
-  test('a check that throws in the very first call runs once, and fails only that call', async () => {
+  test('where the result is always awaited, a check that throws runs once', async () => {
     const { state, isFree } = database();
-    const add = validated(schemaOf(isFree), (name) => name);
+    const validate = asyncValidatorOf(schemaOf(isFree));
     state.isDown = true;
-    await expect(add('bob', undefined as never)).rejects.toThrow('the database is down');
+    await expect(validate('bob')).rejects.toThrow('the database is down');
     state.isDown = false;
-    await expect(add('ann', undefined as never)).rejects.toMatchObject({ code: 'invalid' });
-    expect([await add('bob', undefined as never), state.queries]).toEqual(['bob', 3]);
+    expect((await validate('ann')).issues).toHaveLength(1);
+    expect([await validate('bob'), state.queries]).toEqual([{ value: 'bob' }, 3]);
+  });
+
+  test('a check that catches its own errors refuses the call while its database is down', async () => {
+    const { state, isFree } = database();
+    const schema = schemaOf((name) => isFree(name).catch(() => false));
+    const add = validated(schema, (name) => name);
+    state.isDown = true;
+    await expect(add('bob', undefined as never)).rejects.toMatchObject({ code: 'invalid' });
+    state.isDown = false;
+    expect(await add('bob', undefined as never)).toBe('bob');
   });
 
   test('a call that is cancelled while a check waits does not run', async () => {

@@ -1,0 +1,18 @@
+/** Node.js 20 and 22 track promises only once a store was used, so this needs a fresh process. */
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+
+test('the first store that a method enters after an asynchronous schema stays with its call', () => {
+  const program = `
+    import { AsyncLocalStorage } from 'node:async_hooks';
+    import { validated } from 'chartmesh';
+    const user = new AsyncLocalStorage();
+    const schema = { '~standard': { version: 1, validate: async (value) => ({ value }) } };
+    const whoAmI = validated(schema, (name) => {
+      if (name) user.enterWith(name);
+      return user.getStore() ?? 'nobody';
+    });
+    console.log(...(await Promise.all([whoAmI('ann'), whoAmI()])));`;
+  const args = ['--input-type=module', '--eval', program];
+  expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).toBe('ann nobody\n');
+});

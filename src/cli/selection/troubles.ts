@@ -204,12 +204,13 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const detail = latest
         ? `; the latest, ${durationText(now - latest.at)} ago in ${latest.step}: ${latest.error} (${kind}/${latest.key})`
         : '';
-      const next = `then run: chartmesh retry ${finding.isDebounced ? quoted(kind + DEBOUNCED_SUFFIX) : name} --failed`;
+      const keys = quoted(kind + DEBOUNCED_SUFFIX);
+      const next = `then run: chartmesh retry ${finding.isDebounced ? keys : name} --failed`;
       const what = finding.isDebounced
         ? `debounced ${finding.count === 1 ? 'key is' : 'keys are'} stale`
         : 'failed';
       const fix = finding.isDebounced
-        ? 'If a job is gone, post `run` or `cancel` to its key. Otherwise fix'
+        ? `List the keys with \`chartmesh ls entities ${keys} --state stale\`. If the job of a key is gone, post \`run\` with its current input, or \`cancel\`. Otherwise fix`
         : 'Fix';
       const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. ${fix} the cause, ${next}`;
       return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}${what}${detail}`, remedy);

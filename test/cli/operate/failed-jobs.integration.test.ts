@@ -110,7 +110,7 @@ test('for the failed jobs of a debounced kind, `doctor` counts the stale keys', 
   const listing = 'ls entities index.debounced --state stale';
   await expect.poll(() => cli('doctor')).toContain('1 debounced key is stale');
   const advice = await cli('doctor');
-  expect(advice).toContain('If a job is gone, post `run` or `cancel` to its key.');
+  expect(advice).toContain(`List the keys with \`chartmesh ${listing}\`. If the job of a key is`);
   expect(advice).toContain('chartmesh retry index.debounced --failed');
   await expect.poll(() => cli(...listing.split(' '))).toContain('index.debounced/home');
   for (const args of [['index.debounced', '--state', 'stale', '--yes'], ['index.debounced/home']]) {

@@ -11,6 +11,8 @@ import type { Clock } from '../ports.ts';
 import { CallQueue, type QueuedCall } from './call-queue.ts';
 import { sliceMs, type TimedCall } from './overload.ts';
 
+type IsDue = (oldest: QueuedCall) => boolean;
+
 export class CallLine {
   readonly #queue = new CallQueue();
   readonly #clock: Clock;
@@ -18,9 +20,8 @@ export class CallLine {
   #tickAt: number | undefined;
   /** True from the end of a slice until the line is empty and the node has had a pause. */
   #isPaused = false;
-  #isSettling = false;
-  /** How many waiting calls of each method have started since the last slice began. */
-  readonly #starts = new Map<string, number>();
+  /** Set while the line waits for the microtasks, and holds the runs that continue afterwards. */
+  #postponed: IsDue[] | null = null;
   /** When the last slice began, and the length of the pause before it. */
   #sliceAt = Number.NEGATIVE_INFINITY;
   #pauseMs = 0;
@@ -33,11 +34,6 @@ export class CallLine {
 
   get bytes(): number {
     return this.#queue.bytes;
-  }
-
-  /** True from a call of `letSettle` until the next slice. */
-  get isSettling(): boolean {
-    return this.#isSettling;
   }
 
   /** Whether a call may start at once. */
@@ -55,23 +51,26 @@ export class CallLine {
     if (!this.#isPaused) this.#pause();
   }
 
-  /** Notes the start of a waiting call, and returns the count of its method in this slice. */
-  countStart(method: string): number {
-    const count = (this.#starts.get(method) ?? 0) + 1;
-    this.#starts.set(method, count);
-    return count;
-  }
-
-  /** Ends the slice early, so that the promises of running calls can settle. */
-  letSettle(): void {
-    this.#isSettling = true;
-    if (!this.#isPaused) this.#pause();
-  }
-
   /** Gives the oldest calls their turn, without a pause. */
-  runWhile(isDue: (oldest: QueuedCall) => boolean): void {
+  runWhile(isDue: IsDue): void {
     const queue = this.#queue;
-    while (queue.first && isDue(queue.first)) queue.first.takeTurn();
+    while (queue.first && isDue(queue.first)) {
+      if (this.#postponed) return void this.#postponed.push(isDue);
+      queue.first.takeTurn();
+    }
+  }
+
+  /** Starts no further call until the microtasks have run, in which quick `async` methods end. */
+  letSettle(): void {
+    if (this.#postponed) return;
+    const runs: IsDue[] = [];
+    this.#postponed = runs;
+    const resume = () => {
+      this.#postponed = null;
+      for (const isDue of runs) this.runWhile(isDue);
+    };
+    // Only a tick that is requested from a microtask runs after all microtasks.
+    void Promise.resolve().then(() => this.#clock.endOfTurn(resume));
   }
 
   #isInSlice(call: TimedCall, now: number): boolean {
@@ -106,10 +105,10 @@ export class CallLine {
   #runSlice(pauseMs: number): void {
     this.#sliceAt = this.#clock.now();
     this.#pauseMs = pauseMs;
-    this.#isSettling = false;
-    this.#starts.clear();
-    this.runWhile((next) => !this.#isSettling && this.#isInSlice(next, this.#clock.now()));
-    if (this.#queue.first || this.#isSettling || this.#needsPause(this.#sliceAt)) this.#pause();
+    // A virtual clock may end a pause without running any microtask.
+    this.#postponed = null;
+    this.runWhile((next) => this.#isInSlice(next, this.#clock.now()));
+    if (this.#queue.first || this.#needsPause(this.#sliceAt)) this.#pause();
     else this.#isPaused = false;
   }
 }

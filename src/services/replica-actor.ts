@@ -72,7 +72,8 @@ export class ReplicaActor implements LocalActor, CallHost {
     if (!method) return replyTo.fail('no_actor', 'no');
     this.counts.calls += 1;
     const writer = request.stream && new StreamWriter(this.node, from, request.stream, replyTo);
-    this.#waiting.enter(new IncomingCall(this, method, request, replyTo, trace, writer), from);
+    const call = new IncomingCall(this, method, request, replyTo, trace, writer);
+    this.#waiting.enter(call, from.incomingAsks);
   }
 
   hasFullMailbox(method: string): boolean {

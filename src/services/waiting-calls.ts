@@ -3,8 +3,7 @@
  * in the node's line. A call that fails here has not run, and its caller is told so.
  */
 import type { ActorNode } from '../actors/actor-node.ts';
-import { Association } from '../actors/association/association.ts';
-import type { Sender } from '../actors/association/reply-to.ts';
+import type { IncomingAsks } from '../actors/association/incoming-asks.ts';
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { SERVICES } from '../limits/services.ts';
 import type { Timer } from '../ports.ts';
@@ -50,51 +49,42 @@ export class WaitingCalls {
     this.#maxQueueBytes = SERVICES.queuesPerLine * node.limits.maxDataQueueBytes;
   }
 
-  enter(call: IncomingCall, from: Sender): void {
+  enter(call: IncomingCall, asks: IncomingAsks): void {
     const { slots } = call.method;
     if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
     if (!slots || slots.take()) {
       if (this.line.admits(call, call.readAt)) return call.start(call.readAt);
-      this.line.add(new WaitingCall(this, call, true));
+      this.line.add(new WaitingCall(this, call, asks, true));
       if (this.#isStopping) this.#runLine();
     } else if (this.#isStopping && this.#hasOtherReplica(call)) call.refuse('no_actor');
     else if (slots.queue.bytes >= this.#maxQueueBytes) {
       this.host.loadReports.refused(call.request.method, 'full');
       call.refuse('busy');
     } else {
-      slots.queue.add(new WaitingCall(this, call, false));
+      slots.queue.add(new WaitingCall(this, call, asks, false));
       this.host.loadReports.watchSlots(slots, call.request.method, call.timeoutMs);
     }
-    this.#makeRoom(from);
+    // A full line refuses nothing. Its oldest calls run at once, so that TCP holds further ones back.
+    this.line.runWhile(() => this.line.bytes > this.#maxQueueBytes);
   }
 
-  /**
-   * A full line refuses nothing. Its oldest calls run without a pause, so that TCP holds further
-   * ones back. Waiting calls are pending asks, so the line is also full at that limit.
-   */
-  #makeRoom(from: Sender): void {
-    const { maxPendingAsks } = this.host.node.limits;
-    const { line } = this;
-    const asks = () => (from instanceof Association ? from.incomingAsks.open.size : 0);
-    const hasTooManyAsks = () => asks() >= maxPendingAsks && !line.isSettling;
-    line.runWhile(() => line.bytes > this.#maxQueueBytes || hasTooManyAsks());
-  }
-
-  /** Runs the line without waiting for its slices, because a stop has little time. */
+  /** Runs the calls that wait now, without waiting for slices, because a stop has little time. */
   #runLine(): void {
-    this.line.runWhile(() => !this.line.isSettling);
+    const now = this.host.node.ports.clock.now();
+    this.line.runWhile(({ readAt }) => readAt <= now);
   }
 
   /** Lets the calls wait for new methods, because the old ones may have lost their resources. */
   moveTo(methods: ReadonlyMap<string, ServedMethod>): void {
-    const calls = [...this.all].map((waiting) => waiting.leave());
-    for (const call of calls) {
+    const calls = [...this.all];
+    for (const waiting of calls) waiting.leave();
+    for (const { call, asks } of calls) {
       const method = methods.get(call.request.method);
       if (method) call.moveTo(method);
       if (!method) call.refuse('no_actor');
       else if (!method.slots || method.slots.take())
-        this.line.add(new WaitingCall(this, call, true));
-      else method.slots.queue.add(new WaitingCall(this, call, false));
+        this.line.add(new WaitingCall(this, call, asks, true));
+      else method.slots.queue.add(new WaitingCall(this, call, asks, false));
     }
   }
 
@@ -124,6 +114,8 @@ export class WaitingCalls {
 
 class WaitingCall extends QueuedCall {
   readonly call: IncomingCall;
+  /** The asks from its caller's node. */
+  readonly asks: IncomingAsks;
   readonly readAt: number;
   readonly timeoutMs: number;
   readonly bytes: number;
@@ -132,15 +124,17 @@ class WaitingCall extends QueuedCall {
   /** False while it waits for a slot. */
   #isInLine: boolean;
 
-  constructor(owner: WaitingCalls, call: IncomingCall, isInLine: boolean) {
+  constructor(owner: WaitingCalls, call: IncomingCall, asks: IncomingAsks, isInLine: boolean) {
     super();
     this.call = call;
+    this.asks = asks;
     this.readAt = call.readAt;
     this.timeoutMs = call.timeoutMs;
     this.bytes = call.bytes;
     this.#owner = owner;
     this.#isInLine = isInLine;
     owner.all.add(this);
+    asks.waitingCount += 1;
     call.wait((now) => this.#abandoned(now));
     if (!isOverloaded(call.method.load, call, call.readAt)) return;
     const { clock } = owner.host.node.ports;
@@ -162,20 +156,9 @@ class WaitingCall extends QueuedCall {
     this.leave();
     const hadRoom = !host.hasFullMailbox(call.request.method);
     runWithoutContext(() => call.start(now));
-    if (hadRoom) this.#started();
+    // Even a quick `async` method still counts as running, so the next call would be refused.
+    if (hadRoom && host.hasFullMailbox(call.request.method)) line.letSettle();
     host.checkIdle();
-  }
-
-  /**
-   * Even a quick `async` method counts as running until the next pause, so a slice ends once it has
-   * filled a mailbox. That does not apply if most of those calls are older. Their method is slow,
-   * and waiting for it would hold up the other methods.
-   */
-  #started(): void {
-    const { host, line } = this.#owner;
-    const { method, request } = this.call;
-    const areMostNew = 2 * line.countStart(method.fullName) > host.node.limits.maxMailbox;
-    if (areMostNew && host.hasFullMailbox(request.method)) line.letSettle();
   }
 
   refuse(reason: 'busy' | 'timeout' | 'no_actor' | 'cancelled'): void {
@@ -207,10 +190,9 @@ class WaitingCall extends QueuedCall {
     this.refuse('timeout');
   }
 
-  leave(): IncomingCall {
+  leave(): void {
     this.queue?.remove(this);
-    this.#owner.all.delete(this);
+    if (this.#owner.all.delete(this)) this.asks.waitingCount -= 1;
     this.#owner.host.node.ports.clock.clearTimeout(this.#timer);
-    return this.call;
   }
 }

@@ -3,7 +3,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter, once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterConfig, ServiceMethod } from '../../src/index.ts';
+import { CallLine } from '../../src/services/call-line.ts';
+import type { QueuedCall } from '../../src/services/call-queue.ts';
 import { systemClock } from '../../src/system/clock.ts';
+import { TestClock } from '../../src/testing/clock/clock.ts';
 import { LocalNode } from '../support/local-node.ts';
 
 const MINUTE = 60_000;
@@ -73,11 +76,26 @@ test('a full line refuses nothing, but runs its oldest calls without a pause', a
   expect(order.indexOf('turn')).toBe(37);
 });
 
+test('the line keeps its pauses when a caller has reached `maxPendingAsks`', async () => {
+  const order: unknown[] = [];
+  const { block, burst } = await blocking(
+    {
+      async work(id) {
+        if (id === 0) setImmediate(() => order.push('turn'));
+        order.push(id);
+        block(MINUTE);
+      },
+    },
+    { limits: { maxPendingAsks: 5 } },
+  );
+  await burst(5, 10 * MINUTE);
+  expect(order).toEqual([0, 'turn', 1, 2, 3, 4]);
+});
+
 test.each([
-  ['in slices', {}, false],
-  ['in a stop', {}, true],
-  ['at the limit of pending asks', { maxPendingAsks: 20 }, false],
-])('quick `async` calls that leave the line %s do not fill the mailbox', async (_, more, stops) => {
+  ['in slices', false],
+  ['in a stop', true],
+])('quick `async` calls that leave the line %s do not fill the mailbox', async (_, stops) => {
   const stopped: Promise<void>[] = [];
   const { block, burst, replica } = await blocking(
     {
@@ -87,33 +105,56 @@ test.each([
         return id;
       },
     },
-    { limits: { maxMailbox: 3, ...more } },
+    { limits: { maxMailbox: 3 } },
   );
   expect(await burst(20, 10 * MINUTE)).toEqual([...Array(20).keys()]);
   await Promise.all(stopped);
 });
 
-test('a method whose mailbox holds mostly older calls is refused, and does not end the slice', async () => {
+test.each([
+  ['quick', ['done', 'done', 'done', 'done']],
+  ['slow', ['done', 'done', 'busy', 'busy']],
+])('a %s method that fills its mailbox does not delay other methods', async (method, expected) => {
   const gate = new EventEmitter();
   const order: string[] = [];
   const { block, shop } = await blocking(
     {
+      quick: async () => 'done',
       slow: () => once(gate, 'open').then(() => 'done'),
       // The long pause makes the next slice so long that no delay of this test can use it up.
       pause() {
         setImmediate(() => block(MINUTE));
-        block(11 * MINUTE);
+        block(MINUTE);
       },
       first: () => void setImmediate(() => order.push('turn')),
       last: () => order.push('last') && gate.emit('open'),
     },
     { limits: { maxMailbox: 2 } },
   );
-  const ask = (method: string) =>
-    shop.ask(method, 0, { timeoutMs: 100 * MINUTE }).catch(({ reason }) => reason);
-  const methods = ['pause', 'slow', 'pause', 'first', 'slow', 'slow', 'slow', 'last'];
-  const outcomes = (await Promise.all(methods.map(ask))).filter((_, id) => methods[id] === 'slow');
-  expect([outcomes, order[0]]).toEqual([['done', 'done', 'busy', 'busy'], 'last']);
+  const ask = (name: string) =>
+    shop.ask(name, 0, { timeoutMs: 100 * MINUTE }).catch(({ reason }) => reason);
+  const outcomes = await Promise.all(['pause', 'first', ...Array(4).fill(method), 'last'].map(ask));
+  expect([outcomes.slice(2, -1), order[0]]).toEqual([expected, 'last']);
+});
+
+test('the line does not wait for microtasks that a virtual clock never runs', () => {
+  const clock = new TestClock();
+  const line = new CallLine(clock);
+  const started: number[] = [];
+  for (const id of [0, 1, 2]) {
+    const call: QueuedCall = {
+      ...{ queue: undefined, previous: undefined, next: undefined },
+      ...{ readAt: 0, timeoutMs: MINUTE, bytes: 0 },
+      takeTurn() {
+        call.queue?.remove(call);
+        started.push(id);
+        line.letSettle();
+      },
+    };
+    line.add(call);
+  }
+  clock.advance(1);
+  expect(started).toEqual([0, 1, 2]);
 });
 
 test('a call that arrives in a stop runs after the older calls, without waiting for a slice', async () => {
@@ -240,4 +281,21 @@ test('a call from the line does not see the AsyncLocalStorage context of the cal
     },
   });
   expect(await burst(4, 10 * MINUTE)).toEqual(['none', 'none', 'none', 'none']);
+});
+
+test('only the calls that have started count towards `maxPendingAsks` of the replica', async () => {
+  const gate = new EventEmitter();
+  const replica = await LocalNode.start({ nodeName: 'replica', limits: { maxPendingAsks: 2 } });
+  const seeds = [replica.cluster.getLocalNodeId()];
+  const { cluster } = await LocalNode.start({ nodeName: 'caller', seeds });
+  const methods = { turn: async () => 'done', hang: () => once(gate, 'open').then(() => 'done') };
+  await replica.cluster.actors.serve('shop', methods, { concurrency: { turn: 1 } });
+  const shop = cluster.actors.service('shop');
+  const ask = (method: string) => shop.ask(method).catch(({ reason }) => reason);
+  expect(await Promise.all(Array(5).fill('turn').map(ask))).toEqual(Array(5).fill('done'));
+
+  const hanging = [ask('hang'), ask('hang')];
+  expect(await ask('turn')).toBe('busy');
+  gate.emit('open');
+  await Promise.all(hanging);
 });

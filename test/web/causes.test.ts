@@ -14,7 +14,8 @@ const never = () => new Promise<never>(() => {});
 
 /** The kind takes sizes up to 10, and the rules take any number. */
 async function padsOf(shop: WebNodes, isFree: () => Promise<boolean> = never) {
-  const events = {} as { type: 'grow'; size: number } | { type: 'check' } | { type: 'claim' };
+  type Claim = { type: 'claim'; name: string };
+  const events = {} as { type: 'grow'; size: number } | { type: 'check' } | Claim;
   const kind = defineKind({
     name: 'pads',
     machine: createMachine({ types: { events }, on: { grow: {} } }),
@@ -22,6 +23,7 @@ async function padsOf(shop: WebNodes, isFree: () => Promise<boolean> = never) {
     schema: v.variant('type', [
       v.object({ type: v.literal('grow'), size: v.pipe(v.number(), v.maxValue(10)) }),
       v.object({ type: v.literal('check') }),
+      v.object({ type: v.literal('claim'), name: v.string() }),
     ]),
   });
   const pads = expose(entities(shop.sim.node('n1').cluster, kind), {
@@ -30,7 +32,7 @@ async function padsOf(shop: WebNodes, isFree: () => Promise<boolean> = never) {
     events: {
       grow: v.object({ size: v.number() }),
       check: v.pipeAsync(v.object({}), v.checkAsync(never)),
-      claim: mini.object({}).check(mini.refine(isFree)),
+      claim: mini.object({ name: mini.string().check(mini.refine(isFree)) }),
     },
     create: () => true,
   });
@@ -65,7 +67,7 @@ test('an async check of zod/mini that rejects runs once, and is reported to `onE
     queries += 1;
     throw new Error('the database is down');
   });
-  expect(await post({ type: 'claim' })).toMatchObject({ error: { delivered: 'no' } });
+  expect(await post({ type: 'claim', name: 'ann' })).toMatchObject({ error: { delivered: 'no' } });
   expect([String(shop.errors[0]?.error), queries]).toEqual(['Error: the database is down', 1]);
 });
 

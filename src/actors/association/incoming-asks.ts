@@ -45,6 +45,8 @@ export class IncomingAsks implements Asker {
   readonly #host: AnswerHost;
   /** The asks that await a reply from a local actor, by number. */
   open = new Map<number, ReplyTo>();
+  /** The calls of services that have not started yet. Their queues have limits of their own. */
+  waitingCount = 0;
   /** The number of asks that were added to `open` since it was created. */
   #heldCount = 0;
   /** The number of refusals that were added to a full outbox since it last had room. */

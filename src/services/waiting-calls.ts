@@ -64,7 +64,7 @@ export class WaitingCalls {
       slots.queue.add(new WaitingCall(this, call, asks, false));
       this.host.loadReports.watchSlots(slots, call.request.method, call.timeoutMs);
     }
-    // A full line refuses nothing. Its oldest calls run at once, so that TCP holds further ones back.
+    // A full line refuses nothing. Its oldest calls run now, so that TCP holds further ones back.
     this.line.runWhile(() => this.line.bytes > this.#maxQueueBytes);
   }
 

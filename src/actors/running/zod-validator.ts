@@ -30,8 +30,8 @@ export function isZodSchema(schema: StandardSchema): schema is ZodSchema {
 }
 
 /**
- * Returns the result of a synchronous schema at once, so that no later call overtakes this one. With
- * zod 3 and zod/mini only the Standard Schema can do that, so its fault remains for them.
+ * Returns the result of a synchronous schema at once, so that no later call overtakes this one.
+ * With zod 3 and zod/mini only the Standard Schema can do that, so its fault remains for them.
  */
 export function zodValidator(schema: ZodSchema): Validate {
   return isChained(schema) ? singleRun(schema) : (value) => schema['~standard'].validate(value);

@@ -6,6 +6,17 @@ import { describeRelease } from './release.ts';
 
 const OLD = '1.1.0';
 
+/** The start of a program that has one simulated node, and imports `z` from this library. */
+const nodeWith = (library: string) => `
+  import { validated } from 'chartmesh';
+  import { createSimulation } from 'chartmesh/testing';
+  import { z } from ${JSON.stringify(import.meta.resolve(library))};
+  const sim = createSimulation({ seed: 1, nodes: 1 });
+  sim.start();
+  await sim.waitForConvergence();
+  const { actors } = sim.node('n1').cluster;
+  const result = [];`;
+
 describeRelease(OLD, 'programs for release', () => {
   test('a method with a synchronous zod schema starts before a later plain method', () => {
     const program = `
@@ -26,15 +37,7 @@ describeRelease(OLD, 'programs for release', () => {
   test.each(['zod', 'zod/v3', 'zod/mini'])(
     'with a synchronous schema of %s, calls run in order, even if they are cancelled',
     (library) => {
-      const program = `
-        import { validated } from 'chartmesh';
-        import { createSimulation } from 'chartmesh/testing';
-        import { z } from ${JSON.stringify(import.meta.resolve(library))};
-        const sim = createSimulation({ seed: 1, nodes: 1 });
-        sim.start();
-        await sim.waitForConvergence();
-        const { actors } = sim.node('n1').cluster;
-        const result = [];
+      const program = `${nodeWith(library)}
         const add = validated(z.array(z.number()), (rows) => result.push(rows.length));
         await sim.settle(actors.serve('rows', { add }));
         const user = new AbortController();
@@ -49,15 +52,7 @@ describeRelease(OLD, 'programs for release', () => {
   test.each(['zod', 'zod/v3', 'zod/mini'])(
     'with a synchronous schema of %s, a method starts before later calls and before its abort',
     (library) => {
-      const program = `
-        import { validated } from 'chartmesh';
-        import { createSimulation } from 'chartmesh/testing';
-        import { z } from ${JSON.stringify(import.meta.resolve(library))};
-        const sim = createSimulation({ seed: 1, nodes: 1 });
-        sim.start();
-        await sim.waitForConvergence();
-        const { actors } = sim.node('n1').cluster;
-        const result = [];
+      const program = `${nodeWith(library)}
         const poll = validated(z.string(), (_, { signal }) => new Promise(() => {
           result.push('poll');
           signal.addEventListener('abort', () => result.push('abort'));

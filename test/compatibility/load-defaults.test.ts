@@ -90,6 +90,18 @@ describeRelease(OLD, 'programs for release', () => {
       ['ok'],
     ],
     [
+      'a backlog is answered although the replica allows fewer pending asks than its caller',
+      blocking(`const replica = createTestCluster();
+        const [seeds, limits] = [[cluster.getLocalNodeId()], { maxPendingAsks: 200 }];
+        await replica.start({ nodeName: 'b', host: '127.0.0.1', port: 0, seeds, limits });
+        await replica.actors.serve('shop', { work: async ({ id }) => (id < 60 && block(), 'ok') });
+        const ask = (_, id) => actors.service('shop').ask('work', { id, bytes: new Uint8Array(4_000) }, { timeoutMs: 600_000 });
+        const calls = Array.from({ length: 1_000 }, ask).map((call) => call.catch(({ reason }) => reason));
+        const result = [...new Set(await Promise.all(calls))];
+        await replica.stop();`),
+      ['ok'],
+    ],
+    [
       'calls that arrive in a stop do not overtake the backlog',
       blocking(`const result = [];
         const replica = await actors.serve('shop', { work: (id) => block() && result.push(id) });

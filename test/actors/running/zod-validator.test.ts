@@ -58,7 +58,7 @@ describe.each([
   ['zod/mini', (isFree: IsFree) => mini.optional(mini.string().check(mini.refine(isFree)))],
   ['zod 3', (isFree: IsFree) => z3.string().refine(isFree).optional()],
 ])('with %s', (_, schemaOf) => {
-  test('where the result is always awaited, a check that throws runs once', async () => {
+  test('with the validator that `expose` uses, a check that throws runs once', async () => {
     const { state, isFree } = database();
     const validate = asyncValidatorOf(schemaOf(isFree));
     state.isDown = true;

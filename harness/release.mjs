@@ -26,6 +26,7 @@ export const COMMITS = {
   '0.7.0': '3e7ea980fa4305dc2885352037129113cafd921c',
   '1.0.0': 'a24a56e36f6dd63dcb6732b8221621c08a3015df',
   '1.1.0': '4b71fb387c1de9e82a39f827cab8de89562300be',
+  '1.2.0': '1719fe30858948c3c44e8bf06240ed587139b516',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [

@@ -34,39 +34,13 @@ const ALIASES: Record<string, string> = {};
  * Files and tests that fail only because they use an internal that has changed. Each value names
  * that internal.
  */
-const CHANGED_INTERNALS: Record<string, string> = {
-  ...Object.fromEntries(
-    [
-      'data that arrives on a new link while the link that it replaces is still open is buffered as a copy, since the link reuses its read buffer',
-      'data that arrives on a new link while the link that it replaces is still open waits until the older link has ended',
-      'data that arrives on a new link while the link that it replaces is still open is buffered up to a limit; beyond it the older link is cut, and nothing is lost',
-      'data that arrives on a new link while the link that it replaces is still open is delivered before the peer is reported as gone, if the peer says goodbye on the new link',
-      'data that arrives on a new link while the link that it replaces is still open closes the new link when an internal error prevents reading the data, and the error is rethrown',
-      'data that arrives on a new link while the link that it replaces is still open does not count against the buffer limit of a later link replacement',
-      'data that arrives on a new link while two replaced links are still open is delivered after both older links have ended, and no link is cut',
-      'data that arrives on a new link while two replaced links are still open stays in order when the second link ends first, and the peer has gone',
-      'data that arrives on a new link while two replaced links are still open stays in order when a handler disconnects while the buffered records are read',
-      'data that arrives on a new link while two replaced links are still open shares the buffer limit with the data of the second link, and exceeding the limit cuts the oldest link',
-      'data that arrives on a new link while two replaced links are still open is delivered although the second link has carried a malformed record',
-      'data that arrives on a new link while two replaced links are still open stops waiting on `cutReplaced`, which cuts both older links',
-      'a node keeps reading at most eight replaced links, and cuts the oldest when a ninth is replaced',
-    ].map((name) => [
-      `test/actors/association/inbound.test.ts > ${name}`,
-      'the constructor of `Inbound`',
-    ]),
-  ),
-};
+const CHANGED_INTERNALS: Record<string, string> = {};
 
 /**
  * Tests that expect a wrong result, whose correction is in the changelog, and tests that list all
  * options. Each has its reason.
  */
-const EXEMPTIONS: Record<string, string> = {
-  'test/actors/association/dead-letters.test.ts > a dead letter results from a reply that does not fit into the queue':
-    'expects that an ask runs although its reply must be dropped, and it is now refused as `busy`',
-  "test/api/services/replicas.test.ts > a node's diagnosis counts a call that is cancelled after 1500 ms as 1 failures, and logs no bug":
-    'expects that a user who leaves a slow method makes its replica look broken',
-};
+const EXEMPTIONS: Record<string, string> = {};
 
 /**
  * Files that assume that a millisecond passes between two reads of the clock. On a fast host they

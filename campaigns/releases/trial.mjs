@@ -1,0 +1,82 @@
+// Runs a plan on several builds at the same moment, so that they share the noise of the host.
+import { setTimeout as wait } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { Deployment } from './deployment.mjs';
+import { findingsOf, withException } from './findings.mjs';
+import { planFor } from './plan.mjs';
+
+/** A finding must show in this many runs of its plan. */
+const RUNS = 3;
+const RUN_LIMIT_MS = 120_000;
+
+/**
+ * Compares `subject` with each of `olds`. A build has a `name`, a `folder` and perhaps a `release`.
+ * Resolves to the findings, the sides with their measures, and the longest wait for the CPU.
+ */
+export async function tryPlan({ plan, exceptions }, { subject, olds, pool, scratch }) {
+  const comparisons = comparisonsOf(plan, subject, olds);
+  const sidesOf = (some) => [...new Set(some.flatMap(({ before, after }) => [before, after]))];
+  const findingsIn = ({ before, after }) => findingsOf(before.runs, after.runs);
+  const outcomes = [];
+  let suspects = comparisons;
+  for (let run = 0; run < RUNS && suspects.length > 0; run += 1) {
+    outcomes.push(...(await runTogether(sidesOf(suspects), pool, scratch)));
+    suspects = suspects.filter((comparison) => findingsIn(comparison).length > 0);
+  }
+  const findings = suspects.flatMap((comparison) => {
+    const beside = comparison.before.name;
+    return findingsIn(comparison).map((each) => ({
+      ...withException(each, beside, exceptions),
+      beside,
+    }));
+  });
+  return {
+    findings,
+    comparisons,
+    sides: sidesOf(comparisons),
+    cpuWait: Math.max(...outcomes.map(({ cpuWait }) => cpuWait)),
+    errors: [...new Set(outcomes.flatMap(({ errors }) => errors))],
+  };
+}
+
+/**
+ * Each old release is compared with the same cluster after an upgrade, or in the middle of one.
+ * Comparisons share the upgraded side where it is the same.
+ */
+export function comparisonsOf(whole, subject, olds) {
+  const upgraded = { name: subject.name, plan: whole, buildOf: () => subject.folder, runs: [] };
+  return olds.map((old) => {
+    const plan = planFor(whole, [old.release, subject.release]);
+    const before = { name: old.name, plan, buildOf: () => old.folder, runs: [] };
+    const isMixed = plan.notUpgraded.length > 0;
+    if (!isMixed && isDeepStrictEqual(plan, whole)) return { before, after: upgraded };
+    const name = `${subject.name} ${isMixed ? 'mixed with' : 'in the plan for'} ${old.name}`;
+    const buildOf = (member) => (plan.notUpgraded.includes(member) ? old : subject).folder;
+    return { before, after: { name, plan, buildOf, runs: [] } };
+  });
+}
+
+async function runTogether(sides, pool, scratch) {
+  const deployments = sides.map(
+    ({ plan, buildOf }) => new Deployment(plan, buildOf, pool, scratch),
+  );
+  const onAll = (step) =>
+    Promise.all(
+      deployments.map((each, at) =>
+        each[step]().catch((error) => {
+          throw new Error(`on ${sides[at].name}, ${error.message}`);
+        }),
+      ),
+    );
+  const playing = onAll('prepare').then(() => onAll('play'));
+  try {
+    const outcomes = await Promise.race([playing, wait(RUN_LIMIT_MS, null, { ref: false })]);
+    if (outcomes === null) throw new Error(`a run has not ended within ${RUN_LIMIT_MS} ms`);
+    for (const [at, side] of sides.entries()) side.runs.push(outcomes[at].measures);
+    await onAll('finish');
+    return outcomes;
+  } catch (error) {
+    for (const deployment of deployments) deployment.abort();
+    throw error;
+  }
+}

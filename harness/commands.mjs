@@ -37,6 +37,7 @@ export const COMMANDS = {
     networks: 'campaigns/networks/run.mjs',
     'networks-loss': 'campaigns/networks/run.mjs --loss',
     races: 'campaigns/races/run.mjs',
+    releases: 'campaigns/releases/run.mjs',
     rolling: 'campaigns/rolling/run.mjs',
     rooms: 'campaigns/rooms/run.mjs',
     rotation: 'campaigns/rotation/run.mjs',

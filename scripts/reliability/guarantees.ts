@@ -200,6 +200,10 @@ commits, and entities then continue from their older state.`,
         about: 'Workers with `perNode` meet a scale-up, `kill -9`, a blocking step and a deploy',
         shown: [['lost jobs', 'lost jobs']],
       },
+      releases: {
+        about: 'Random busy applications run on this build and on the last two releases',
+        shown: [['applications with a regression', 'cases with a regression']],
+      },
       rolling: {
         about: 'Five nodes with actors restart in turn, gracefully or by `kill -9`',
         shown: [['asks lost despite retries', 'again where the error advises it: lost']],

@@ -1,5 +1,5 @@
 // Generates machines, workloads and faults, and judges the entities by a reference model:
-//   node campaigns/model/run.mjs [--seeds 1..200] [--package .] [--diary a/k1] [--record]
+//   node campaigns/model/run.mjs [--seeds 1..100] [--package .] [--diary a/k1] [--record]
 // `--provider-only` plays only the workflows that call provider.mjs, which is much faster.
 // `--recovery-only` plays only those of them that keep outputs or are reopened.
 // `--late-only` plays only the steps that succeed after their timeout, which `--package` omits.
@@ -14,6 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { exactly, unjudged } from '../../harness/goals.mjs';
 import { flag, range, readOptions, text } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
+import { describeRanges, playedRows, rangesOf, seedsIn } from '../seeds.mjs';
 import { groupBy } from './history.mjs';
 import { judge, KINDS } from './judge.mjs';
 import { loadPackage } from './package.mjs';
@@ -29,7 +30,7 @@ import {
 
 const isBuilt = (folder) => existsSync(join(folder, 'dist/durable/index.js'));
 const options = readOptions({
-  seeds: range('1..200'),
+  seeds: range(undefined),
   package: text(undefined, 'the folder of a built chartmesh with entities', isBuilt),
   diary: text(undefined, 'an entity, such as a/k1', (given) => given.includes('/')),
   'provider-only': flag,
@@ -55,9 +56,9 @@ else if (options['workers-only'])
 else if (planners[0] === planFor && options.package === undefined)
   planners.push(latePlanFor, workersPlanFor, sharesPlanFor);
 if (planners.length === 0) throw new Error('--recovery-only needs a package that has `reopen`');
-const [first, last] = options.seeds;
+const ranges = rangesOf('model', options.seeds);
 const results = [];
-for (let seed = first; seed <= last; seed += 1) results.push(await runSeed(seed));
+for (const seed of seedsIn(ranges)) results.push(await runSeed(seed));
 
 const sum = (name) =>
   results.flatMap(({ counts }) => counts).reduce((total, each) => total + (each[name] ?? 0), 0);
@@ -66,8 +67,12 @@ const seedsWith = (kind) =>
 report({
   name: 'model',
   title: 'Generated machines, workloads and faults, judged by a reference model',
-  seeds: `${first}..${last}`,
+  seeds: describeRanges(ranges),
   rows: [
+    ...playedRows(
+      ranges,
+      results.map(({ seed }) => seed),
+    ),
     ...KINDS.map((kind) =>
       exactly(`seeds with a fault of the kind "${kind}"`, 0, seedsWith(kind).length),
     ),
@@ -126,7 +131,7 @@ async function runSeed(seed) {
     const short = detail.replace(/(\.\d)\d+/g, '$1').slice(0, 400);
     console.log(`seed ${seed}: ${rule} (${all.length}), first at ${entity}: ${short}`);
   }
-  return { findings, counts };
+  return { seed, findings, counts };
 }
 
 function printDiary({ nodes, designs }, diary, entity) {

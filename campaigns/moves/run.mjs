@@ -7,15 +7,17 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { flag, range, readOptions, text } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
+import { describeRanges, playedRows, rangesOf, seedsIn } from '../seeds.mjs';
 import { loadComparison } from './load.mjs';
 
 const BATCH = 50;
 const { seeds, charts } = readOptions({
-  seeds: range('1..1000'),
+  seeds: range(undefined),
   charts: text(undefined, 'a folder', existsSync),
   record: flag,
 });
-const [first, last] = seeds;
+const ranges = rangesOf('moves', seeds);
+const first = seeds?.[0] ?? 1;
 const { compare, generated, outlined } = await loadComparison();
 const read = (file) =>
   outlined(basename(file, '.json'), first, JSON.parse(readFileSync(join(charts, file), 'utf8')));
@@ -23,11 +25,14 @@ const subjects = charts
   ? readdirSync(charts)
       .filter((file) => file.endsWith('.json'))
       .map(read)
-  : Array.from({ length: last - first + 1 }, (_, at) => generated(first + at));
+  : seedsIn(ranges).map((seed) => generated(seed));
 
 let [differences, comparisons, cutShort] = [0, 0, 0];
+const played = [];
 for (let at = 0; at < subjects.length; at += BATCH) {
-  const result = await compare(subjects.slice(at, at + BATCH));
+  const batch = subjects.slice(at, at + BATCH);
+  const result = await compare(batch);
+  played.push(...batch.map(({ seed }) => seed));
   for (const difference of result.differences) console.error(difference);
   differences += result.differences.length;
   comparisons += result.comparisons;
@@ -37,8 +42,9 @@ for (let at = 0; at < subjects.length; at += BATCH) {
 report({
   name: 'moves',
   title: 'Rooms and entities behave like plain XState, with a move after each event',
-  seeds: charts ? `${first}` : `${first} to ${last}`,
+  seeds: charts ? `${first}` : describeRanges(ranges),
   rows: [
+    ...(charts ? [] : playedRows(ranges, played)),
     {
       what: 'differences',
       goal: 'none',

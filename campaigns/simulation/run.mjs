@@ -1,6 +1,6 @@
 // The campaign of simulated clusters: `npm run sim`.
 //
-//   npm run sim                      1,000 seeds; the gate runs the first 100
+//   npm run sim                      1,000 fixed seeds, and 1,000 that follow from the version
 //   npm run sim -- --seed 42         one seed, twice, with the hash of its trace; `--tail 200`
 //   npm run sim -- --seeds 5..80     a range; `--count 500` for the first ones
 //   npm run sim -- --nodes 20        clusters of that size
@@ -85,17 +85,19 @@ import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { bundle } from '../../harness/bundle.mjs';
+import { atLeast } from '../../harness/goals.mjs';
 import { flag, range, readOptions, text, whole } from '../../harness/options.mjs';
 import { provenance } from '../../harness/provenance.mjs';
 import { report } from '../../harness/report.mjs';
 import { runSeeds } from '../../harness/seed-workers.mjs';
 import { MUTANTS } from '../planted-bugs/cluster.mjs';
+import { describeRanges, playedRows, rangesOf } from '../seeds.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const options = readOptions({
   seed: whole(undefined, { min: 0 }),
   seeds: range(undefined, { min: 0 }),
-  count: whole(1_000),
+  count: whole(undefined),
   nodes: whole(undefined, { min: 3, max: 100 }),
   tail: whole(40),
   entities: flag,
@@ -109,7 +111,6 @@ const FILE = '.tmp/sim/worker.mjs';
 /** Enough failures to see a common cause. */
 const MAX_FAILURES = 3;
 const SHRINK_RUNS = 150;
-const GOAL_S = 165;
 /** The figures of each seed to add up. */
 const SUMMED = [
   'virtualMs',
@@ -136,7 +137,8 @@ const again = [
 ].join('');
 mkdirSync('.tmp/sim', { recursive: true });
 await bundle(FILE, mistake?.edits);
-if (options.seed === undefined) await campaign(...(options.seeds ?? [1, options.count]));
+const chosen = options.seeds ?? (options.count && [1, options.count]);
+if (options.seed === undefined) await campaign(rangesOf('simulation', chosen));
 else await replay(options.seed);
 
 /**
@@ -166,7 +168,8 @@ async function replay(seed) {
   if (hashes[0] !== hashes[1]) process.exitCode = 1;
 }
 
-async function campaign(from, to) {
+async function campaign(ranges) {
+  const total = ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0);
   const startedMs = performance.now();
   const failures = [];
   const sums = { seeds: 0, ...Object.fromEntries(SUMMED.map((name) => [name, 0])) };
@@ -185,34 +188,40 @@ async function campaign(from, to) {
     }
     if (performance.now() - saidMs > 5_000) {
       saidMs = performance.now();
-      console.log(`${sums.seeds} of ${to - from + 1} seeds, ${rate(sums.seeds, startedMs)}`);
+      console.log(`${sums.seeds} of ${total} seeds, ${rate(sums.seeds, startedMs)}`);
     }
     return failures.length < MAX_FAILURES;
   };
   process.once('SIGINT', () => {
-    let next = from;
-    while (done.has(next)) next += 1;
-    console.log(`\nstopped; to go on: npm run sim -- --seeds ${next}..${to}${again}`);
+    for (const [from, to] of ranges) {
+      let next = from;
+      while (done.has(next)) next += 1;
+      if (next > to) continue;
+      console.log(`\nstopped; to go on: npm run sim -- --seeds ${next}..${to}${again}`);
+    }
     process.exit(130);
   });
   const task = { nodes, shrinkRuns: SHRINK_RUNS, tail: options.tail, isServing, isGathering };
-  await runSeeds({ file: FILE, from, to, processes: availableParallelism(), task, seen });
-  tell(from, to, sums, failures, (performance.now() - startedMs) / 1_000);
+  for (const [from, to] of ranges) {
+    if (failures.length >= MAX_FAILURES) break;
+    await runSeeds({ file: FILE, from, to, processes: availableParallelism(), task, seen });
+  }
+  // The speed depends on what else the host runs, so it is not part of the report.
+  console.log(`${sums.seeds} of ${total} seeds, ${rate(sums.seeds, startedMs)}`);
+  tell(ranges, [...done], sums, failures);
 }
 
 function rate(seeds, sinceMs) {
   return `${(seeds / ((performance.now() - sinceMs) / 1_000)).toFixed(1)} a second`;
 }
 
-function tell(from, to, sums, failures, seconds) {
-  // The time is recorded only for the usual seeds. On a busy machine the time says nothing.
-  const isUsual = from === 1 && to === 1_000 && !isServing && !isGathering;
-  const isTimed = options.record && isUsual && nodes === undefined;
+function tell(ranges, played, sums, failures) {
+  const isUsual = chosen === undefined && !isServing && !isGathering;
   const broken = failures.map(({ seed, breach }) => `${breach.rule} (seed ${seed})`).join(', ');
   report({
     name: nodes !== undefined ? 'simulation-large' : isUsual ? 'simulation' : 'simulation-long',
     title: `Simulated clusters of ${nodes ?? '3 to 9'} nodes, each with its own faults`,
-    seeds: `${from} to ${to}`,
+    seeds: describeRanges(ranges),
     rows: [
       {
         what: 'seeds that broke a promise',
@@ -220,22 +229,12 @@ function tell(from, to, sums, failures, seconds) {
         measured: failures.length === 0 ? 'none' : broken,
         ok: failures.length === 0,
       },
-      {
-        what: 'seeds run',
-        goal: isServing ? 'all with entities' : `${to - from + 1}`,
-        measured: `${sums.seeds}`,
-        ok: isServing ? sums.seeds > 0 : sums.seeds === to - from + 1,
-      },
-      {
-        what: 'wall time',
-        goal: isTimed ? `at most ${GOAL_S} s` : 'none set',
-        measured: `${seconds.toFixed(0)} s`,
-        ok: !isTimed || seconds <= GOAL_S,
-      },
+      ...(isServing
+        ? [atLeast('seeds with entities played', 1, played.length)]
+        : playedRows(ranges, played)),
     ],
     notes: [
-      `${(sums.seeds / seconds).toFixed(1)} seeds a second on ${availableParallelism()} cores; ` +
-        `${(sums.virtualMs / 3_600_000).toFixed(1)} virtual hours; ` +
+      `${(sums.virtualMs / 3_600_000).toFixed(1)} virtual hours; ` +
         `${(sums.events / 1e6).toFixed(1)} million events; ${sums.changes} nodeUp and nodeDown ` +
         `events; ${sums.calls} calls answered; ${sums.messages} messages to actors; ` +
         `${sums.asks} asks, spawns and stops settled; ${sums.requests} keyed requests; ` +

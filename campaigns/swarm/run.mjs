@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { exactly, unjudged } from '../../harness/goals.mjs';
 import { flag, range, readOptions, text, whole } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
+import { describeRanges, playedRows, rangesOf } from '../seeds.mjs';
 import { groupBy, total } from './lists.mjs';
 import { loadPackage } from './package.mjs';
 import { FEATURES, GENTLE, HARSH, PARTS, without } from './plan/features.mjs';
@@ -21,7 +22,7 @@ const FAULTS = [...GENTLE, ...HARSH];
 const REMOVABLE = [...FEATURES, ...FAULTS].filter((name) => ![...PARTS, 'burst'].includes(name));
 
 const options = readOptions({
-  seeds: range('1..1000'),
+  seeds: range(undefined),
   workers: whole(1, { max: 64 }),
   package: text(undefined, 'the folder of a built chartmesh', (folder) =>
     existsSync(join(folder, 'dist/durable/index.js')),
@@ -49,8 +50,8 @@ async function sweep() {
     print(result);
     return true;
   };
-  await playSeeds(options.seeds, { folder, shape }, seen, options.workers);
-  const [first, last] = options.seeds;
+  const ranges = rangesOf('swarm', options.seeds);
+  for (const seeds of ranges) await playSeeds(seeds, { folder, shape }, seen, options.workers);
   const sum = (name) => total(results, ({ counts }) => counts[name] ?? 0);
   const counted = new Set([
     ...FEATURES.map((name) => `plans with: ${name}`),
@@ -64,9 +65,12 @@ async function sweep() {
   report({
     name: 'swarm',
     title: 'Random applications and faults, judged by the promises of the manual',
-    seeds: `${first}..${last}`,
+    seeds: describeRanges(ranges),
     rows: [
-      exactly('applications played', last - first + 1, results.length),
+      ...playedRows(
+        ranges,
+        results.map(({ seed }) => seed),
+      ),
       exactly(
         'applications that broke a rule',
         0,
@@ -93,7 +97,7 @@ async function examine() {
         ...chartmesh.lacks,
         ...shape.omitted,
       ])
-    : planFor(chartmesh, options.seeds[0], shape);
+    : planFor(chartmesh, options.seeds?.[0] ?? 1, shape);
   if (options.trace) console.log(JSON.stringify(plan));
   const result = await play(chartmesh, plan, options.trace && console.log);
   print(result);

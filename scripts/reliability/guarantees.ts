@@ -83,12 +83,10 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
         ],
       },
       model: {
-        run: 'campaign -- model --seeds 1..60',
         about: 'Simulated: generated machines and faults, checked by a reference model',
       },
       'model-mutants': { about: 'Planted bugs, which that model or a test must find' },
       swarm: {
-        run: 'campaign -- swarm --seeds 1..1000',
         about:
           'Simulated: random applications with jobs, limits, rooms, pages and topics, through faults',
         shown: [

@@ -6,7 +6,7 @@ import { Program } from '../support/program.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const SIM_USAGE =
-  'usage: npm run sim -- [--seed ...] [--seeds ...] [--count 1000] [--nodes ...] [--tail 40] [--entities] [--gathering] [--mistake ...] [--record]';
+  'usage: npm run sim -- [--seed ...] [--seeds ...] [--count ...] [--nodes ...] [--tail 40] [--entities] [--gathering] [--mistake ...] [--record]';
 const RACES_USAGE =
   'usage: npm run campaign -- races [--count 10000] [--pairs 8] [--seed 1] [--record]';
 

@@ -1,54 +1,29 @@
-// Plays seeds on the sources, until one has a finding. campaigns/model/mutants.mjs bundles this file
-// with a planted mistake, and runs it:
-//   node <bundle> <first seed> <last seed> [whole|provider|recovery|workers|shares] [the only rule]
+// Plays one of the clusters of each seed on the sources, until a seed has findings. mutants.mjs
+// bundles this file with a planted bug, and runs it:
+//   node <bundle> <first seed> <last seed> <whole|recovery|workers|shares>
 import * as xstate from 'xstate';
-import {
-  defineKind,
-  entities,
-  invocationKey,
-  memoryStore,
-  StoreError,
-} from '../../src/durable/index.ts';
+import * as durable from '../../src/durable/index.ts';
 import { reply } from '../../src/index.ts';
-import {
-  hasNoAttempt,
-  isDefiniteFailure,
-  limit,
-  runEntity,
-  step,
-  withDeferred,
-} from '../../src/machine.ts';
+import * as machine from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
-import {
-  planFor,
-  play,
-  providerPlanFor,
-  recoveryPlanFor,
-  sharesPlanFor,
-  workersPlanFor,
-} from './play.mjs';
+import { planFor, play, recoveryPlanFor, sharesPlanFor, workersPlanFor } from './play.mjs';
 
-const durable = { defineKind, entities, invocationKey, memoryStore, StoreError };
-const ofMachines = { step, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
-const chartmesh = { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
+// A plan depends on the exports that it finds, so these must include all that package.mjs loads.
+const chartmesh = { ...durable, ...machine, reply, createSimulation, seededRandom, xstate };
 const [first, last] = process.argv.slice(2).map(Number);
-const [planName = 'whole', rule] = process.argv.slice(4);
 const planner = {
   whole: planFor,
-  provider: providerPlanFor,
   recovery: recoveryPlanFor,
   shares: sharesPlanFor,
   workers: workersPlanFor,
-}[planName];
-// With `limit`, the other plans would change, and no longer match the seeds of their mistakes.
-if (planner === workersPlanFor || planner === sharesPlanFor) chartmesh.limit = limit;
+}[process.argv[4]];
 for (let seed = first; seed <= last; seed += 1) {
   const plan = planner(chartmesh, seed);
-  if (planner === planFor && !plan.designs.some(({ isKind }) => isKind)) continue;
   const { findings } = judge(plan, await play(chartmesh, plan, seed));
-  const finding = findings.find((each) => !rule || each.rule === rule);
-  if (finding === undefined) continue;
-  console.log(JSON.stringify({ seed, ...finding }));
+  if (findings.length === 0) continue;
+  // One finding of each rule suffices, and a bug may cause thousands.
+  const byRule = new Map(findings.map(({ rule, detail }) => [rule, detail.slice(0, 400)]));
+  console.log(JSON.stringify({ seed, findings: [...byRule] }));
   break;
 }

@@ -7,11 +7,10 @@ const HALTS = 'src/durable/executor/logic/halt-watch.ts';
 const GUARD = 'src/durable/machine/no-attempt.ts';
 const REFUSED = 'src/durable/entity/batch/refused-creations.ts';
 
-/** `seed` is a random seed known to find the bug. `test` is for a bug that no seed can reach. */
+/** `test` is for a bug that no seed can reach. */
 const MUTANTS = [
   {
     name: 'a crash repeats an atMostOnce step',
-    seed: 3,
     edits: [
       edit(
         STEP,
@@ -22,7 +21,6 @@ const MUTANTS = [
   },
   {
     name: 'a deploy repeats an atMostOnce step',
-    seed: 8,
     edits: [
       edit(
         STEP,
@@ -33,7 +31,6 @@ const MUTANTS = [
   },
   {
     name: 'a timeout or a retryable error repeats an atMostOnce step',
-    seed: 1,
     edits: [
       edit(
         'src/durable/machine/attempts.ts',
@@ -44,29 +41,24 @@ const MUTANTS = [
   },
   {
     name: 'a retry repeats the atMostOnce step that the halt has interrupted',
-    seed: 1,
     edits: [
       edit(HALTS, 'error !== undefined && this.#resumption.repeats', 'this.#resumption.repeats'),
     ],
   },
   {
     name: 'a retry without a confirmation repeats an atMostOnce step',
-    seed: 1,
     edits: [edit(HALTS, 'error !== undefined && this.#resumption.repeats', 'error !== undefined')],
   },
   {
     name: 'resolving one step repeats the other',
-    seed: 3,
     edits: [edit('src/durable/entity/commands/resolve.ts', 'unknown.length === 0', 'true')],
   },
   {
     name: 'resolve ends a later call of the step',
-    seed: 1,
     edits: [edit('src/durable/executor/resolvable.ts', 'key !== idempotencyKey', 'false')],
   },
   {
     name: 'a cancel waits for a step that has not begun',
-    seed: 1,
     edits: [
       edit(
         GUARD,
@@ -77,7 +69,6 @@ const MUTANTS = [
   },
   {
     name: 'a cancel stops a step that has begun',
-    seed: 1,
     edits: [
       edit(
         GUARD,
@@ -88,17 +79,14 @@ const MUTANTS = [
   },
   {
     name: 'a child that is started on the way to a final state is not created',
-    seed: 1,
     edits: [edit(SCOPE, "stopped && fate === 'starts'", 'false')],
   },
   {
     name: 'a step that is started on the way to a final state is dropped silently',
-    seed: 1,
     edits: [edit(SCOPE, 'if (stopped && fate) this', 'if (false) this')],
   },
   {
     name: 'retry delivers a refused creation again',
-    seed: 1,
     edits: [
       edit(
         'src/durable/entity/batch/dispatcher.ts',
@@ -109,17 +97,14 @@ const MUTANTS = [
   },
   {
     name: 'a refusal that the parent gets is a dead letter too',
-    seed: 1,
     edits: [edit(REFUSED, 'mode === null ||', 'true ||')],
   },
   {
     name: 'a refusal that nobody awaits is lost',
-    seed: 1,
     edits: [edit(REFUSED, 'if (children?.awaits(id) && !debounces) return;', 'return;')],
   },
   {
     name: 'a refusal that nobody awaits cannot be resent',
-    seed: 1,
     edits: [edit(REFUSED, ' || once === null', '')],
   },
   {
@@ -148,6 +133,5 @@ const MUTANTS = [
 
 export const ONCE_MUTANTS = MUTANTS.map((mutant) => ({
   ...mutant,
-  plan: 'provider',
   name: `once: ${mutant.name}`,
 }));

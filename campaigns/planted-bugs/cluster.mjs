@@ -6,14 +6,11 @@ import { ENTITY_MUTANTS } from './entities.mjs';
 import { GATHERING_MUTANTS } from './waiting-for-nodes.mjs';
 
 /**
- * @typedef {object} Mutant
- * @property {string} name
- * @property {readonly import('../../harness/bundle.mjs').Edit[]} edits
+ * @typedef {object} Scope
  * @property {boolean} [entities] Only simulations whose nodes serve entities can find the bug.
  * @property {boolean} [gathering] Only the scenarios for `waitForNodes` can find the bug.
- * @property {{ file: string, title: string }} [test] Must find a bug that the seeds do not reach.
  *
- * @type {readonly Mutant[]}
+ * @type {readonly (import('./search.mjs').Bug & Scope)[]}
  */
 export const MUTANTS = [
   ...ENTITY_MUTANTS,

@@ -6,21 +6,17 @@ const CHILDREN = 'src/durable/executor/child-entities.ts';
 const DISPATCHER = 'src/durable/entity/batch/dispatcher.ts';
 const NEXT = 'src/durable/entity/next-action.ts';
 
-/** `seed` is a random seed known to find the bug. */
 const MUTANTS = [
   {
     name: 'a parent that stops waiting does not cancel its child',
-    seed: 1,
     edits: [edit(CHILDREN, 'if (!cancel || open?.has(id)) continue;', 'continue;')],
   },
   {
     name: 'a restored parent does not know its open children',
-    seed: 1,
     edits: [edit(CHILDREN, 'stored && this.#restored ? openChildrenOf(stored) : null', 'null')],
   },
   {
     name: 'forget does not cancel the children',
-    seed: 1,
     edits: [
       edit(
         'src/durable/entity/storage/deletion-rows.ts',
@@ -31,17 +27,14 @@ const MUTANTS = [
   },
   {
     name: 'a forwarded cancel is sent again when the parent leaves',
-    seed: 1,
     edits: [edit('src/durable/executor/logic/run-logic.ts', '{ ...state, cancel: null }', 'state')],
   },
   {
     name: 'a cancel for a finished child becomes a dead letter',
-    seed: 1,
     edits: [edit(DISPATCHER, '(isMisdirected || this.execution?.isFinished)', 'isMisdirected')],
   },
   {
     name: 'a deferred cancel becomes a dead letter when the child finishes',
-    seed: 1,
     edits: [
       edit(
         'src/durable/executor/deferred-events.ts',
@@ -52,17 +45,14 @@ const MUTANTS = [
   },
   {
     name: 'a restored child does not know its parent',
-    seed: 1,
     edits: [edit(EXECUTION, 'this.#parent = read?.parent;', '')],
   },
   {
     name: 'a child replies to its parent before it has finished',
-    seed: 1,
     edits: [edit(EXECUTION, 'this.asks.store(this.#withParent(held),', 'this.asks.store(held,')],
   },
   {
     name: 'a resolution that is retried after a lost reply is not deduplicated',
-    seed: 1,
     edits: [
       edit(
         'src/durable/entity/commands/once-command.ts',
@@ -73,12 +63,10 @@ const MUTANTS = [
   },
   {
     name: 'a halted entity resumes before its resolution runs',
-    seed: 1,
     edits: [edit(NEXT, "if (facts.hasUrgentCommand) return 'runUrgentCommand';", '')],
   },
   {
     name: 'a resolution leaves no note in the history',
-    seed: 1,
     edits: [
       edit(
         'src/durable/entity/commands/once-command.ts',
@@ -89,17 +77,14 @@ const MUTANTS = [
   },
   {
     name: 'replaceFinished replaces a running entity',
-    seed: 1,
     edits: [edit(DISPATCHER, 'replaces && this.execution?.isFinished ?', 'replaces ?')],
   },
   {
     name: 'replaceFinished keeps a finished entity',
-    seed: 1,
     edits: [edit(DISPATCHER, 'replaces && this.execution?.isFinished ?', 'false ?')],
   },
   {
     name: 'a replacement that is retried after a lost reply is not deduplicated',
-    seed: 22,
     edits: [
       edit(
         'src/durable/entity/state/incoming.ts',

@@ -15,14 +15,10 @@ const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false
 const untied = (part) =>
   edit(TABLES, MAY_WRITE, MAY_WRITE.replace('return false;', `{ ${part}; return false; }`));
 
-/**
- * `seed` is a random seed known to find the bug. A planted bug has a `test` instead if it needs
- * PostgreSQL, or a race that random runs rarely produce.
- */
+/** A bug has a `test` if it needs PostgreSQL, or a race that random runs rarely produce. */
 export const KIND_MUTANTS = [
   {
     name: 'steps: a store error is not retried, so a running attempt is discarded',
-    seed: 8,
     edits: [
       edit(
         'src/durable/entity/storage/stored-entity.ts',
@@ -33,24 +29,20 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'deferred events: the newest is processed first',
-    seed: 1,
     edits: [
       edit(DEFERRED, 'const next = this.#waiting.find(', 'const next = this.#waiting.findLast('),
     ],
   },
   {
     name: 'deferred events: they are not restored when an entity is loaded',
-    seed: 1,
     edits: [edit(DEFERRED, 'this.#waiting = stored?.waiting ?? [];', 'this.#waiting = [];')],
   },
   {
     name: 'deferred events: the record forgets those that wait in the store',
-    seed: 2,
     edits: [edit(DEFERRED, 'stored?.queued ? new DeferredQueues(stored.queued) : null', 'null')],
   },
   {
     name: 'timers: a timer fires without checking the inbox for earlier messages',
-    seed: 1,
     edits: [edit(QUEUE, 'this.hasRows ? NEVER_READ.at : this.#inboxRead.at', 'Infinity')],
   },
   {
@@ -80,7 +72,6 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'feeds: deleting an entity also deletes its undelivered transitions',
-    seed: 1,
     edits: [
       edit(
         TABLES,
@@ -107,7 +98,6 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'feeds: a high-water mark skips undelivered transitions with lower ids',
-    seed: 1,
     edits: [
       edit(
         FEEDS,
@@ -120,12 +110,10 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'feeds: a consumer overtakes a transition that another consumer has locked',
-    seed: 29,
     edits: [edit('src/durable/feed/delivery.ts', 'if (!body || failure ||', 'if (failure ||')],
   },
   {
     name: 'feeds: transitions are dequeued outside the transaction of the consumer',
-    seed: 1,
     edits: [
       edit(FEEDS, 'this.#locks.set(row, holder);', 'this.#inbox.take(queue, key, id);'),
       edit(FEEDS, ' && taken.every(isHeld)', ''),
@@ -133,12 +121,10 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'inbox: a post that is retried after a lost reply is not deduplicated',
-    seed: 8,
     edits: [edit(TABLES, 'if (this.#once.get(idOf(kind, key))?.has(id)) return;', '')],
   },
   {
     name: 'inbox: polling does not wake the receiver, so delivery depends on notifications',
-    seed: 3,
     edits: [
       edit(
         'src/durable/scheduler/inbox-poll.ts',
@@ -149,7 +135,6 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'inbox: reads skip messages that were parked while their entity was halted',
-    seed: 3,
     edits: [
       edit(
         INBOX,

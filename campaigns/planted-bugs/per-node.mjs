@@ -21,7 +21,6 @@ const MUTANTS = [
   {
     name: 'a full node announces no backlog',
     rule: 'jobs waited beside a free slot',
-    seed: 3,
     edits: [edit(PERMITS, 'this.#host.full();', ';')],
   },
   {
@@ -100,7 +99,6 @@ const MUTANTS = [
   {
     name: 'shares: the first node keeps all permits',
     rule: 'a busy node did not keep its share',
-    seed: 4,
     plan: 'shares',
     edits: [edit(TURNS, 'mostKeptBy(own, ledger, granted)', 'heldBy(own)')],
   },
@@ -112,7 +110,6 @@ const MUTANTS = [
   {
     name: 'shares: steps that their group holds back take up room',
     rule: 'a tenant at its cap delayed others',
-    seed: 2,
     plan: 'shares',
     edits: [edit(PERMITS, 'if (this.#groupCaps === null) return', 'return')],
   },
@@ -149,7 +146,6 @@ const MUTANTS = [
 ];
 
 export const PER_NODE_MUTANTS = MUTANTS.map((mutant) => ({
-  seed: 1,
   plan: 'workers',
   ...mutant,
   name: `perNode: ${mutant.name}`,

@@ -7,12 +7,11 @@ const REOPEN = 'src/durable/entity/commands/reopen.ts';
 const ENTERING = 'src/durable/executor/reopening/entering.ts';
 const OWN_RECEIPT = 'receipt.print === this.#request.id';
 
-/** `rule` must find the bug, and `seed` is a random seed in which it does. */
+/** `rule` must find the bug. */
 const MUTANTS = [
   {
     name: 'a halt does not keep the output on which the machine has thrown',
     rule: 'a successful call was repeated',
-    seed: 15,
     edits: [
       edit(
         'src/durable/executor/logic/step-attempt.ts',
@@ -24,13 +23,11 @@ const MUTANTS = [
   {
     name: 'an output that comes after the halt is not stored',
     rule: 'the output of a call was lost',
-    seed: 15,
     edits: [edit(HALTING, 'else if (outputs || !isTraced) await', 'else if (!isTraced) await')],
   },
   {
     name: 'a halted entity is unloaded while an attempt runs',
     rule: 'an attempt was aborted without a retry or a fault',
-    seed: 15,
     edits: [
       edit('src/durable/entity/entity.ts', 'return this.#halting.late !== null;', 'return false;'),
     ],
@@ -38,7 +35,6 @@ const MUTANTS = [
   {
     name: 'a step takes the kept output of a parallel step',
     rule: 'a step took the output of another call',
-    seed: 15,
     edits: [
       edit(
         'src/durable/executor/logic/output-replay.ts',
@@ -50,7 +46,6 @@ const MUTANTS = [
   {
     name: 'a retry before the fix repeats an atMostOnce step',
     rule: 'a halt or a retry repeated an atMostOnce call',
-    seed: 15,
     edits: [
       edit(STEP, 'take(kept, !rules.atMostOnce)', 'take(kept, true)'),
       edit(
@@ -63,67 +58,56 @@ const MUTANTS = [
   {
     name: 'a discarded output is not reported',
     rule: 'a retry discarded an output silently',
-    seed: 15,
     edits: [edit('src/durable/entity/runner.ts', 'of discarded)', 'of [])')],
   },
   {
     name: 'a step with a kept output is not resumed',
     rule: 'a fixed checkout never ended',
-    seed: 15,
     edits: [edit(STEP, 'if (replayed) return replayed;', 'if (replayed) return state;')],
   },
   {
     name: 'reopen ignores its receipt',
     rule: 'one ticket reopened a claim twice',
-    seed: 15,
     edits: [edit(REOPEN, 'if (repetition) return repetition;', '')],
   },
   {
     name: 'all values of once share a receipt',
     rule: 'a new ticket counted as a repetition',
-    seed: 15,
     edits: [edit(REOPEN, '[born, this.#request.reopening.once]', '[born]')],
   },
   {
     name: 'the loser of a race is told that it has reopened the entity',
     rule: 'a reopening is missing from the history',
-    seed: 15,
     edits: [edit(REOPEN, OWN_RECEIPT, 'true')],
   },
   {
     name: 'a reopening takes its own receipt for that of another call',
     rule: 'a reopening that was denied took effect',
-    seed: 1,
     edits: [edit(REOPEN, OWN_RECEIPT, 'false')],
   },
   {
     name: 'reopen ignores from',
     rule: 'a claim was reopened from another state',
-    seed: 15,
     edits: [edit(REOPEN, 'if (matchesState(from, value)) return', 'return')],
   },
   {
     name: 'reopen ignores accept',
     rule: 'a reopening ran an unaccepted risk',
-    seed: 15,
     edits: [edit('src/durable/reopen.ts', 'open.length > 0', 'false')],
   },
   {
     name: 'a plan applies to a later ending',
     rule: 'a reopening differed from its plan',
-    seed: 15,
     edits: [edit(REOPEN, 'stamp !== plan.stamp', 'false')],
   },
   {
     name: 'a reopened entity counts its idempotency keys from the start',
     rule: 'a reopened step used an old idempotency key',
-    seed: 15,
     edits: [edit(ENTERING, 'spent: [] }', 'spent: [], counter: 0 }')],
   },
   {
     name: 'a reopened entity does not run its step',
     rule: 'a reopened claim never ended',
-    seed: 15,
     edits: [
       edit(ENTERING, 'delays: [], invocations }', 'delays: [], invocations: [] }'),
       edit(REOPEN, 'incompatibilities.some(halts)', 'false'),

@@ -1,5 +1,4 @@
-// Planted bugs that the campaign `swarm` has to find, each by the rule that is meant for it. The
-// search for a bug begins at its `seed`.
+// Planted bugs that the campaign `swarm` has to find, each by the rule that is meant for it.
 import { edit } from '../../harness/bundle.mjs';
 
 const ATTEMPT = 'src/durable/executor/logic/step-attempt.ts';
@@ -11,19 +10,16 @@ export const SWARM_MUTANTS = [
   {
     name: 'a failed attempt stays in memory',
     rule: 'ended jobs stay in the heap',
-    seed: 109,
     edits: [edit(ATTEMPT, FAILED, `${FAILED} (globalThis.leaked ??= []).push(input);`)],
   },
   {
     name: 'a retry keeps its permit',
     rule: 'a step waits beside a free permit',
-    seed: 39,
     edits: [edit(ATTEMPT, RELEASE, `if (attempt === 1) ${RELEASE}`)],
   },
   {
     name: 'a failed job continues under a new key',
     rule: 'a step runs under two keys',
-    seed: 79,
     edits: [
       edit('src/durable/entity/commands/retry-failed.ts', 'hostOf(root).retriedStep = step;', ''),
     ],
@@ -31,7 +27,6 @@ export const SWARM_MUTANTS = [
   {
     name: 'the first node keeps all permits',
     rule: 'a busy node does not get its share',
-    seed: 180,
     edits: [
       edit('src/durable/permits/turns.ts', 'mostKeptBy(own, ledger, granted)', 'heldBy(own)'),
     ],
@@ -39,7 +34,6 @@ export const SWARM_MUTANTS = [
   {
     name: 'a backlog keeps its share',
     rule: 'a steady service falls behind a backlog',
-    seed: 50,
     edits: [
       edit(
         'src/durable/permits/turns.ts',
@@ -51,13 +45,11 @@ export const SWARM_MUTANTS = [
   {
     name: 'retry with now keeps the backoff',
     rule: 'a backoff outlasts now',
-    seed: 1,
     edits: [edit('src/durable/entity/commands/retry.ts', 'execution.code.endBackoffs(ready);', '')],
   },
   {
     name: 'a trace does not count the successful attempt',
     rule: 'a trace miscounts attempts',
-    seed: 129,
     edits: [
       edit(
         'src/durable/executor/logic/job-tracer.ts',
@@ -69,7 +61,6 @@ export const SWARM_MUTANTS = [
   {
     name: 'ifFailed starts nothing',
     rule: 'a failure starts no job',
-    seed: 3,
     edits: [
       edit(
         'src/durable/sequence/sequence-machine.ts',
@@ -81,25 +72,21 @@ export const SWARM_MUTANTS = [
   {
     name: 'a new peer gets no count of messages',
     rule: 'a message is lost without a gap',
-    seed: 3,
     edits: [edit('src/actors/topics/publisher.ts', 'this.sendCount(association);', ';')],
   },
   {
     name: 'only the first change of metadata is sent',
     rule: 'metadata is stale',
-    seed: 7,
     edits: [edit(ABOUT, 'this.#isPlanned = false;', '')],
   },
   {
     name: 'a stopping node does not tell its peers',
     rule: 'a leaving node is available',
-    seed: 41,
     edits: [edit(ABOUT, 'this.#isLeaving = true;', '')],
   },
   {
     name: 'a rematch replaces a running room',
     rule: 'a room is lost',
-    seed: 6,
     edits: [
       edit(
         'src/rooms/room-server.ts',
@@ -111,7 +98,6 @@ export const SWARM_MUTANTS = [
   {
     name: 'a child without an id does not move',
     rule: 'a room loses a child',
-    seed: 35,
     edits: [
       edit(
         'src/rooms/room-children.ts',
@@ -123,25 +109,21 @@ export const SWARM_MUTANTS = [
   {
     name: 'a room ignores its receipts',
     rule: 'a click runs twice',
-    seed: 32,
     edits: [edit('src/rooms/conditional-ask.ts', 'earlier?.find(caller, once)', 'undefined')],
   },
   {
     name: 'a closed page stays online',
     rule: 'presence is wrong',
-    seed: 32,
     edits: [edit('src/web/audience.ts', 'reports.leave(key, caller.id, visit, stayMs);', '')],
   },
   {
     name: 'a change of a view removes nothing',
     rule: 'a page has a wrong view',
-    seed: 32,
     edits: [edit('src/codec/patch.ts', 'parts.slice(at + removed)', 'parts.slice(at)')],
   },
   {
     name: 'nextCronTime ignores the zone',
     rule: 'nextCronTime differs from the schedule',
-    seed: 37,
     edits: [
       edit(
         'src/durable/machine/cron.ts',
@@ -153,7 +135,6 @@ export const SWARM_MUTANTS = [
   {
     name: 'a debounced key keeps only the first input that arrives during a job',
     rule: 'a key ends with a stale input',
-    seed: 2,
     edits: [
       edit('src/durable/debounce/debounce-machine.ts', "run: { actions: 'keepInput' }", 'run: {}'),
     ],
@@ -161,13 +142,11 @@ export const SWARM_MUTANTS = [
   {
     name: 'a debounced key leaves its halted job alone',
     rule: 'a debounced key never rests',
-    seed: 2,
     edits: [edit('src/durable/debounce/supersede.ts', 'abort: true', 'abort: false')],
   },
   {
     name: 'a kind ignores its minorVersion',
     rule: 'a lower minorVersion runs a job',
-    seed: 3,
     edits: [edit('src/durable/kind.ts', 'options.minorVersion ?? 0', '0')],
   },
 ];

@@ -1,44 +1,33 @@
-// Shows that the oracles can fail: plants each bug in a bundle, and plays seeds until one finds it.
+// Shows that the oracles can fail: plants each bug in a bundle, and plays the campaign's fixed seeds
+// until the bug's own rule fires. ../planted-bugs/search.mjs says what counts.
 //
-//   npm run campaign -- swarm-mutants [--only TEXT] [--count 200] [--record]
-import { rmSync } from 'node:fs';
+//   npm run campaign -- swarm-mutants [--only TEXT] [--rule RULE] [--count 1000] [--record]
 import { fileURLToPath } from 'node:url';
-import { bundle } from '../../harness/bundle.mjs';
-import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { readOptions } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
+import { chosenBugs, findBugs, recordedFinds, searchOptions } from '../planted-bugs/search.mjs';
 import { SWARM_MUTANTS } from '../planted-bugs/swarm.mjs';
+import { FIXED_SEEDS } from '../seeds.mjs';
 import { playSeeds } from './seeds.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
-const matching = (part = '') => SWARM_MUTANTS.filter(({ name }) => name.includes(part));
-const options = readOptions({
-  only: text(undefined, "a part of a bug's name", (part) => matching(part).length > 0),
-  count: whole(200),
-  record: flag,
-});
+const recorded = recordedFinds('swarm-mutants');
+const options = readOptions(searchOptions(SWARM_MUTANTS, recorded, FIXED_SEEDS.swarm));
 
-const rows = [];
-for (const mutant of matching(options.only)) {
-  const seed = await search(mutant);
-  const measured = seed === null ? 'not found' : `${mutant.rule}, seed ${seed}`;
-  console.log(`${mutant.name}: ${measured}`);
-  rows.push({ what: mutant.name, goal: 'found', measured, ok: seed !== null });
-}
+const entry = 'campaigns/swarm/from-sources.mjs';
+const campaign = { entry, seeds: [1, options.count], play, recorded };
 report({
   name: 'swarm-mutants',
   title: 'Planted bugs, which random applications must find',
-  seeds: null,
-  rows,
+  seeds: `1 to ${options.count}, until one fails`,
+  rows: await findBugs(chosenBugs(SWARM_MUTANTS, recorded, options), campaign),
 });
 
-async function search({ rule, seed: first, edits }) {
-  const file = `.tmp/mutants/swarm-${process.pid}.mjs`;
-  await bundle(file, edits, 'campaigns/swarm/from-sources.mjs');
-  let found = null;
-  await playSeeds([first, first + options.count - 1], { bundle: file }, ({ seed, findings }) => {
-    if (new Map(findings).has(rule)) found = seed;
-    else console.log(`  seed ${seed}: ${findings.map(([other]) => other).join('; ') || 'passed'}`);
-    return found === null;
-  }).finally(() => rmSync(file));
-  return found;
+async function play(bundle, seeds) {
+  let failure = null;
+  await playSeeds(seeds, { bundle }, (result) => {
+    if (result.findings.length > 0) failure = result;
+    return failure === null;
+  });
+  return failure;
 }

@@ -12,6 +12,8 @@ interface Task {
   readonly isServing?: boolean;
   /** Runs only the scenarios for `waitForNodes`, and does so for every seed. */
   readonly isGathering?: boolean;
+  /** Of what the seeds normally run, keeps only the scenarios for `waitForNodes`. */
+  readonly omitsCluster?: boolean;
   /** How many runs may be spent on shrinking a failure; 0 disables shrinking. */
   readonly shrinkRuns: number;
   /** How many lines of the trace are reported for a failure. */
@@ -26,7 +28,7 @@ process.on('message', (task: Task) => {
 });
 
 async function run(task: Task): Promise<void> {
-  const { from, to, nodes, isGathering, isServing, shrinkRuns, tail } = task;
+  const { from, to, nodes, isGathering, isServing, omitsCluster, shrinkRuns, tail } = task;
   for (let seed = from; seed <= to; seed += 1) {
     // One seed in five also runs a scenario for `waitForNodes`, which is reported only if it fails.
     const gathered = isGathering || (seed % 5 === 0 && !isServing) ? await gather(seed) : null;
@@ -38,6 +40,7 @@ async function run(task: Task): Promise<void> {
       process.send?.({ seed, events: 0, ...gathered, text, trace: tail < 0 ? trace : null });
       continue;
     }
+    if (omitsCluster) continue;
     const plan = planOf(seed, { nodes });
     if (isServing && !plan.entities) continue;
     const outcome = await outcomeOf(plan);

@@ -1,0 +1,141 @@
+// Plants each bug of a table in a copy of the sources, and looks for a seed or a test that fails.
+// That failure counts only if the same seed or test passes without the bug. This second run is the
+// control. Without it, a fault of the product or of a rule would pass for the find of any bug.
+import { randomUUID } from 'node:crypto';
+import { readFileSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { bundle } from '../../harness/bundle.mjs';
+import { flag, text, whole } from '../../harness/options.mjs';
+import { failureOf } from './failing-test.mjs';
+
+/**
+ * @typedef {object} Bug
+ * @property {string} name
+ * @property {readonly import('../../harness/bundle.mjs').Edit[]} edits
+ * @property {string} [rule] The rule that must fire. By default, any rule may find the bug.
+ * @property {{ file: string, title: string }} [test] Must find a bug that the seeds do not reach.
+ *
+ * @typedef {object} Failure
+ * @property {number} seed
+ * @property {readonly [rule: string, detail: string][]} findings
+ *
+ * @typedef {object} Campaign
+ * @property {string} entry The program to bundle.
+ * @property {[first: number, last: number]} seeds The seeds in which each bug must be found.
+ * @property {(file: string, seeds: [number, number], bug: Bug) => Promise<Failure | null>} play
+ *   Plays the seeds on a bundle until one fails. It may leave out parts of what the ordinary
+ *   campaign plays, but must add nothing, or the ordinary campaign could miss a bug that is "found".
+ * @property {Map<string, { rule: string, seed: number }>} [recorded] See `recordedFinds`.
+ */
+
+/** A wrong edit breaks the whole program instead of one rule. */
+const BROKEN_PROGRAM = /\b(TypeError|ReferenceError|SyntaxError)\b/;
+
+/**
+ * Prints the outcome for each bug, and resolves to the rows of a report.
+ *
+ * @param {readonly Bug[]} bugs
+ * @param {Campaign} campaign
+ */
+export async function findBugs(bugs, campaign) {
+  const rows = new Map();
+  const note = (bug, goal, { measured, ok = false, detail }) => {
+    const line = `${bug.name}: ${measured}${detail ? `: ${detail}` : ''}`;
+    console.log(line.replace(/\s+/g, ' ').slice(0, 400));
+    rows.set(bug, { what: bug.name, goal, measured, ok });
+  };
+  const queue = bugs.filter(({ test }) => !test);
+  const goal = `found within the seeds ${campaign.seeds.join(' to ')}`;
+  await withBundle(campaign.entry, [], (unchanged) => {
+    const work = async () => {
+      for (let bug = queue.shift(); bug; bug = queue.shift()) {
+        const search = (planted) => searchSeeds(bug, campaign, planted, unchanged);
+        note(bug, goal, await withBundle(campaign.entry, bug.edits, search));
+      }
+    };
+    return Promise.all(Array.from({ length: availableParallelism() }, work));
+  });
+  for (const bug of bugs.filter(({ test }) => test))
+    note(bug, `found by the test "${bug.test.title}"`, await runTest(bug));
+  return bugs.map((bug) => rows.get(bug));
+}
+
+/** Plays the recorded seed first, because it mostly fails again, and then all seeds in order. */
+async function searchSeeds(bug, { seeds, play, recorded }, planted, unchanged) {
+  const search = async (first, last) => {
+    for (let next = first; next <= last; ) {
+      const failure = await play(planted, [next, last], bug);
+      if (failure === null) break;
+      const control = await play(unchanged, [failure.seed, failure.seed], bug);
+      const outcome = judge(bug, failure, control);
+      if (outcome !== null) return outcome;
+      next = failure.seed + 1;
+    }
+    return null;
+  };
+  const known = recorded?.get(bug.name)?.seed;
+  const early = known >= seeds[0] && known <= seeds[1] ? await search(known, known) : null;
+  return early ?? (await search(...seeds)) ?? { measured: 'not found' };
+}
+
+/** Returns null if only other rules than the bug's own have fired, so that the search goes on. */
+function judge(bug, { seed, findings }, control) {
+  if (control !== null) {
+    const [[rule, detail]] = control.findings;
+    return { measured: `fails without the bug too (${rule}, seed ${seed})`, detail };
+  }
+  const [rule, detail] = findings.find(([fired]) => fired === (bug.rule ?? fired)) ?? [];
+  if (rule === undefined) return null;
+  if (BROKEN_PROGRAM.test(detail))
+    return { measured: `the edit breaks the program (${rule}, seed ${seed})`, detail };
+  return { measured: `${rule}, seed ${seed}`, ok: true, detail };
+}
+
+async function runTest({ test, edits }) {
+  const control = await failureOf(test, []);
+  if (control !== null) return { measured: `fails without the bug too (${control})` };
+  const failure = await failureOf(test, edits);
+  return { measured: failure ?? 'not found', ok: failure !== null };
+}
+
+/** Calls `use` with the path of a temporary bundle of the edited sources. */
+export async function withBundle(entry, edits, use) {
+  const file = `.tmp/mutants/${randomUUID()}.mjs`;
+  await bundle(file, edits, entry);
+  try {
+    return await use(file);
+  } finally {
+    rmSync(file);
+  }
+}
+
+/** The rule and the seed that found each bug in the recorded run, by the name of the bug. */
+export function recordedFinds(campaign) {
+  const { rows } = JSON.parse(readFileSync(`docs/figures/${campaign}.json`, 'utf8'));
+  return new Map(
+    rows.flatMap(({ what, measured }) => {
+      const [, rule, seed] = /^(.+), seed (\d+)$/.exec(measured) ?? [];
+      return rule === undefined ? [] : [[what, { rule, seed: Number(seed) }]];
+    }),
+  );
+}
+
+/** The options of a command that plants bugs. `count` is the number of its campaign's fixed seeds. */
+export function searchOptions(bugs, recorded, count) {
+  const exists = (options) => chosenBugs(bugs, recorded, options).length > 0;
+  return {
+    only: text(undefined, "a part of a bug's name", (only) => exists({ only })),
+    rule: text(undefined, 'a rule that has found a bug', (rule) => exists({ rule })),
+    count: whole(count),
+    record: flag,
+  };
+}
+
+/** `--rule` chooses the bugs that this rule found in the recorded run, and it must find them again. */
+export function chosenBugs(bugs, recorded, { only = '', rule }) {
+  const named = bugs.filter(({ name }) => name.includes(only));
+  if (rule === undefined) return named;
+  return named
+    .filter((bug) => (bug.rule ?? recorded.get(bug.name)?.rule) === rule)
+    .map((bug) => ({ ...bug, rule }));
+}

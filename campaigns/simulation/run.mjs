@@ -63,7 +63,7 @@
 //        attempt, and an entity's last invocation ends.
 //   E5   Messages between entities arrive exactly once, and in order.
 //   E6   A former owner of a shard never writes an entity after a later owner has, and the lease of
-//        a healthy node is never ended.
+//        a healthy node is never ended, unless that node has taken a newer one.
 //   E7   Once the faults are over, every node can reach every entity.
 //
 // The option `waitForNodes`:
@@ -242,11 +242,11 @@ function tell(ranges, played, sums, failures) {
         `${sums.ends} exits reported by monitors.`,
       'A seed injects faults for 170 virtual seconds, and then lets the cluster recover. One seed ' +
         'in fifty sends ten heartbeats a second, for one minute. In one of fifty, the only faults ' +
-        'are pauses. A third serve entities, with faults for 80 seconds. In one of ten a node ' +
-        'fails permanently, and one of ten uses the phi accrual failure detector: these run for ' +
-        'ten minutes. Seeds with entities and one in ten of the rest have a secret, with real ' +
-        'keys and an intruder; the others exchange cheap keys. One seed in five also runs a ' +
-        'scenario for `waitForNodes`.',
+        'are pauses, and in one of sixty, rotations of the secret. A third serve entities, with ' +
+        'faults for 80 seconds. In one of ten a node fails permanently, and one of ten uses the ' +
+        'phi accrual failure detector: these run for ten minutes. Seeds with entities and one in ' +
+        'ten of the rest have a secret, with real keys and an intruder; the others exchange ' +
+        'cheap keys. One seed in five also runs a scenario for `waitForNodes`.',
     ],
   });
 }

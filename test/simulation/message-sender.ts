@@ -72,7 +72,10 @@ export class MessageSender {
       if (status === 'running') this.#plan();
       else this.#hush();
     });
-    watch.cluster.events$.subscribe((event) => this.#react(event));
+    watch.cluster.events$.subscribe((event) => {
+      this.#react(event);
+      if (scene.plan.traffic?.fillsOldLinks && isReplacement(event)) this.#fill(event.nodeId);
+    });
   }
 
   /** This node considers the run of that peer ended. */
@@ -140,6 +143,19 @@ export class MessageSender {
       this.#name(life, there);
       this.#monitor(life, there);
     }
+  }
+
+  /**
+   * Leaves messages in the queue of a link that is being replaced. The link may still take a whole
+   * flood, so a large message follows, and the small ones behind it have to move to the new link.
+   */
+  #fill(nodeId: NodeId): void {
+    const { life } = this.#actors;
+    const there = this.#known.find(({ target }) => target.nodeId === nodeId);
+    if (!life || !there || this.#watch.status !== 'running') return;
+    this.#traffic.stir();
+    this.#flood(life, there);
+    this.#large(life, there);
   }
 
   /** Sends `left` more messages at short intervals. */
@@ -353,7 +369,9 @@ export class MessageSender {
   }
 }
 
-function isReplacement(event: ClusterEvent): boolean {
+function isReplacement(
+  event: ClusterEvent,
+): event is ClusterEvent & { readonly type: 'session.closed' } {
   return event.type === 'session.closed' && event.cause === 'replaced';
 }
 

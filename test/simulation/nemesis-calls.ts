@@ -2,8 +2,9 @@
  * Faults of the simulation that consist of API calls by the application, or of tampering by an
  * attacker.
  */
+import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { between, chance, pick, whole } from './draw.ts';
-import { type Malice, some } from './nemesis.ts';
+import { type Malice, some, type Target } from './nemesis.ts';
 import type { Fault, Step } from './step.ts';
 
 /** A burst of calls to nodes that are up, to nodes that are down, and to an unused address. */
@@ -67,6 +68,19 @@ export const rotateSecrets: Malice = (random, { secret, limits }, atMs): Fault =
     { type: 'rotate', secrets: [secret], atMs: atMs + 1_500 + 2 * gapMs },
   ];
 };
+
+/** Rotates the secret again and again, so that links are replaced although nothing is broken. */
+export function rotations(
+  random: SeededRandom,
+  target: Target,
+  sinceMs: number,
+  untilMs: number,
+): readonly Fault[] {
+  const eachMs = 2 * target.limits.secretGraceMs + 5_000;
+  return Array.from({ length: Math.floor((untilMs - sinceMs) / eachMs) }, (_, index) =>
+    rotateSecrets(random, target, sinceMs + index * eachMs),
+  );
+}
 
 /** A man in the middle replays, drops or swaps records. */
 export const tamper: Malice = (random, target, atMs): Fault => {

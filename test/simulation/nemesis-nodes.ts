@@ -73,6 +73,22 @@ export const readdress: Malice = (random, target, atMs): Fault => {
 };
 
 /**
+ * A node moves to the address that another running node has left, and later stays down for a while.
+ * The other node must keep dialling it, although that address is still part of its own id.
+ */
+export const inherit: Malice = (random, target, atMs): Fault => {
+  const node = anyNode(random, target);
+  const heir = (node + whole(random, 1, target.nodes - 1)) % target.nodes;
+  const crashMs = atMs + 3 * target.silenceLimitMs;
+  return [
+    { type: 'readdress', node, address: pick(random, SPARE_ADDRESSES), atMs },
+    { type: 'move', node: heir, address: `10.0.0.${node + 1}`, atMs: atMs + 500 },
+    { type: 'crash', node: heir, hasPower: true, atMs: crashMs },
+    { type: 'boot', node: heir, atMs: crashMs + between(random, 30_000, 50_000) },
+  ];
+};
+
+/**
  * A host loses power and restarts before its peers notice. Packets on the links of its previous run
  * never reach it, so the peers get no reset.
  */

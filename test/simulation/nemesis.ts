@@ -19,7 +19,7 @@ import {
 import { clog, storm, treacle } from './nemesis-weather.ts';
 import type { Fault } from './step.ts';
 
-export { blackout, readdress } from './nemesis-nodes.ts';
+export { blackout, inherit, readdress } from './nemesis-nodes.ts';
 export type { Fault } from './step.ts';
 
 /** The settings of the cluster that the generators of faults need. */

@@ -9,12 +9,21 @@ import { between, chance, pick, whole } from './draw.ts';
 import { disturbStore, recall, relay } from './entities/nemesis.ts';
 import { type EntitiesPlan, entitiesPlanOf, hasEntities, MOST_NODES } from './entities/plan.ts';
 import { isMourning, limitsOf, type PlanLimits } from './limits.ts';
-import { blackout, type Fault, type Malice, nemesis, readdress, sprinkled } from './nemesis.ts';
+import {
+  blackout,
+  type Fault,
+  inherit,
+  type Malice,
+  nemesis,
+  readdress,
+  sprinkled,
+} from './nemesis.ts';
+import { rotations } from './nemesis-calls.ts';
 import { doubts } from './nemesis-doubts.ts';
 import { burial, hasty, hush, setBack, withoutRevival } from './nemesis-endings.ts';
 import { mostMs, type Rhythm, rhythmOf } from './rhythm.ts';
 import { type ShardsPlan, shardsPlanOf } from './shards-plan.ts';
-import { type TrafficPlan, trafficOf } from './traffic-plan.ts';
+import { ROTATING_TRAFFIC, type TrafficPlan, trafficOf } from './traffic-plan.ts';
 
 export interface PlanOptions {
   /** Default: 3 to 9, drawn from the seed. */
@@ -147,7 +156,7 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
     // Nodes behind a load-balanced seed start almost together. Otherwise the first ones would form
     // a cluster that the rest simply join.
     joinsMs: joinsOf(random, nodes, isBalanced ? 0 : silenceLimitMs),
-    traffic: trafficOf(random.fork('traffic'), isFast),
+    traffic: isRotating(seed) ? ROTATING_TRAFFIC : trafficOf(random.fork('traffic'), isFast),
     shards: shardsPlanOf(random.fork('shards'), seed, isFast),
     entities: isServing ? entitiesPlanOf(random.fork('entities')) : null,
   };
@@ -163,7 +172,7 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
   const isWhole = hasDead || rhythm !== null;
   const faultsMs = isServing ? SERVING_FAULTS_MS : FAULTS_MS;
   const calmMs = isWhole ? drawnMs : Math.min(drawnMs, sinceMs + faultsMs);
-  const faults = (isDoubtful(seed) ? doubts : nemesis)(random, shape, sinceMs, drawnMs);
+  const faults = faultsOf(seed)(random, shape, sinceMs, drawnMs);
   const more = RARE.flatMap(({ label, isDrawn, ...rare }) => {
     // A fault that occurs only once must come before the calm phase.
     const untilMs = rare.count === 1 ? calmMs : drawnMs;
@@ -199,6 +208,7 @@ const RARE: readonly {
   { label: 'hush', malice: hush, count: 4, isDrawn: (seed) => seed % 20 === 12 },
   { label: 'hasty', malice: hasty, count: 4, isDrawn: (seed) => seed % 20 === 13 },
   { label: 'addresses', malice: readdress, count: 4, isDrawn: isReaddressed },
+  { label: 'heirs', malice: inherit, count: 1, isDrawn: (seed) => seed % 20 === 1 },
   { label: 'store', malice: disturbStore, count: 12, isDrawn: isServed },
   { label: 'recall', malice: recall, count: 1, isDrawn: isServed },
   { label: 'relay', malice: relay, count: 6, isDrawn: isKeeping },
@@ -243,11 +253,17 @@ function isServed(seed: number): boolean {
 }
 
 /**
- * Whether the only faults of this seed are process freezes. After other faults, the checks have to
- * accept nearly every declaration of death.
+ * Some seeds have only one kind of fault, because the checks have to accept much after the others:
+ * nearly every declaration of death, and every message that is lost when a link is replaced.
  */
-function isDoubtful(seed: number): boolean {
-  return seed % 50 === 40;
+function faultsOf(seed: number): typeof nemesis {
+  if (seed % 50 === 40) return doubts;
+  return isRotating(seed) ? rotations : nemesis;
+}
+
+/** Whether the secret keeps changing. All of these seeds have one. */
+function isRotating(seed: number): boolean {
+  return seed % 60 === 23;
 }
 
 /** Whether machines get other addresses while their nodes run. */

@@ -8,7 +8,7 @@ import type { Plan } from './plan.ts';
 export interface Regression {
   /** The seed of its plan, which is stored in `plans`. */
   readonly seed: number;
-  /** What went wrong in the program. */
+  /** What went wrong in the program, or in a rule. */
   readonly what: string;
 }
 
@@ -44,4 +44,5 @@ export const REGRESSIONS: readonly Regression[] = [
     what: 'one message beyond the limit of a queue cut the link that it was to wait for',
   },
   { seed: 1021, what: 'of two renewals the first was heard last, and taken for the later one' },
+  { seed: 1505, what: 'the rule E6 did not let an isolated node end its own old lease' },
 ];

@@ -37,6 +37,8 @@ interface Known {
 export class WatchedTables extends MemoryTables {
   readonly #host: TablesHost;
   readonly #lives = new Map<LeaseId, Known>();
+  /** The lease that each node has taken last, by the name of the node. */
+  readonly #newest = new Map<string, { readonly life: LeaseId; readonly takenAtMs: number }>();
   /** The last epoch of each lease in each shard. */
   readonly #tenures = new Map<string, number>();
   /** The epoch in which each entity was written last. */
@@ -64,6 +66,7 @@ export class WatchedTables extends MemoryTables {
 
   override join(life: LeaseId, name: string, serves: readonly Served[], shards: number): void {
     super.join(life, name, serves, shards);
+    if (!this.#lives.has(life)) this.#newest.set(name, { life, takenAtMs: this.#host.now() });
     const beat = this.#lives.get(life)?.beat ?? 0;
     this.#lives.set(life, { node: name, renewedAtMs: this.#host.now(), beat });
   }
@@ -79,7 +82,7 @@ export class WatchedTables extends MemoryTables {
     const isOver = super.end(life, beat);
     const known = this.#lives.get(life);
     // A node ends its own lease without passing a renewal count.
-    if (isOver && beat !== null && known) this.#judge(known, beat);
+    if (isOver && beat !== null && known) this.#judge(life, known, beat);
     if (isOver) this.#lives.delete(life);
     return isOver;
   }
@@ -109,10 +112,14 @@ export class WatchedTables extends MemoryTables {
     return claims;
   }
 
-  #judge({ node, renewedAtMs, beat }: Known, seen: number): void {
+  #judge(life: LeaseId, { node, renewedAtMs, beat }: Known, seen: number): void {
     const silentMs = this.#host.now() - renewedAtMs - this.#host.awayMs(renewedAtMs);
     const isSilent = silentMs > SILENT_MS || !this.#host.wasCalm(node, renewedAtMs - 3_000);
-    if (isSilent && beat === seen) return;
+    // An isolated node gives up its lease (docs/reference/nodes-and-store.md). If the store is
+    // unavailable then, the node takes a newer lease later, and ends the old one like a dead node's.
+    const newest = this.#newest.get(node);
+    const isReplaced = newest && newest.life !== life && newest.takenAtMs >= renewedAtMs;
+    if ((isSilent || isReplaced) && beat === seen) return;
     const when = `${silentMs} ms after its renewal ${beat}, for ${seen}`;
     this.#host.broken('E6', `the life of ${node} is ended ${when}`);
   }

@@ -268,6 +268,7 @@ export const MUTANTS = [
   },
   {
     name: 'backpressure: a connection whose writes have stalled is never closed',
+    rule: 'D8',
     edits: [
       edit(
         'src/node/heartbeat-loop.ts',

@@ -1,8 +1,9 @@
 /** Invariants that must hold for a node between events. */
 import { DURABLE } from '../../src/limits/durable.ts';
+import { sweepTickMs } from '../../src/membership/liveness.ts';
 import type { Scene } from './scene.ts';
 import type { TappedLink } from './tapped-link.ts';
-import { node, STORE, wayToStore } from './troubles.ts';
+import { node, pair, STORE, wayToStore } from './troubles.ts';
 import { Verdicts } from './verdicts.ts';
 import type { Watch, Word } from './watch.ts';
 
@@ -10,6 +11,8 @@ import type { Watch, Word } from './watch.ts';
 const START_SLACK_MS = 1_000;
 const JOIN_TIMEOUT_MS = 3_000;
 const LEAVE_TIMEOUT_MS = 2_000;
+/** Only sessions are monitored for stalls. Before that, the timeouts of the handshake apply. */
+const HANDSHAKE_MS = 3_600;
 /** A teardown ends in the tick in which the node reports that it has stopped. */
 const STOPPED_SLACK_MS = 1;
 /**
@@ -121,26 +124,53 @@ export class Audit {
   }
 
   #link(watch: Watch, link: TappedLink): void {
-    const { silenceLimitMs } = this.#scene.plan;
     const to = link.remote.host;
     if (link.isOverfull) this.#note(watch, 'I9', `${link.queuedBytes} bytes wait for ${to}`);
     if (link.isFooled)
       this.#note(watch, 'I7', `took a record from ${to} that was not the next one`);
     if (link.isOutOfOrder) this.#note(watch, 'I7', `numbers its heartbeats for ${to} wrongly`);
     if (link.queuedAtMs === null || link.isClosed || link.isEnding) return;
-    // Only sessions are monitored; before that, the handshake timeouts apply.
-    const mostMs = 1.1 * silenceLimitMs + 3_600 + 2 * this.#frozenMs(watch, link.queuedAtMs);
-    if (this.#scene.now() <= link.queuedAtMs + mostMs + this.#peerFrozenMs(watch, link)) return;
+    const dueMs = this.#stalledAtMs(watch, link, link.queuedAtMs);
+    if (this.#scene.now() <= dueMs) return soon(watch, dueMs);
     this.#note(watch, 'D8', `keeps a link to ${to} that takes nothing since ${link.queuedAtMs}`);
   }
 
-  /** A peer reports how long it has received nothing, and leaves its own pauses out of that time. */
-  #peerFrozenMs({ words }: Watch, link: TappedLink): number {
+  /**
+   * D8: when a node must have closed a link whose bytes have waited since `sinceMs`. The peer gives
+   * up such a link a little later, which would hide a node that never does. So the slack is large
+   * only if another fault may have delayed data.
+   */
+  #stalledAtMs(watch: Watch, link: TappedLink, sinceMs: number): number {
     const { troubles, now, plan } = this.#scene;
-    const peer = [...words.values()].find((word) => word.link === link);
-    if (!peer || link.queuedAtMs === null) return 0;
-    const { lastedMs } = troubles.within(node(peer.index), 'frozen', link.queuedAtMs, now());
-    return Math.min(lastedMs, 2 * plan.silenceLimitMs);
+    const dueMs = sinceMs + plan.silenceLimitMs + 2 * this.#frozenMs(watch, sinceMs);
+    const largeSlackMs = 0.1 * plan.silenceLimitMs + HANDSHAKE_MS;
+    const peer = [...watch.words.values()].find((word) => word.link === link);
+    if (!peer) return dueMs + largeSlackMs;
+    const path = [watch.member.index, peer.index] as const;
+    const recently = [sinceMs - 3 * plan.silenceLimitMs, now()] as const;
+    const hadOtherFault =
+      troubles.touched(pair(...path), ...recently, `clog ${path}`) ||
+      path.some((index) => troubles.touched(node(index), ...recently, 'frozen'));
+    // One sweep notices the queue, and another closes the link. The last record travels to the
+    // peer, and the heartbeat that reports it travels back.
+    const slackMs = 2 * sweepTickMs(plan.intervalMs) + 2 * plan.latencyMs.max;
+    const excusedMs = this.#excusedMs(peer.index, link, sinceMs);
+    return dueMs + excusedMs + (hadOtherFault ? largeSlackMs : slackMs);
+  }
+
+  /**
+   * A node counts a stall from the last receipt that the peer has reported. The peer leaves its own
+   * pauses out of its silence, so that receipt may seem later than the start of the stall. Pauses
+   * that no heartbeat has reported excuse nothing.
+   */
+  #excusedMs(peer: number, { local }: TappedLink, sinceMs: number): number {
+    const { members, troubles, now } = this.#scene;
+    const { lastedMs } = troubles.within(node(peer), 'frozen', sinceMs, now());
+    const ends = members[peer]?.tap?.to(local.host);
+    const farEnd = ends?.find(({ remote }) => remote.port === local.port);
+    // The reports of a peer that has closed its end are no longer known.
+    if (!farEnd) return lastedMs;
+    return Math.min(lastedMs, Math.max(0, farEnd.reportedReceiptMs - sinceMs));
   }
 
   #frozenMs({ member }: Watch, sinceMs: number): number {

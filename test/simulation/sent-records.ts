@@ -29,7 +29,7 @@ export class SentRecords {
   }
 
   /** Must get all that the node writes, because each nonce depends on the number of its record. */
-  written(bytes: Uint8Array, isDecoding: boolean): readonly ControlMessage[] {
+  written(bytes: Uint8Array): readonly ControlMessage[] {
     const messages: ControlMessage[] = [];
     this.#outward.push(bytes, (type, sealed) => {
       if (this.#keep(type, sealed)) return true;
@@ -37,7 +37,7 @@ export class SentRecords {
       const body = this.#opener.open(type, sealed);
       if (body === null) throw new Error('a node has written a record that cannot be decrypted');
       if (type === FRAME.rekey) this.#opener.ratchet();
-      const decoded = isDecoding && type === FRAME.control ? decodeControl(body) : null;
+      const decoded = type === FRAME.control ? decodeControl(body) : null;
       if (decoded?.ok) messages.push(...decoded.messages);
       return true;
     });

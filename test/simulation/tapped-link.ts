@@ -44,6 +44,8 @@ export class TappedLink implements Link {
   records = 0;
   /** When the process last wrote a record. */
   wroteAtMs = 0;
+  /** When the process last received a record, as its heartbeats report that to the peer. */
+  reportedReceiptMs = 0;
   isClosed = false;
   /** Since when the kernel has accepted no bytes; null while it accepts them. */
   cloggedAtMs: number | null = null;
@@ -220,7 +222,12 @@ export class TappedLink implements Link {
   }
 
   #decode(frame: Uint8Array): void {
-    for (const message of this.#sent.written(frame, this.#room.isDecoding())) {
+    for (const message of this.#sent.written(frame)) {
+      if (message.type === 'heartbeat') {
+        const receiptMs = this.wroteAtMs - message.receivedAgeMs;
+        this.reportedReceiptMs = Math.max(this.reportedReceiptMs, receiptMs);
+      }
+      if (!this.#room.isDecoding()) continue;
       if (message.type === 'heartbeat') {
         this.#room.digest(message.digest);
         this.isOutOfOrder ||= message.sequence <= this.#beats;

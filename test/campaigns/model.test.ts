@@ -6,3 +6,8 @@ for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 14]) {
   const name = `generated machines, workloads and faults of seed ${seed} agree with the reference model`;
   test(name, () => expectGoals('model/run.mjs', ['--seeds', `${seed}`]));
 }
+
+test.for([500_004, 103_000_010])(
+  'with seed %i, a job from before the backlog counts towards the share of its node',
+  (seed) => expectGoals('model/run.mjs', ['--seeds', `${seed}`, '--shares-only']),
+);

@@ -35,12 +35,14 @@ export function judgeShares({ shareJobs, shareCalls }, findAt) {
       find('wrong', 'the nodes exceeded a shared limit', call, open);
   }
   judgeBacklog(
-    shareCalls.filter(({ role }) => role === 'sync'),
+    shareCalls.filter(({ kind }) => kind === 'syncs'),
     find,
   );
 }
 
-function judgeBacklog(calls, find) {
+/** `holders` are all calls under the limit, since an earlier job may still run beside the backlog. */
+function judgeBacklog(holders, find) {
+  const calls = holders.filter(({ role }) => role === 'sync');
   if (calls.length === 0) return;
   const nodes = new Set(calls.map(({ node }) => node));
   const byNode = [...nodes].map((name) => calls.filter(({ node }) => node === name));
@@ -49,7 +51,12 @@ function judgeBacklog(calls, find) {
   if (until - from < SYNC_MS.n1) return;
   const overlapMs = ({ at, endedAt }) => Math.max(0, Math.min(endedAt, until) - Math.max(at, from));
   for (const own of byNode) {
-    const held = own.reduce((sum, call) => sum + overlapMs(call), 0) / (until - from);
+    // A call without an end was in a process that died long before the backlog.
+    const held =
+      holders
+        .filter(({ node, endedAt }) => node === own[0].node && endedAt !== undefined)
+        .reduce((sum, call) => sum + overlapMs(call), 0) /
+      (until - from);
     if (held < (MIN_USE * CONCURRENCY) / byNode.length)
       find('stalling', 'a busy node did not keep its share', own[0], { held, from, until });
   }

@@ -5,6 +5,12 @@ import { timeOf } from './names.mjs';
 
 /** With only an equal share, the last chats wait twice as long. */
 const MAX_WAIT_MS = 2_000;
+/**
+ * The manual promises that a steady service keeps up, and no particular wait. The chats get their
+ * permits one contended write after another, and never make up the wait from that time. So a slow
+ * store adds up to this many of its round trips.
+ */
+const ROUND_TRIPS = 40;
 
 export function judgeServices(world) {
   const { serviceJobs: jobs, serviceCalls: calls } = world.diary;
@@ -18,10 +24,11 @@ export function judgeServices(world) {
       world.find('services exceed their limit', `${job} at ${timeOf(at)}`);
   }
   const chats = calls.filter(({ name }) => name === 'chats');
+  const maxWaitMs = MAX_WAIT_MS + ROUND_TRIPS * (world.plan.options.storeMs || 0);
   for (const { job, createdAt, at } of chats) {
     if (faultsIn(world, chats[0].createdAt, at).length > 0) continue;
     world.count('limits: steady calls whose wait was checked');
-    if (at - createdAt > MAX_WAIT_MS)
+    if (at - createdAt > maxWaitMs)
       world.find(
         'a steady service falls behind a backlog',
         `${job} waited ${timeOf(at - createdAt)}`,

@@ -4,8 +4,13 @@ import { limitOf, partsOf } from '../plan/jobs.mjs';
 import { endOf, faultsIn } from './excuses.mjs';
 import { timeOf } from './names.mjs';
 
-/** Shares are equal among nodes whose calls end within this time. */
+/** Shares are judged for calls that end within this time, and over periods at least as long. */
 const SHORT_MS = 5_000;
+/**
+ * Nodes stop keeping their shares while all attempts of a busy node have run for this long. See
+ * docs/reference/limits.md, "How nodes share permits".
+ */
+const LONG_MS = 1_500;
 /** A permit is unused while the store is read and written between two calls. */
 const CHANGE_MS = 150;
 const MIN_USE = 0.75;
@@ -31,7 +36,7 @@ export function judgeShares(world) {
         if (!last) continue;
         // Another node returns its surplus as its calls end.
         const from = Math.max(at, lastArrival(world, last.at)) + longestMs;
-        judgeBacklog(world, limit, own, from, last.at);
+        if (!hasOnlyLongCalls(calls, from, last.at)) judgeBacklog(world, limit, own, from, last.at);
       }
     }
   }
@@ -46,6 +51,21 @@ function keepsShares(plan, limit) {
     Object.keys(limit.options).join() === 'concurrency' &&
     !partsOf(plan).some(isRanked) &&
     !plan.kinds.some(({ options }) => options.maxAwake)
+  );
+}
+
+/** Whether at some moment of this period all the running calls of one node were long. */
+function hasOnlyLongCalls(calls, from, to) {
+  // A node gets into that state when a call becomes long, or when a younger call ends.
+  return calls.some((call) =>
+    [call.at + LONG_MS, endOf(call)].some((moment) => {
+      const at = Math.max(moment, from);
+      if (at > to) return false;
+      const running = calls.filter(
+        (each) => each.node === call.node && each.at <= at && at < endOf(each),
+      );
+      return running.length > 0 && running.every((each) => each.at + LONG_MS <= at);
+    }),
   );
 }
 

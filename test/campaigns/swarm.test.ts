@@ -1,0 +1,18 @@
+/** Plans of the campaign `swarm` that have once failed, saved as they were drawn. */
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { Program } from '../support/program.ts';
+
+const FOLDER = fileURLToPath(new URL('../../campaigns/swarm/', import.meta.url));
+
+test.each([
+  ['long-calls', 'nodes stop keeping their shares beside a worker with long calls'],
+  ['long-calls-in-parallel', 'nodes stop keeping their shares beside long parallel steps'],
+  ['slow-store', 'a steady service waits longer, but keeps up, if the store is slow'],
+])('the plan %s breaks no rule, although %s', async (name) => {
+  const args = ['--plan', `${FOLDER}plans/${name}.json`];
+  const program = new Program(['--expose-gc', `${FOLDER}run.mjs`, ...args]);
+  onTestFinished(() => program.dispose());
+  expect(await program.exit(100_000), program.log).toBe(0);
+  expect(program.stdout).toMatch(/^seed \d+: passed$/m);
+});

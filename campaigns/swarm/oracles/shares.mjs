@@ -14,6 +14,8 @@ const LONG_MS = 1_500;
 /** A permit is unused while the store is read and written between two calls. */
 const CHANGE_MS = 150;
 const MIN_USE = 0.75;
+/** The shares return whenever the node with long calls gets a permit, so no other node starves. */
+const MIN_USE_BESIDE_LONG = 0.5;
 
 export function judgeShares(world) {
   const { plan, diary } = world;
@@ -36,7 +38,8 @@ export function judgeShares(world) {
         if (!last) continue;
         // Another node returns its surplus as its calls end.
         const from = Math.max(at, lastArrival(world, last.at)) + longestMs;
-        if (!hasOnlyLongCalls(calls, from, last.at)) judgeBacklog(world, limit, own, from, last.at);
+        const minUse = hasOnlyLongCalls(calls, from, last.at) ? MIN_USE_BESIDE_LONG : MIN_USE;
+        judgeBacklog(world, limit, own, from, last.at, minUse);
       }
     }
   }
@@ -70,7 +73,7 @@ function hasOnlyLongCalls(calls, from, to) {
 }
 
 /** The node of these calls had a queued step throughout the period. */
-function judgeBacklog(world, limit, calls, from, to) {
+function judgeBacklog(world, limit, calls, from, to, minUse) {
   const { requests, nodes } = world.diary;
   const isPaused = requests.some(
     ({ type, at, resumedAt }) => type === 'pause' && at <= to && from <= resumedAt + SHORT_MS,
@@ -84,7 +87,7 @@ function judgeBacklog(world, limit, calls, from, to) {
     Math.max(0, Math.min(endOf(call) + CHANGE_MS, to) - Math.max(call.at, from));
   const held = total(calls, heldMs) / (to - from);
   world.count('limits: backlogs whose share was checked');
-  if (held < MIN_USE * share)
+  if (held < minUse * share)
     world.find(
       'a busy node does not get its share',
       `${calls[0].node.name} held ${held} of ${share} from ${timeOf(from)} to ${timeOf(to)}`,

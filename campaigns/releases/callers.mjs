@@ -18,18 +18,22 @@ const KEY_PAUSE_MS = 300;
 let current;
 
 const HABITS = {
-  gateway: ({ count }, loadMs, call) => evenly(count, 1, loadMs, call),
-  volleys: ({ count, window }, loadMs, call) => evenly(count, window, loadMs, call),
+  gateway: ({ count }, loadMs, call) => evenly(count, loadMs, call),
+  volleys({ count, window }, loadMs, call) {
+    // Equal groups would reuse a node's slots for pending asks in one pattern, which hides faults.
+    const beginsGroup = (id) => [0, Math.floor(window / 3)].includes(id % window);
+    return evenly(count, loadMs, call, beginsGroup);
+  },
   batch: ({ count, window }, _, call) => inWindow(count, window, call),
   burst: ({ count }, _, call) => inWindow(count, count, call),
 };
 
-/** Makes groups of `size` calls at an even pace, whatever becomes of the earlier calls. */
-async function evenly(count, size, loadMs, call) {
+/** Makes calls, or groups of calls, at an even pace, whatever becomes of the earlier ones. */
+async function evenly(count, loadMs, call, beginsGroup = () => true) {
   const [calls, beganAt] = [[], performance.now()];
   for (let id = 0; id < count; id += 1) {
     const earlyMs = beganAt + (id * loadMs) / count - performance.now();
-    if (id % size === 0 && earlyMs > 0) await wait(earlyMs);
+    if (beginsGroup(id) && earlyMs > 0) await wait(earlyMs);
     calls.push(call(id));
   }
   await Promise.all(calls);
@@ -104,7 +108,7 @@ function makeVisits(visit, { loadMs, disturbances, bystanderTimeoutMs }, failure
     ({ kind, replica }) => replica === 0 && (kind === 'signal' || kind === 'cluster.stop'),
   );
   const untilMs = Math.min(loadMs, ...stops.map(({ atMs }) => atMs));
-  return evenly(Math.floor((VISITS * untilMs) / loadMs), 1, untilMs, (id) =>
+  return evenly(Math.floor((VISITS * untilMs) / loadMs), untilMs, (id) =>
     visit(id, bystanderTimeoutMs).then(
       () => failures.push(false),
       () => failures.push(true),

@@ -1,5 +1,13 @@
 // Decides which differences between two builds count, and which of them are regressions.
 
+/** A finding must show in this many runs. */
+const RUNS = 3;
+/**
+ * Some applications behave in one of two ways at random, so among hundreds of them, a few look worse
+ * three times in a row by chance. A finding that does not show in this many runs is unconfirmed.
+ */
+export const CONFIRMING_RUNS = 5;
+
 const percent = (share) => `${(100 * share).toFixed(share < 0.1 ? 1 : 0)} %`;
 const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
@@ -48,6 +56,19 @@ export function findingsOf(oldRuns, newRuns) {
     const verdict = worked.length > oldRuns.length / 2 ? 'regression' : 'trade';
     return [{ measure: name, ...closest, verdict }];
   });
+}
+
+/** The findings of the first three runs. Those that a later run lacks get the verdict `unconfirmed`. */
+export function judge(oldRuns, newRuns) {
+  if (oldRuns.length < RUNS) return [];
+  const lasting = findingsOf(oldRuns, newRuns);
+  return findingsOf(oldRuns, newRuns.slice(0, RUNS)).map(
+    (finding) =>
+      lasting.find(({ measure }) => measure === finding.measure) ?? {
+        ...finding,
+        verdict: 'unconfirmed',
+      },
+  );
 }
 
 /** Turns a regression into an exception if one names both its measure and its old release. */

@@ -3,7 +3,6 @@ import { CHANGED_ID } from './ledger.mjs';
 import { isQueued } from './plan.mjs';
 
 const countOf = (list, isCounted) => list.filter(isCounted).length;
-const startsOf = ({ name }, notes) => notes.filter(({ caller }) => caller === name);
 
 export function measure(plan, seen, notes) {
   const measures = {};
@@ -26,6 +25,13 @@ export function measure(plan, seen, notes) {
     crashes: seen.crashes,
   });
   return measures;
+}
+
+/** An entity may repeat the action of an event that it has taken only once, which is not a start. */
+function startsOf({ name }, notes) {
+  const own = notes.filter(({ caller }) => caller === name);
+  const firstLike = ({ id, taken }) => own.find((each) => each.id === id && each.taken === taken);
+  return own.filter((note) => note.taken === undefined || firstLike(note) === note);
 }
 
 /** The number of posts and jobs that were accepted, and have not run yet. */

@@ -22,6 +22,9 @@ class Member {
   constructor(program, folder) {
     this.#child = fork(fileURLToPath(new URL(`${program}.mjs`, import.meta.url)), [folder], {
       execArgv: ['--no-warnings'],
+      // Linux may divide the CPU between sessions. In one session, all processes of the campaign
+      // together would get no more than a single busy program in another terminal.
+      detached: true,
       stdio: ['ignore', 'ignore', 'pipe'],
       // Reading the host's certificates would take longer than the rest of the start.
       env: { ...process.env, NODE_EXTRA_CA_CERTS: '' },

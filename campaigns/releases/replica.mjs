@@ -14,6 +14,7 @@ const cell = new Int32Array(new SharedArrayBuffer(4));
 let oversleptMs = 0;
 /** The node of the current run, and what belongs to it. */
 let current;
+let starting;
 
 /** Holds the thread without using the CPU. After a late wake-up, the next block is shorter. */
 function block(ms) {
@@ -42,6 +43,33 @@ const DISTURBANCES = {
   },
 };
 
+async function start({ run, index }) {
+  const { plan, ledger } = run;
+  const options = { nodeName: `replica-${index}`, stopOnSignals: true };
+  const cluster = await startNode(run, options, plan.callers.some(needsStore));
+  const workOf =
+    ({ name, style, workMs }) =>
+    ({ id }, taken) => {
+      // The call that prepares a run has no id.
+      if (id === null) return undefined;
+      writeNote(ledger, { kind: 'start', caller: name, id, taken, replica: index });
+      return STYLES[style](workMs);
+    };
+  const callers = plan.callers.filter(({ target }) => target === 'service');
+  const serve = () => serveShop(cluster, callers, index, workOf);
+  await cluster.actors.serve('stock', { count: (id) => id });
+  const tick = () => writeNote(ledger, { kind: 'tick', replica: index, at: Date.now() });
+  current = { cluster, serve, replica: await serve(), ticker: setInterval(tick, TICK_MS) };
+  for (const caller of plan.callers) {
+    await TARGETS[caller.target].host?.(cluster, caller, index, workOf(caller));
+  }
+  const addresses = {};
+  for (const name of index === 0 ? plan.bystanders : []) {
+    addresses[name] = await BYSTANDERS[name].host(cluster);
+  }
+  return addresses;
+}
+
 obey({
   /** Loads the build in advance, so that a replica which joins during a run is on time. */
   async load({ callers }) {
@@ -49,31 +77,9 @@ obey({
     if (callers.some(needsStore)) await load('./durable');
   },
 
-  async start({ run, index }) {
-    const { plan, ledger } = run;
-    const options = { nodeName: `replica-${index}`, stopOnSignals: true };
-    const cluster = await startNode(run, options, plan.callers.some(needsStore));
-    const workOf =
-      ({ name, style, workMs }) =>
-      ({ id }) => {
-        // The call that prepares a run has no id.
-        if (id === null) return undefined;
-        writeNote(ledger, { kind: 'start', caller: name, id, replica: index });
-        return STYLES[style](workMs);
-      };
-    const callers = plan.callers.filter(({ target }) => target === 'service');
-    const serve = () => serveShop(cluster, callers, index, workOf);
-    await cluster.actors.serve('stock', { count: (id) => id });
-    const tick = () => writeNote(ledger, { kind: 'tick', replica: index, at: Date.now() });
-    current = { cluster, serve, replica: await serve(), ticker: setInterval(tick, TICK_MS) };
-    for (const caller of plan.callers) {
-      await TARGETS[caller.target].host?.(cluster, caller, index, workOf(caller));
-    }
-    const addresses = {};
-    for (const name of index === 0 ? plan.bystanders : []) {
-      addresses[name] = await BYSTANDERS[name].host(cluster);
-    }
-    return addresses;
+  start(request) {
+    starting = start(request);
+    return starting;
   },
 
   async disturb({ kind, stallMs }) {
@@ -84,6 +90,8 @@ obey({
   },
 
   async finish() {
+    // A replica that joins may still be starting.
+    await starting;
     clearInterval(current?.ticker);
     await current?.cluster.stop();
     return true;

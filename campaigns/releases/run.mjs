@@ -129,7 +129,9 @@ function linesOf({ name, plan, options }, result) {
   if (result.error)
     return [`${title}: COULD NOT RUN: ${result.error}`, ...describePlan(plan), repeat];
   const { findings, sides, cpuWait, errors } = result;
-  const verdict = ['regression', 'trade', 'exception'].find((each) => hasVerdict(result, each));
+  const verdict = ['regression', 'trade', 'exception', 'unconfirmed'].find((each) =>
+    hasVerdict(result, each),
+  );
   const runs = Math.max(...sides.map((side) => side.runs.length));
   const shortage = isStarved(result) ? ', SHORT OF CPU TIME' : '';
   const circumstances = `runs: ${runs}, waited for the CPU: ${Math.round(100 * cpuWait)} %`;

@@ -34,11 +34,17 @@ export async function serveShop({ actors }, callers, index, workOf) {
   return actors.serve('shop', methods, limited.length > 0 ? { concurrency } : {});
 }
 
+/** Passes `work` how often the state has taken the event, because an action may be repeated. */
 async function machineOf(index, work) {
   const { reply } = await load('./machine');
-  return loadXState().createMachine({
+  const { assign, createMachine } = loadXState();
+  const take = assign(({ context, event }) => ({ ids: [...context.ids, event.id] }));
+  const act = ({ context, event }) =>
+    work(event, context.ids.filter((id) => id === event.id).length);
+  return createMachine({
+    context: { ids: [] },
     on: {
-      work: { actions: ({ event }) => work(event) },
+      work: { actions: [take, act] },
       locate: { actions: reply(() => index) },
     },
   });

@@ -2,11 +2,9 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Deployment } from './deployment.mjs';
-import { findingsOf, withException } from './findings.mjs';
+import { CONFIRMING_RUNS, findingsOf, judge, withException } from './findings.mjs';
 import { planFor } from './plan.mjs';
 
-/** A finding must show in this many runs of its plan. */
-const RUNS = 3;
 const RUN_LIMIT_MS = 120_000;
 
 /**
@@ -16,18 +14,20 @@ const RUN_LIMIT_MS = 120_000;
 export async function tryPlan({ plan, exceptions }, { subject, olds, pool, scratch }) {
   const comparisons = comparisonsOf(plan, subject, olds);
   const sidesOf = (some) => [...new Set(some.flatMap(({ before, after }) => [before, after]))];
-  const findingsIn = ({ before, after }) => findingsOf(before.runs, after.runs);
   const outcomes = [];
   let suspects = comparisons;
-  for (let run = 0; run < RUNS && suspects.length > 0; run += 1) {
+  for (let run = 0; run < CONFIRMING_RUNS && suspects.length > 0; run += 1) {
     outcomes.push(...(await runTogether(sidesOf(suspects), pool, scratch)));
-    suspects = suspects.filter((comparison) => findingsIn(comparison).length > 0);
+    suspects = suspects.filter(
+      ({ before, after }) => findingsOf(before.runs, after.runs).length > 0,
+    );
   }
-  const findings = suspects.flatMap((comparison) => {
-    const beside = comparison.before.name;
-    return findingsIn(comparison).map((each) => ({
-      ...withException(each, beside, exceptions),
-      beside,
+  const findings = comparisons.flatMap(({ before, after }) => {
+    // A shared side may have had more runs for another comparison.
+    const found = judge(before.runs, after.runs.slice(0, before.runs.length));
+    return found.map((each) => ({
+      ...withException(each, before.name, exceptions),
+      beside: before.name,
     }));
   });
   return {

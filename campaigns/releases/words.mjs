@@ -13,7 +13,7 @@ const HABITS = {
   batch: ({ count, window }) => `${Math.min(window, count)} at a time`,
   burst: () => 'all at once',
   gateway: (_, loadMs) => `evenly over ${loadMs} ms`,
-  volleys: ({ window }, loadMs) => `in groups of ${window} over ${loadMs} ms`,
+  volleys: ({ window }, loadMs) => `in groups of fewer than ${window} over ${loadMs} ms`,
 };
 
 const ACTIONS = {

@@ -16,15 +16,21 @@ export const SERVICES = {
   earlyCancellationMs: 1_000,
   /** A call is late after this share of its timeout. */
   lateShare: 0.5,
+  /**
+   * After this share of its timeout, a call may overtake those of other nodes. A lower share would
+   * let a read overtake writes although it could have waited for them.
+   */
+  urgentShare: 0.7,
   /** A caller that leaves after this share of its timeout counts as having timed out. */
   expiringShare: 0.9,
   /** After calls have run for this long, the node reads its sockets and sends its replies. */
   sliceMs: 10,
-  /** A slice grows to this many times the pause before it, up to this share of a timeout. */
+  /** A slice grows to this many times the pause before it, up to the two limits below. */
   slicePerPause: 20,
+  /** No heartbeat leaves during a slice, so it must be short beside the heartbeat timeout. */
+  maxSliceMs: 500,
+  /** A slice ends at the latest when this share of a call's timeout has passed since its start. */
   maxSliceShare: 0.1,
-  /** If one poll brings this many bytes of calls, more are probably waiting in a socket. */
-  backlogBytes: 32_768,
   /** Calls that arrive within this share of their timeout are one burst, and not an overload. */
   burstShare: 0.1,
   /** The share of its timeout that a call of an overloaded method may wait. */

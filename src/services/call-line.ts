@@ -2,113 +2,109 @@
  * The calls of one node that wait for its thread. Without this line they would wait in the sockets,
  * where their age is unknown, and where they would hold up heartbeats and replies.
  *
- * The node runs calls for a time slice, and then pauses to read its sockets and to send its
- * replies.
+ * The node runs calls for a bounded time slice, and then pauses to read its sockets and to send its
+ * replies. A stop changes nothing about that.
  */
 import { atEndOfPoll } from '../actors/association/planned.ts';
 import { SERVICES } from '../limits/services.ts';
 import type { Clock } from '../ports.ts';
-import { CallQueue, type QueuedCall } from './call-queue.ts';
-import { sliceMs, type TimedCall } from './overload.ts';
-
-type IsDue = (oldest: QueuedCall) => boolean;
+import { CallOrder } from './call-order.ts';
+import type { QueuedCall } from './call-queue.ts';
+import { sliceLeftMs, sliceMs, type TimedCall } from './overload.ts';
 
 export class CallLine {
-  readonly #queue = new CallQueue();
+  readonly #calls: CallOrder;
   readonly #clock: Clock;
-  /** When the first call of this tick was started. */
-  #tickAt: number | undefined;
+  readonly #maxBytes: number;
+  #sliceEndsAt = Number.NEGATIVE_INFINITY;
+  /** Whether a call has started at once in this tick. */
+  #isInTick = false;
   /** True from the end of a slice until the line is empty and the node has had a pause. */
   #isPaused = false;
-  /** Set while the line waits for the microtasks, and holds the runs that continue afterwards. */
-  #postponed: IsDue[] | null = null;
-  /** When the last slice began, and the length of the pause before it. */
-  #sliceAt = Number.NEGATIVE_INFINITY;
-  #pauseMs = 0;
-  /** When that slice ends, judged by the latest call. Calls may still arrive and use it. */
-  #sliceEndsAt = Number.NEGATIVE_INFINITY;
+  /** True while the line waits for the microtasks. */
+  #isSettling = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, maxBytes: number) {
+    this.#calls = new CallOrder(clock);
     this.#clock = clock;
-  }
-
-  get bytes(): number {
-    return this.#queue.bytes;
+    this.#maxBytes = maxBytes;
   }
 
   /** Whether a call may start at once. */
   admits(call: TimedCall, now: number): boolean {
-    if (this.#tickAt === undefined) {
-      this.#tickAt = now;
+    if (this.#isPaused) return false;
+    if (!this.#isInTick) {
+      this.#isInTick = true;
+      this.#sliceEndsAt = Math.max(this.#sliceEndsAt, now + SERVICES.sliceMs);
       this.#clock.endOfTurn(this.#endTick);
     }
-    if (this.#isPaused) return false;
-    return this.#isInSlice(call, now) || now - this.#tickAt < SERVICES.sliceMs;
+    return this.#fitsInSlice(call, now);
   }
 
   add(call: QueuedCall): void {
-    this.#queue.add(call);
+    this.#calls.add(call);
     if (!this.#isPaused) this.#pause();
   }
 
-  /** Gives the oldest calls their turn, without a pause. */
-  runWhile(isDue: IsDue): void {
-    const queue = this.#queue;
-    while (queue.first && isDue(queue.first)) {
-      if (this.#postponed) return void this.#postponed.push(isDue);
-      queue.first.takeTurn();
-    }
+  /** A full line refuses nothing. Its next calls run now, so that TCP holds further ones back. */
+  makeRoom(): void {
+    if (this.#isFull) this.#run();
+  }
+
+  hasCallReadBy(time: number): boolean {
+    return this.#calls.some(({ readAt }) => readAt <= time);
   }
 
   /** Starts no further call until the microtasks have run, in which quick `async` methods end. */
   letSettle(): void {
-    if (this.#postponed) return;
-    const runs: IsDue[] = [];
-    this.#postponed = runs;
+    if (this.#isSettling) return;
+    this.#isSettling = true;
     const resume = () => {
-      this.#postponed = null;
-      for (const isDue of runs) this.runWhile(isDue);
+      this.#isSettling = false;
+      this.#run();
     };
     // Only a tick that is requested from a microtask runs after all microtasks.
     void Promise.resolve().then(() => this.#clock.endOfTurn(resume));
   }
 
-  #isInSlice(call: TimedCall, now: number): boolean {
-    this.#sliceEndsAt = this.#sliceAt + sliceMs(this.#pauseMs, call);
+  get #isFull(): boolean {
+    return this.#calls.bytes > this.#maxBytes;
+  }
+
+  #run(): void {
+    this.#calls.runWhile(
+      (next, now) => !this.#isSettling && (this.#fitsInSlice(next, now) || this.#isFull),
+    );
+  }
+
+  /** Also shortens the slice, so that the reply of this call leaves in time. */
+  #fitsInSlice(call: TimedCall, now: number): boolean {
+    this.#sliceEndsAt = Math.min(this.#sliceEndsAt, now + sliceLeftMs(call));
     return now < this.#sliceEndsAt;
   }
 
-  #needsPause(busySince: number): boolean {
-    const now = this.#clock.now();
-    return now - busySince >= SERVICES.sliceMs && now >= this.#sliceEndsAt;
+  get #isSliceOver(): boolean {
+    return this.#clock.now() >= this.#sliceEndsAt;
   }
 
   readonly #endTick = (): void => {
-    const needsPause = this.#needsPause(this.#tickAt ?? 0);
-    this.#tickAt = undefined;
-    if (needsPause && !this.#isPaused) this.#pause();
+    this.#isInTick = false;
+    if (!this.#isPaused && this.#isSliceOver) this.#pause();
   };
 
-  #pause(pausedAt = this.#clock.now()): void {
+  #pause(): void {
     this.#isPaused = true;
-    const { bytes } = this.#queue;
-    const resume = () => {
-      const pauseMs = this.#clock.now() - pausedAt;
-      // One poll reads only a part of a socket's backlog, which is few calls if they are large.
-      const hasMore = this.#queue.bytes - bytes >= SERVICES.backlogBytes;
-      if (hasMore && pauseMs < SERVICES.sliceMs) this.#pause(pausedAt);
-      else this.#runSlice(pauseMs);
-    };
-    atEndOfPoll(this.#clock, resume);
+    const pausedAt = this.#clock.now();
+    atEndOfPoll(this.#clock, () => this.#runSlice(pausedAt));
   }
 
-  #runSlice(pauseMs: number): void {
-    this.#sliceAt = this.#clock.now();
-    this.#pauseMs = pauseMs;
+  #runSlice(pausedAt: number): void {
+    const now = this.#clock.now();
+    this.#sliceEndsAt = now + sliceMs(now - pausedAt);
     // A virtual clock may end a pause without running any microtask.
-    this.#postponed = null;
-    this.runWhile((next) => this.#isInSlice(next, this.#clock.now()));
-    if (this.#queue.first || this.#needsPause(this.#sliceAt)) this.#pause();
+    this.#isSettling = false;
+    this.#run();
+    if (this.#calls.bytes > 0 || this.#isSliceOver) this.#pause();
     else this.#isPaused = false;
   }
 }

@@ -6,6 +6,10 @@ export abstract class QueuedCall implements TimedCall {
   queue: CallQueue | undefined;
   previous: QueuedCall | undefined;
   next: QueuedCall | undefined;
+  /** Counts the calls that have entered the line, so an earlier call has a lower position. */
+  position = 0;
+  /** The asks from its caller's node, which identify that node. */
+  abstract readonly asks: object;
   abstract readonly readAt: number;
   abstract readonly timeoutMs: number;
   /** The size of its message. */

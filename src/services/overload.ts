@@ -30,6 +30,11 @@ export function isLate({ readAt, timeoutMs }: TimedCall, now: number): boolean {
   return now - readAt >= SERVICES.lateShare * timeoutMs;
 }
 
+/** Whether the call would soon time out, so that the calls of other nodes should yield to it. */
+export function isUrgent({ readAt, timeoutMs }: TimedCall, now: number): boolean {
+  return now - readAt >= SERVICES.urgentShare * timeoutMs;
+}
+
 /** Whether so little of the timeout remains that a caller which leaves has probably timed out. */
 export function isExpiring({ readAt, timeoutMs }: TimedCall, now: number): boolean {
   return now - readAt >= SERVICES.expiringShare * timeoutMs;
@@ -80,10 +85,17 @@ export function afterRefusal(load: Load, now: number): Load {
 
 /**
  * How long calls may run after a pause of `pauseMs`. Other work of the process may fill each pause,
- * and must not slow the calls down by much. But calls that arrive during a slice age unseen, so a
- * slice must stay short beside the timeout of the next call.
+ * and must not slow the calls down by much.
  */
-export function sliceMs(pauseMs: number, next: TimedCall): number {
-  const wantedMs = SERVICES.slicePerPause * pauseMs;
-  return Math.max(SERVICES.sliceMs, Math.min(wantedMs, SERVICES.maxSliceShare * next.timeoutMs));
+export function sliceMs(pauseMs: number): number {
+  const wantedMs = Math.min(SERVICES.slicePerPause * pauseMs, SERVICES.maxSliceMs);
+  return Math.max(SERVICES.sliceMs, wantedMs);
+}
+
+/**
+ * How long a slice may continue from the start of this call. The reply leaves only at the end of
+ * the slice, and further calls age unseen until then, so the time must be short beside the timeout.
+ */
+export function sliceLeftMs({ timeoutMs }: TimedCall): number {
+  return Math.max(SERVICES.sliceMs, SERVICES.maxSliceShare * timeoutMs);
 }

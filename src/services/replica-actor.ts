@@ -100,6 +100,10 @@ export class ReplicaActor implements LocalActor, CallHost {
     return this.#running.all.filter(({ isEndless }) => !isEndless).length;
   }
 
+  get hasCallInLine(): boolean {
+    return this.#waiting.hasCallInLine;
+  }
+
   beginStop(): void {
     this.#waiting.beginStop();
     for (const call of this.#running.all) if (call.isEndless) call.cutOff();

@@ -5,6 +5,7 @@ import { checkOptions } from '../actors/arguments.ts';
 import type { Association } from '../actors/association/association.ts';
 import { timeLimitMs } from '../actors/association/deadlines.ts';
 import { doneWithin } from '../actors/association/planned.ts';
+import { polled } from '../actors/moving/polled.ts';
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { ActorLimitError, InvalidArgumentError, NameError } from '../errors/actors.ts';
 import { ClusterNotStartedError, preview } from '../errors.ts';
@@ -34,8 +35,9 @@ export class ServiceReplica {
    * automatically. Once the last replica is stopping, its running methods can no longer `ask` their
    * own service, so they should call the other method directly as a function.
    *
-   * Calls that are still running after `timeoutMs` (default 5,000) fail with the reason `stopped`.
-   * Their signals are aborted, and the node warns with `CHARTMESH_DRAIN_TIMEOUT`.
+   * The calls that wait for the node's thread all start first. Calls that are still running
+   * `timeoutMs` (default 5,000) after that fail with the reason `stopped`. Their signals are
+   * aborted, and the node warns with `CHARTMESH_DRAIN_TIMEOUT`.
    *
    * It does nothing if the node has stopped, or if `serve` has replaced these methods. A second
    * call of `stop` waits for the first one.
@@ -98,7 +100,12 @@ async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
     actor.methods = new Map();
     return actor.settled();
   });
-  await doneWithin(timeoutMs, finished, node.ports.clock);
+  // The time limit counts from the end of the backlog. Calls in transit may form another one.
+  const { clock } = node.ports;
+  do {
+    if (actor.hasCallInLine) await polled(() => !actor.hasCallInLine, Infinity, clock);
+    await doneWithin(timeoutMs, finished, clock);
+  } while (actor.hasCallInLine);
   const running = actor.finiteCount;
   if (running > 0 && !actor.hasEnded) {
     const message =

@@ -22,9 +22,6 @@ import {
 } from './overload.ts';
 import type { ServedMethod } from './served-method.ts';
 
-/** The replicas of a node share its thread, and so its line. */
-const lines = new WeakMap<ActorNode, CallLine>();
-
 interface WaitingHost {
   readonly node: ActorNode;
   readonly service: string;
@@ -44,9 +41,12 @@ export class WaitingCalls {
   constructor(host: WaitingHost) {
     const { node } = host;
     this.host = host;
-    this.line = lines.get(node) ?? new CallLine(node.ports.clock);
-    lines.set(node, this.line);
     this.#maxQueueBytes = SERVICES.queuesPerLine * node.limits.maxDataQueueBytes;
+    // The replicas of a node share its thread, and so its line.
+    const { line } = node.drain;
+    this.line =
+      line instanceof CallLine ? line : new CallLine(node.ports.clock, this.#maxQueueBytes);
+    node.drain.line = this.line;
   }
 
   enter(call: IncomingCall, asks: IncomingAsks): void {
@@ -55,7 +55,7 @@ export class WaitingCalls {
     if (!slots || slots.take()) {
       if (this.line.admits(call, call.readAt)) return call.start(call.readAt);
       this.line.add(new WaitingCall(this, call, asks, true));
-      if (this.#isStopping) this.#runLine();
+      this.line.makeRoom();
     } else if (this.#isStopping && this.#hasOtherReplica(call)) call.refuse('no_actor');
     else if (slots.queue.bytes >= this.#maxQueueBytes) {
       this.host.loadReports.refused(call.request.method, 'full');
@@ -64,14 +64,11 @@ export class WaitingCalls {
       slots.queue.add(new WaitingCall(this, call, asks, false));
       this.host.loadReports.watchSlots(slots, call.request.method, call.timeoutMs);
     }
-    // A full line refuses nothing. Its oldest calls run now, so that TCP holds further ones back.
-    this.line.runWhile(() => this.line.bytes > this.#maxQueueBytes);
   }
 
-  /** Runs the calls that wait now, without waiting for slices, because a stop has little time. */
-  #runLine(): void {
-    const now = this.host.node.ports.clock.now();
-    this.line.runWhile(({ readAt }) => readAt <= now);
+  get hasCallInLine(): boolean {
+    for (const { isInLine } of this.all) if (isInLine) return true;
+    return false;
   }
 
   /** Lets the calls wait for new methods, because the old ones may have lost their resources. */
@@ -88,7 +85,7 @@ export class WaitingCalls {
     }
   }
 
-  /** Hands back the calls with `concurrency` that another replica can take, and runs the line. */
+  /** Hands back the calls with `concurrency` that another replica can take. */
   beginStop(): void {
     this.#isStopping = true;
     for (const waiting of this.all) {
@@ -96,8 +93,6 @@ export class WaitingCalls {
       if (call.isEndless || (call.method.slots && this.#hasOtherReplica(call)))
         waiting.refuse('no_actor');
     }
-    // The stop may have been called by a method, whose caller should get its reply first.
-    this.host.node.ports.clock.endOfTurn(() => this.#runLine());
   }
 
   /** Returns all waiting calls to their callers, who then ask another replica. */
@@ -114,7 +109,6 @@ export class WaitingCalls {
 
 class WaitingCall extends QueuedCall {
   readonly call: IncomingCall;
-  /** The asks from its caller's node. */
   readonly asks: IncomingAsks;
   readonly readAt: number;
   readonly timeoutMs: number;
@@ -122,7 +116,7 @@ class WaitingCall extends QueuedCall {
   readonly #owner: WaitingCalls;
   readonly #timer: Timer = null;
   /** False while it waits for a slot. */
-  #isInLine: boolean;
+  isInLine: boolean;
 
   constructor(owner: WaitingCalls, call: IncomingCall, asks: IncomingAsks, isInLine: boolean) {
     super();
@@ -132,7 +126,7 @@ class WaitingCall extends QueuedCall {
     this.timeoutMs = call.timeoutMs;
     this.bytes = call.bytes;
     this.#owner = owner;
-    this.#isInLine = isInLine;
+    this.isInLine = isInLine;
     owner.all.add(this);
     asks.waitingCount += 1;
     call.wait((now) => this.#abandoned(now));
@@ -146,9 +140,9 @@ class WaitingCall extends QueuedCall {
     const { call } = this;
     const { host, line } = this.#owner;
     const now = host.node.ports.clock.now();
-    if (!this.#isInLine) {
+    if (!this.isInLine) {
       this.queue?.remove(this);
-      this.#isInLine = true;
+      this.isInLine = true;
       if (!mayStart || !line.admits(this, now)) return line.add(this);
     }
     if (now - this.readAt >= this.timeoutMs) return this.#expire(now);
@@ -164,7 +158,7 @@ class WaitingCall extends QueuedCall {
   refuse(reason: 'busy' | 'timeout' | 'no_actor' | 'cancelled'): void {
     this.leave();
     this.call.refuse(reason);
-    if (this.#isInLine) this.call.method.slots?.release();
+    if (this.isInLine) this.call.method.slots?.release();
     this.#owner.host.checkIdle();
   }
 

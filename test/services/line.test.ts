@@ -1,12 +1,13 @@
-/** Methods that block the thread. They advance the replica's clock instead of taking real time. */
+/**
+ * Methods that block the thread. They advance the replica's clock instead of taking real time, and
+ * that clock stands still otherwise, so that a busy host cannot use up a slice.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter, once } from 'node:events';
-import { expect, onTestFinished, test } from 'vitest';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ClusterConfig, ServiceMethod } from '../../src/index.ts';
-import { CallLine } from '../../src/services/call-line.ts';
-import type { QueuedCall } from '../../src/services/call-queue.ts';
 import { systemClock } from '../../src/system/clock.ts';
-import { TestClock } from '../../src/testing/clock/clock.ts';
 import { LocalNode } from '../support/local-node.ts';
 
 const MINUTE = 60_000;
@@ -16,7 +17,7 @@ async function blocking(
   config: Partial<ClusterConfig> = {},
 ) {
   let blockedMs = 0;
-  const clock = { ...systemClock, now: () => systemClock.now() + blockedMs };
+  const clock = { ...systemClock, now: () => blockedMs };
   const { cluster } = await LocalNode.start({ nodeName: 'replica', ...config }, { clock });
   const block = (ms: number) => {
     blockedMs += ms;
@@ -121,11 +122,7 @@ test.each([
     {
       quick: async () => 'done',
       slow: () => once(gate, 'open').then(() => 'done'),
-      // The long pause makes the next slice so long that no delay of this test can use it up.
-      pause() {
-        setImmediate(() => block(MINUTE));
-        block(MINUTE);
-      },
+      pause: () => block(MINUTE),
       first: () => void setImmediate(() => order.push('turn')),
       last: () => order.push('last') && gate.emit('open'),
     },
@@ -137,27 +134,7 @@ test.each([
   expect([outcomes.slice(2, -1), order[0]]).toEqual([expected, 'last']);
 });
 
-test('the line does not wait for microtasks that a virtual clock never runs', () => {
-  const clock = new TestClock();
-  const line = new CallLine(clock);
-  const started: number[] = [];
-  for (const id of [0, 1, 2]) {
-    const call: QueuedCall = {
-      ...{ queue: undefined, previous: undefined, next: undefined },
-      ...{ readAt: 0, timeoutMs: MINUTE, bytes: 0 },
-      takeTurn() {
-        call.queue?.remove(call);
-        started.push(id);
-        line.letSettle();
-      },
-    };
-    line.add(call);
-  }
-  clock.advance(1);
-  expect(started).toEqual([0, 1, 2]);
-});
-
-test('a call that arrives in a stop runs after the older calls, without waiting for a slice', async () => {
+test('a call that arrives in a stop runs after the older calls', async () => {
   const order: unknown[] = [];
   const { block, cluster, replica, shop } = await blocking({
     work: (id) => order.push(id) && block(MINUTE),
@@ -169,7 +146,7 @@ test('a call that arrives in a stop runs after the older calls, without waiting 
   const clerk = await cluster.actors.spawn('clerk');
   const ask = (id: number) => shop.ask('work', id, { timeoutMs: 10 * MINUTE });
   await Promise.all([ask(0), ask(1), clerk.send('stop'), ask(2), clerk.send('note')]);
-  expect(order).toEqual([0, 1, 2, 'note']);
+  expect(order).toEqual([0, 'note', 1, 2]);
 });
 
 test('a call that arrives in a stop does not start if it expires behind older calls', async () => {
@@ -256,17 +233,86 @@ test('a generator that only computes lets the event loop turn between its items'
   expect(order).toEqual([0, 1, 2, 'turn', 3, 4, 5]);
 });
 
-test('the calls in the line run when their replica stops', async () => {
-  const stops: Promise<void>[] = [];
+describe.each(['replica', 'node'] as const)('when a %s stops with a backlog', (subject) => {
+  /** Stops in the second call. Each call outlasts a slice, and also the limit of the stop. */
+  async function stopping(then: (id: unknown) => unknown, limitMs = 1) {
+    const stops: Promise<void>[] = [];
+    const work = (id: unknown) => {
+      if (id === 1)
+        stops.push(
+          subject === 'node' ? node.cluster.stop() : node.replica.stop({ timeoutMs: limitMs }),
+        );
+      node.block(MINUTE);
+      // The limit of `replica.stop` is a real timer.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2);
+      return then(id);
+    };
+    const node = await blocking({ work }, { leaveTimeoutMs: limitMs });
+    return { ...node, stopped: () => Promise.all(stops) };
+  }
+
+  test('the whole backlog runs, and the event loop turns after each slice', async () => {
+    const order: unknown[] = [];
+    const { burst, stopped } = await stopping((id) => {
+      setImmediate(() => order.push('turn'));
+      order.push(id);
+    });
+    const outcomes = await burst(5, 10 * MINUTE);
+    await stopped();
+    expect(order.slice(0, 9)).toEqual([0, 'turn', 1, 'turn', 2, 'turn', 3, 'turn', 4]);
+    expect(new Set(outcomes)).toEqual(new Set([undefined]));
+  });
+
+  test('the time limit counts from the start of the last call', async () => {
+    const { burst, stopped } = await stopping((id) => sleep(30, id), MINUTE / 2);
+    expect(await burst(5, 10 * MINUTE)).toEqual([0, 1, 2, 3, 4]);
+    await stopped();
+  });
+
+  test('calls whose caller has left still run', async () => {
+    const ran: unknown[] = [];
+    const user = new AbortController();
+    const { shop, stopped } = await stopping((id) => {
+      user.abort();
+      ran.push(id);
+    });
+    const options = { timeoutMs: 100 * MINUTE, signal: user.signal };
+    await Promise.allSettled([0, 1, 2, 3, 4].map((id) => shop.ask('work', id, options)));
+    await expect.poll(() => ran.length).toBeGreaterThan(1);
+    await stopped();
+    expect(ran).toEqual([0, 1, 2, 3, 4]);
+  });
+});
+
+test('calls that are in transit when a replica stops run although they outlast its limit', async () => {
   const { block, burst, replica } = await blocking({
     work(id) {
-      if (id === 1) stops.push(replica.stop({ timeoutMs: 1 }));
       block(MINUTE);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2);
       return id;
     },
   });
-  expect(await burst(5, 10 * MINUTE)).toEqual([0, 1, 2, 3, 4]);
+  const outcomes = burst(5, 10 * MINUTE);
+  await replica.stop({ timeoutMs: 1 });
+  expect(await outcomes).toEqual([0, 1, 2, 3, 4]);
+});
+
+test('a node stops although its own calls keep the line filled', async () => {
+  const stops: Promise<void>[] = [];
+  let count = 0;
+  const { block, cluster, shop } = await blocking({
+    work() {
+      count += 1;
+      if (count === 5) stops.push(cluster.stop());
+      block(MINUTE);
+    },
+  });
+  const caller = async () => {
+    while (count < 1_000) await shop.ask('work', 0, { timeoutMs: 100 * MINUTE });
+  };
+  await Promise.allSettled([caller(), caller(), caller(), caller()]);
   await Promise.all(stops);
+  expect(count).toBeLessThan(1_000);
 });
 
 test('a call from the line does not see the AsyncLocalStorage context of the call before it', async () => {

@@ -5,6 +5,7 @@ import {
   afterStart,
   mustRefuse,
   NO_LOAD,
+  sliceLeftMs,
   sliceMs,
 } from '../../src/services/overload.ts';
 
@@ -52,10 +53,16 @@ describe('a method that became overloaded at 1,100 ms', () => {
 });
 
 test.each([
-  [0, 5_000, 10],
-  [5, 5_000, 100],
-  [50, 5_000, 500],
-  [50, 20, 10],
-])('after a pause of %i ms, a call of %i ms starts in a slice of %i ms', (pauseMs, ms, slice) => {
-  expect(sliceMs(pauseMs, call(0, ms))).toBe(slice);
+  [0, 10],
+  [5, 100],
+  [1_200, 500],
+])('after a pause of %i ms, a slice lasts %i ms', (pauseMs, ms) => {
+  expect(sliceMs(pauseMs)).toBe(ms);
+});
+
+test.each([
+  [20, 10],
+  [1_000, 100],
+])('a call with a timeout of %i ms ends its slice within %i ms', (timeoutMs, ms) => {
+  expect(sliceLeftMs(call(0, timeoutMs))).toBe(ms);
 });

@@ -141,12 +141,15 @@ export class PendingAsks<TAsk extends Waiting = PendingAsk> extends AskTable<TAs
     return { asks, earliest };
   }
 
-  /** The numbers of all asks, or of those that `isMeant` accepts. */
+  /**
+   * The numbers of all asks, or of those that `isMeant` accepts. The oldest comes first, because
+   * asks that fail together go to another actor in this order.
+   */
   all(isMeant: (pending: TAsk) => boolean = () => true): readonly number[] {
     const asks: number[] = [];
     this.visit((ask, pending) => {
       if (isMeant(pending)) asks.push(ask);
     });
-    return asks;
+    return asks.sort((a, b) => a - b);
   }
 }

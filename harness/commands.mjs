@@ -80,6 +80,7 @@ export const COMMANDS = {
     scan: 'bench/finished/scan.mjs',
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
+    schemas: 'bench/schemas/run.mjs',
     services: 'bench/services/run.mjs',
     topics: 'bench/topics/run.mjs',
     web: 'bench/web/run.mjs',

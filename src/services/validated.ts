@@ -30,6 +30,8 @@ type TypedSchema<TInput, TOutput> = StandardSchema & {
  * `'invalid'`, and whose `data.issues` lists at most 100 issues, each as `{ message, path }`. If
  * the schema itself throws, that is treated like an unexpected exception in the method.
  *
+ * See `docs/reference/services.md` for the cost of a schema of zod.
+ *
  * @example
  * ```ts
  * import { Cluster, validated } from 'chartmesh';

@@ -1,9 +1,12 @@
 /**
  * Validates with a zod schema. The Standard Schema of zod first runs the schema synchronously. If a
  * check returns a promise, it drops that promise and starts again. A check that then rejects is an
- * unhandled rejection, which ends the process. zod's asynchronous parser runs each check once.
+ * unhandled rejection, which ends the process; zod 4.7 prevents that for a refinement, but not for
+ * a transform. zod's asynchronous parser runs each check once, but is many times slower. So it is
+ * used only for a schema that contains a function which may return a promise.
  */
 import type { SchemaIssue, SchemaResult, StandardSchema } from './schema-types.ts';
+import { isMiniTransform, openPartsOf } from './zod-parts.ts';
 
 export type Validate = (value: unknown) => SchemaResult | Promise<SchemaResult>;
 
@@ -34,18 +37,38 @@ export function isZodSchema(schema: StandardSchema): schema is ZodSchema {
  * With zod 3 and zod/mini only the Standard Schema can do that, so its fault remains for them.
  */
 export function zodValidator(schema: ZodSchema): Validate {
-  return isChained(schema) ? singleRun(schema) : (value) => schema['~standard'].validate(value);
+  if (!isChained(schema)) return standard(schema);
+  return lazily(() => (openPartsOf(schema).length === 0 ? standard(schema) : singleRun(schema)));
 }
 
 /** For where a schema must be synchronous. No value affects the result for a later one. */
 export function syncZodValidator(schema: ZodSchema): Validate {
   // The Standard Schema of zod 3 stays asynchronous once a check has returned a promise.
-  return '_zod' in schema ? zodValidator(schema) : (value) => resultOf(schema.safeParse(value));
+  if (!('_zod' in schema)) return (value) => resultOf(schema.safeParse(value));
+  // In the asynchronous parser, a transform of zod/mini always returns a promise.
+  return lazily(() =>
+    openPartsOf(schema).some(isMiniTransform) ? standard(schema) : zodValidator(schema),
+  );
 }
 
 /** For where the result is always awaited. */
 export function asyncZodValidator(schema: ZodSchema): Validate {
-  return (value) => schema.safeParseAsync(value).then(resultOf);
+  const parse: Validate = (value) => schema.safeParseAsync(value).then(resultOf);
+  if (!('_zod' in schema)) return parse;
+  return lazily(() => (openPartsOf(schema).length === 0 ? standard(schema) : parse));
+}
+
+function standard(schema: ZodSchema): Validate {
+  return (value) => schema['~standard'].validate(value);
+}
+
+/** A recursive schema may name schemas that are not defined yet when its validator is created. */
+function lazily(choose: () => Validate): Validate {
+  let validate: Validate | undefined;
+  return (value) => {
+    validate ??= choose();
+    return validate(value);
+  };
 }
 
 function resultOf(parsed: Parsed): SchemaResult {

@@ -14,6 +14,7 @@ import { checkName, type Naming } from '../actors/naming.ts';
 import type { Answer, Question } from '../actors/refs/messages.ts';
 import { currentAndChanges } from '../actors/refs/observe.ts';
 import type { Ref } from '../actors/refs/ref.ts';
+import { KeptMessage } from '../codec/kept-message.ts';
 import { EmptyGroupError, NotSerializableError } from '../errors/actors.ts';
 import { trackCall } from '../errors/first-calls.ts';
 
@@ -110,10 +111,10 @@ export class Group<TMessage = unknown> {
    * Asks one member, as `Ref.ask` does.
    *
    * If the member's node is stopping, it refuses the ask with the reason `stopping`. The call then
-   * asks another member, within the same timeout, so do not modify `message` until the call has
-   * settled. It also asks another member after `node_down` with `delivered: 'no'`, which happens
-   * when a guest dials a node that has just stopped. However, an ask with a `key` is not retried if
-   * that key still maps to the failed member.
+   * asks another member, within the same timeout, and with the values that `message` had at the
+   * call. It also asks another member after `node_down` with `delivered: 'no'`, which happens when
+   * a guest dials a node that has just stopped. However, an ask with a `key` is not retried if that
+   * key still maps to the failed member.
    *
    * An ask without a `key` also moves on to another member if the first one is `busy`, because it
    * is restarting or its mailbox is full. It gives up after four busy members. After a busy member,
@@ -148,11 +149,16 @@ export class Group<TMessage = unknown> {
     const { clock } = run.ports;
     const beganAt = clock.now();
     let limited = options;
+    const kept = new KeptMessage(message);
     for (;;) {
-      const asked: Ref<TMessage> = member;
+      const asked: Ref = member;
       pending.set(asked, (pending.get(asked) ?? 0) + 1);
       try {
-        return await asked.ask(message, limited);
+        const answer = asked.ask(kept, limited);
+        kept.keep(run.node.limits.maxMessageBytes);
+        const reply = await answer;
+        kept.release();
+        return reply as Answer<TMessage, TQuestion>;
       } catch (error) {
         member = route.chooseAfter(asked, error);
         if (!member) throw error;

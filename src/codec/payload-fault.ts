@@ -3,6 +3,7 @@ import { isError } from '../errors/short-text.ts';
 import { FIXED } from '../limits.ts';
 import { ERROR_FIELDS, errorFields } from './error-fields.ts';
 import type { Foreign } from './foreign.ts';
+import { valueOfMessage } from './kept-message.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet, isStream } from './realm.ts';
 import { MAX_CAUSES, MAX_PAYLOAD_DEPTH } from './refusal.ts';
 
@@ -47,7 +48,8 @@ class Search {
     return this.#takesBrokenText || text.isWellFormed();
   }
 
-  find(value: unknown, path: string, above: readonly object[]): PayloadFault | null {
+  find(part: unknown, path: string, above: readonly object[]): PayloadFault | null {
+    const value = valueOfMessage(part);
     const fault = (reason: string) => ({ path, reason });
     this.#left -= 1;
     if (this.#left < 0) return null;

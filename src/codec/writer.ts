@@ -8,6 +8,7 @@ import { FIXED } from '../limits.ts';
 import { ERROR_FIELDS, errorFields, storedErrorParts } from './error-fields.ts';
 import { fieldAt } from './field-at.ts';
 import { EXT, type Foreign } from './foreign.ts';
+import { KeptMessage } from './kept-message.ts';
 import { maxObjectsIn } from './message-size.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { RecordMemory } from './record-memory.ts';
@@ -284,6 +285,7 @@ export class Writer extends RecordMemory {
   }
 
   #special(value: object, depth: number): void {
+    if (value instanceof KeptMessage) return this.#kept(value, depth);
     if (value instanceof Uint8Array) return this.#binary(value);
     if (value instanceof Date) return this.#date(value);
     if (value instanceof Map) return this.#map(value, depth);
@@ -293,6 +295,14 @@ export class Writer extends RecordMemory {
     if (parts === null) return this.#fromOtherRealm(value, depth);
     this.#costly += 1;
     this.#parts(EXT.foreign, parts.length, parts, depth);
+  }
+
+  #kept(message: KeptMessage, depth: number): void {
+    // The receiver never sees the wrapper.
+    this.#objects -= 1;
+    const { length } = this;
+    this.#value(message.value, depth);
+    message.written(this.bytes, this.start + length, this.length - length, this.#foreign);
   }
 
   #fromOtherRealm(value: object, depth: number): void {

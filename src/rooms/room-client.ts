@@ -8,6 +8,7 @@ import type { ActorInternals } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import { onAbort } from '../actors/association/on-abort.ts';
+import { copyOfMessage } from '../codec/message-copy.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { SHARDING } from '../limits/sharding.ts';
@@ -117,6 +118,7 @@ export class RoomClient {
   ): Promise<Result<TType>> {
     // The caller may modify the value while the request waits.
     const data = encoded ?? (this.#starting ? this.codec?.writeRequest(value) : undefined);
+    const copy = data ? undefined : copyOfMessage(value);
     const { timeoutMs = DURABLE.askMs, signal } = options;
     const { clock } = this;
     const deadline = clock.now() + timeoutMs;
@@ -134,7 +136,7 @@ export class RoomClient {
       const send = () => {
         end();
         const rest = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
-        resolve(this.request(to, type, value, rest, data));
+        resolve(this.request(to, type, copy, rest, data));
       };
       const timer = clock.setTimeout(
         () => fail('timeout', 'this node is still starting'),

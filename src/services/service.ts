@@ -10,6 +10,7 @@ import { checkChoice, GroupRoute, type MemberChoice } from '../actors/group-rout
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { currentAndChanges } from '../actors/refs/observe.ts';
 import type { Ref } from '../actors/refs/ref.ts';
+import { KeptMessage } from '../codec/kept-message.ts';
 import { trackCall } from '../errors/first-calls.ts';
 import { ClusterNotStartedError } from '../errors.ts';
 import { SERVICES } from '../limits/services.ts';
@@ -96,7 +97,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
    * default timeout is that of the handle, or else 5,000 ms.
    *
    * A call runs at most once. If a replica refuses it before it runs, as a stopping one does, it
-   * goes to another replica, so do not modify the input or `meta` until the call has settled.
+   * goes to another replica. It keeps the input and the `meta` with which it was made, so you may
+   * reuse those objects at once.
    *
    * See `docs/reference/services.md` for the errors, and for how broken replicas are skipped.
    *
@@ -162,7 +164,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     checkAskOptions(options, 'by', 'meta');
     const { by = this.#by, meta, signal, timeoutMs: givenMs = this.#timeoutMs } = options;
     checkChoice(by);
-    const request = writeRequest(method, input, meta);
+    const request = new KeptMessage(writeRequest(method, input, meta));
     let timeoutMs = timeLimitMs(reader && givenMs === undefined ? SERVICES.itemTimeoutMs : givenMs);
     const run = this.#actors.openLife;
     if (!run) throw new ClusterNotStartedError();
@@ -190,10 +192,12 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         const answer = reader
           ? reader.ask(run.node, asked, request, limits, measured?.trace)
           : asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
+        request.keep(run.node.limits.maxMessageBytes);
         if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
           payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
         }
         const result = readReply(await answer);
+        request.release();
         health.succeeded(attempt);
         measured?.end();
         return result;
@@ -204,6 +208,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         timeoutMs = deadline - clock.now();
         replica = timeoutMs > 0 ? route.chooseAfter(asked, error) : undefined;
         if (replica) continue;
+        request.release();
         measured?.end(fault);
         throw namedError(error, `${this.name}.${method}`, asked, reader !== undefined);
       }

@@ -7,6 +7,7 @@ import { usableSignal } from '../actors/association/deadlines.ts';
 import { onAbort } from '../actors/association/on-abort.ts';
 import type { Ref } from '../actors/refs/ref.ts';
 import type { ItemReceiver } from '../actors/streams/streams.ts';
+import type { KeptMessage } from '../codec/kept-message.ts';
 import { AskError, type AskReason } from '../errors/actors.ts';
 import { SERVICES } from '../limits/services.ts';
 import type { Timer } from '../ports.ts';
@@ -56,7 +57,7 @@ export class StreamReader implements ItemReceiver {
   async ask(
     node: ActorNode,
     replica: Ref,
-    request: readonly unknown[],
+    request: KeptMessage<readonly unknown[]>,
     options: AskOptions & { readonly timeoutMs: number },
     trace: string | undefined,
   ): Promise<void> {
@@ -70,10 +71,10 @@ export class StreamReader implements ItemReceiver {
     this.#open = { node, from, token };
     const detach = signal && onAbort(signal, () => this.cancel(signal.reason));
     try {
-      const message = writeStreamRequest(request, { token, timeoutMs: this.#timeoutMs });
+      request.value = writeStreamRequest(request.value, { token, timeoutMs: this.#timeoutMs });
       const whole = { timeoutMs: Number.POSITIVE_INFINITY, signal: this.#controller.signal };
       if (this.items.isAwaited) this.#checkAfter(options.timeoutMs);
-      const reply = await from.askUnmeasured(replica.number, message, whole, trace);
+      const reply = await from.askUnmeasured(replica.number, request, whole, trace);
       // The reply decides. `gone` may follow it at once, in answer to a late confirmation.
       this.#ending = this.#isCancelled ? 'cancelled' : undefined;
       // A replica of release 1.1.0 answers as it does for `ask`.

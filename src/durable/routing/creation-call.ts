@@ -3,6 +3,7 @@
  * is a class without closures, to make it cheap to allocate: an application may make 100,000 calls
  * in one loop, which blocks the node until the loop ends.
  */
+import { copyOfMessage } from '../../codec/message-copy.ts';
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import { shardOf } from '../entity/kind/shard-of.ts';
 import type { BurstDeadline } from './burst-deadline.ts';
@@ -51,8 +52,7 @@ export class CreationCall implements BurstCall {
    */
   prepareToWait(): boolean {
     const mesh = this.#host.mesh();
-    if (mesh === null) return true;
-    const copy = mesh.copy(this.request.event);
+    const copy = mesh ? mesh.copy(this.request.event) : copyOfMessage(this.request.event);
     if (copy !== undefined) this.request.event = copy;
     return copy !== undefined;
   }

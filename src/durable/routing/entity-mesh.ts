@@ -187,12 +187,16 @@ export class EntityMesh implements EndpointHandler {
     return routes.nodes.every((node) => fieldsIn(routes.endpointOf(node)?.notice).namesCursors);
   }
 
+  get maxMessageBytes(): number {
+    return this.#node.limits.maxMessageBytes;
+  }
+
   /** Copies a value as a message does. Returns undefined if no message can carry the value. */
   copy(value: unknown): unknown {
     this.#codec ??= new RecordCodec(this.#node.foreign);
     try {
       // Each value takes at least one byte.
-      return this.#codec.read(this.#codec.writeAsMessage(value, this.#node.limits.maxMessageBytes));
+      return this.#codec.read(this.#codec.writeAsMessage(value, this.maxMessageBytes));
     } catch {
       return undefined;
     }

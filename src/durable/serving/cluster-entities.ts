@@ -2,6 +2,7 @@
 
 import type { Actors, NodeRun } from '../../actors/actors.ts';
 import { type EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
+import { copyOfMessage } from '../../codec/message-copy.ts';
 import { idleCopyProblem } from '../../errors/copies.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { trackCall } from '../../errors/first-calls.ts';
@@ -362,8 +363,9 @@ export class ClusterEntities {
       // The transaction would hold its locks during that wait, and might end before the node
       // starts.
       if (options?.tx !== undefined) throw new EntityError(`${kind}/${key}`, 'stopped', 'no');
+      const copy = copyOfMessage(event);
       const held = this.#earlyPosts.hold(`${kind}/${key}`, options ?? {}, (remaining) =>
-        this.post(type, kind, key, event, remaining),
+        this.post(type, kind, key, copy, remaining),
       );
       return trackCall(held);
     } catch (error) {

@@ -1,0 +1,97 @@
+/**
+ * The message of a call that may be sent later, or again to another node. The caller may refill its
+ * object as soon as the call has returned, and the call must not get those values.
+ *
+ * A `Writer` encodes the value in place of this wrapper, and passes the bytes back. Keeping them
+ * costs little whatever the value is, whereas a deep copy of many small objects would make the call
+ * half as slow again. So the value is copied only if the call could not be sent at once.
+ */
+import type { Foreign } from './foreign.ts';
+import { copyOfMessage } from './message-copy.ts';
+import { Reader } from './reader.ts';
+import { Slab } from './slabs.ts';
+
+/**
+ * Messages up to this size share a buffer of this size, because an allocation for each would be a
+ * tenth of the cost of a small call. One pending call keeps that whole buffer in memory.
+ */
+const SHARED_BYTES = 8_192;
+/** Up to this length, a JavaScript loop copies faster than a native call. */
+const SHORT_BYTES = 64;
+
+let shared = new Uint8Array(0);
+let sharedAt = 0;
+
+export class KeptMessage<T = unknown> {
+  #value: T;
+  /** Whether the caller has no reference to `#value`. */
+  #isCopied = false;
+  #bytes: Uint8Array | null = null;
+  #at = 0;
+  #length = 0;
+  #slab: Slab | null = null;
+  #foreign: Foreign | null = null;
+
+  constructor(value: T) {
+    this.#value = value;
+  }
+
+  get value(): T {
+    if (this.#bytes === null) return this.#value;
+    // These bytes are our own, so the reader needs no clock to limit its time.
+    const reader = new Reader(this.#foreign, () => 0);
+    reader.begin(this.#bytes.subarray(this.#at, this.#at + this.#length), this.#length + 1);
+    this.#value = reader.value() as T;
+    this.#isCopied = true;
+    this.release();
+    return this.#value;
+  }
+
+  set value(value: T) {
+    this.#value = value;
+  }
+
+  /** Called by the writer, which has encoded the value into this part of its buffer. */
+  written(source: Buffer, from: number, length: number, foreign: Foreign): void {
+    if (this.#isCopied) return;
+    const bytes = this.#allocate(length);
+    const at = this.#at;
+    if (length > SHORT_BYTES) source.copy(bytes, at, from, from + length);
+    else for (let i = 0; i < length; i += 1) bytes[at + i] = source[from + i] ?? 0;
+    this.#bytes = bytes;
+    this.#length = length;
+    this.#foreign = foreign;
+  }
+
+  #allocate(length: number): Uint8Array {
+    if (length > SHARED_BYTES) {
+      this.#slab = Slab.take(length);
+      return this.#slab.bytes;
+    }
+    if (sharedAt + length > shared.length) {
+      shared = Buffer.allocUnsafeSlow(SHARED_BYTES);
+      sharedAt = 0;
+    }
+    this.#at = sharedAt;
+    sharedAt += length;
+    return shared;
+  }
+
+  /** Call this after the first attempt to send, and before the caller's own code continues. */
+  keep(maxBytes?: number): void {
+    if (this.#isCopied || this.#bytes !== null) return;
+    this.#value = copyOfMessage(this.#value, maxBytes);
+    this.#isCopied = true;
+  }
+
+  /** Lets other messages reuse the memory. Call it when the call has settled. */
+  release(): void {
+    this.#slab?.release();
+    this.#slab = null;
+    this.#bytes = null;
+  }
+}
+
+export function valueOfMessage(message: unknown): unknown {
+  return message instanceof KeptMessage ? message.value : message;
+}

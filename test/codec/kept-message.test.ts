@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { KeptMessage } from '../../src/codec/kept-message.ts';
+import { copyOfMessage } from '../../src/codec/message-copy.ts';
+import { Writer } from '../../src/codec/writer.ts';
+
+const foreign = { toParts: () => null, fromParts: () => undefined };
+
+const filled = (text: string) => ({
+  list: [{ text }],
+  map: new Map([['a', { text }]]),
+  set: new Set([{ text }]),
+  bytes: new Uint8Array([1, 2]),
+  date: new Date(5),
+});
+
+function refill(value: ReturnType<typeof filled>): void {
+  for (const part of [...value.list, ...value.map.values(), ...value.set]) part.text = 'later';
+  value.bytes[0] = 9;
+  value.date.setTime(9);
+}
+
+function write(value: unknown): Uint8Array {
+  const writer = new Writer(foreign, true);
+  writer.begin(0);
+  writer.payload(value);
+  return writer.finishCopy(0);
+}
+
+test.each([
+  ['was sent', true],
+  ['had to wait', false],
+])('a message that %s keeps its values when the caller changes them', (_, isSent) => {
+  const texts = ['', 'ä\ud800', 'x'.repeat(2_000), 'y'.repeat(2_500), 'z'.repeat(50_000)];
+  const messages = texts.map((text) => {
+    const value = filled(text);
+    const message = new KeptMessage(value);
+    if (isSent) write(['before', message]);
+    message.keep();
+    refill(value);
+    return message;
+  });
+  expect(messages.map(({ value }) => value)).toEqual(texts.map(filled));
+});
+
+test('the wrapper does not change the encoded bytes', () => {
+  expect([...write([new KeptMessage({ a: 1 })])]).toEqual([0x91, 0x81, 0xa1, 0x61, 0x01]);
+});
+
+test('a copied `Buffer` stays one, and errors and instances of classes are not copied', () => {
+  const original = [Buffer.from('a'), new DOMException('no'), new URL('file:///')];
+  const copy = copyOfMessage(original);
+  expect(copy.map((part, at) => part === original[at])).toEqual([false, true, true]);
+  expect(Buffer.isBuffer(copy[0])).toBe(true);
+});
+
+test('a message that cannot be sent is not copied, however large it unfolds', () => {
+  const circular: unknown[] = [];
+  circular.push(circular, circular);
+  let doubled: unknown[] = [];
+  for (let depth = 0; depth < 50; depth += 1) doubled = [doubled, doubled];
+  const messages = [circular, doubled, new Array(1e9), { bytes: new Uint8Array(1_001) }];
+  expect(messages.filter((each) => copyOfMessage(each, 1_000) !== each)).toHaveLength(0);
+});

@@ -18,7 +18,7 @@ import { describeFinding, describeMeasures, describePlan } from './words.mjs';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const DEFAULT_COUNT = 200;
-const CASES_PER_CORE = 2;
+const CASES_PER_CORE = 2.5;
 /** Cases that begin together would all load their builds, and send their bursts, at one moment. */
 const STAGGER_MS = 2_500;
 /** The applications use an API that earlier releases lack. */
@@ -36,7 +36,7 @@ const values = readOptions({
   kept: listOf(undefined, 'names in kept/, or all', (name) => name === 'all' || isKept(name)),
   subject: text(undefined, BUILD, isBuild),
   beside: listOf(COMPARABLE.slice(-2).join(), BUILD, isBuild),
-  parallel: whole(Math.min(16, CASES_PER_CORE * availableParallelism()), { max: 64 }),
+  parallel: whole(Math.min(16, Math.floor(CASES_PER_CORE * availableParallelism())), { max: 64 }),
   keep: text(
     undefined,
     'a new name in kebab-case',

@@ -1,9 +1,10 @@
 /** Each program refills one object for all its calls, which then wait or move to another node. */
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, setup } from 'xstate';
+import { ActorsOwner } from '../../src/actors/actor-owners.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import type { LocalCluster, ServiceCall } from '../../src/index.ts';
-import { reply } from '../../src/machine.ts';
+import { reply, step } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
 import { createSimulation, createTestCluster } from '../../src/testing/index.ts';
 import { simulated } from '../services/simulated.ts';
@@ -97,6 +98,21 @@ test('asks of a group that move to another member keep their message and their o
   expect(ran).toEqual(IDS.map((id) => [3, id]));
 });
 
+test('asks of a group keep their message if their node already knows that the member stops', async () => {
+  const { sim, on } = await simulated(3);
+  for (const n of [2, 3]) {
+    on(n).behaviors.register('clerk', (row: unknown) => [n, idOf(row)]);
+    on(n)
+      .group('clerks')
+      .join(await sim.settle(on(n).spawn('clerk')));
+  }
+  await sim.advance(1_000);
+  const peers = ActorsOwner.internals(on(1))?.actors.node.linked() ?? [];
+  for (const peer of peers) if (peer.nodeId.startsWith('n2@')) peer.peerStopping(0);
+  const replies = await sim.settle(Promise.all(reusing((row) => on(1).group('clerks').ask(row))));
+  expect(replies).toEqual(IDS.map((id) => [3, id]));
+});
+
 test('asks that wait for a singleton keep their message', async () => {
   const { sim, on } = await simulated(2);
   const clerk = await sim.settle(on(1).singleton('clerk'));
@@ -161,6 +177,59 @@ test('creations that wait for an owner keep their input', async () => {
   expect(states.flatMap((state) => state?.context.ids)).toEqual(IDS);
 });
 
+async function load({ input }: { input: number[] }): Promise<number[]> {
+  if (input.length === 0) throw new Error('there is nothing to load');
+  return input;
+}
+
+/** Its step fails, which halts the entity until an operator acts. */
+const importer = setup({
+  types: {} as { context: { ids: number[] } },
+  actors: { load: step(load, { retries: 0 }) },
+}).createMachine({
+  context: { ids: [] },
+  initial: 'loading',
+  states: {
+    loading: {
+      invoke: {
+        id: 'load',
+        src: 'load',
+        input: ({ context }) => context.ids,
+        onDone: { target: 'done', actions: assign({ ids: ({ event }) => event.output }) },
+      },
+    },
+    open: {},
+    done: { type: 'final' },
+  },
+});
+
+test.each(['resolve', 'repair', 'reopen'] as const)(
+  'concurrent calls of `%s` keep their values',
+  async (command) => {
+    const { sim } = await listsOnTwoNodes();
+    const imports = defineKind({ name: 'imports', machine: importer });
+    const serve = (name: string) => entities(sim.node(name).cluster, imports, { store: sim.store });
+    const remote = entities<typeof imports>(sim.node('n1').cluster, { name: 'imports' });
+    serve('n2');
+    await sim.settle(Promise.all(IDS.map((id) => remote.create(`k${id}`))));
+    await sim.advance(1_000);
+    for (const id of command === 'reopen' ? IDS : [])
+      await sim.settle(remote.resolve(`k${id}`, 'load', { output: [] }));
+    sim.kill('n2');
+    const timeoutMs = 120_000;
+    const calls = reusing(({ ids }): Promise<unknown> => {
+      const key = `k${ids[0]}`;
+      if (command === 'resolve') return remote.resolve(key, 'load', { output: ids }, { timeoutMs });
+      if (command === 'repair') return remote.repair(key, { ids }, { timeoutMs });
+      return remote.reopen(key, { from: 'done', to: 'open', changes: { ids }, timeoutMs });
+    });
+    serve('n1');
+    await sim.settle(Promise.all(calls));
+    const states = await sim.settle(Promise.all(IDS.map((id) => remote.get(`k${id}`).snapshot())));
+    expect(states.flatMap((state) => state?.context.ids)).toEqual(IDS);
+  },
+);
+
 function unstartedNode() {
   const cluster: LocalCluster = createTestCluster();
   onTestFinished(() => cluster.stop());
@@ -174,6 +243,16 @@ test('rooms that are created before their node starts keep their input', async (
   const created = reusing((row) => lists.create(`k${row.ids[0]}`, row));
   await starting;
   const states = await Promise.all(created.map(async (room) => (await room).snapshot()));
+  expect(states.flatMap((state) => state?.context.ids)).toEqual(IDS);
+});
+
+test('creations that wait behind a burst before their node starts keep their input', async () => {
+  const { cluster, start } = unstartedNode();
+  const lists = entities(cluster, kind, { store: memoryStore() });
+  const burst = Array.from({ length: 500 }, (_, id) => lists.create(`b${id}`, undefined));
+  const created = reusing((row) => lists.create(`k${row.ids[0]}`, row));
+  await Promise.all([start(), ...burst, ...created]);
+  const states = await Promise.all(IDS.map((id) => lists.get(`k${id}`).snapshot()));
   expect(states.flatMap((state) => state?.context.ids)).toEqual(IDS);
 });
 

@@ -6,21 +6,36 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { ActorsOwner } from '../../src/actors/actor-owners.ts';
 import type { ClusterConfig, ServiceMethod } from '../../src/index.ts';
+import type { Clock } from '../../src/ports.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { LocalNode } from '../support/local-node.ts';
 
 const MINUTE = 60_000;
+/** A timer with this delay fires as soon as methods have blocked for that long. */
+const STOP_LIMIT_MS = 31_000;
 
 async function blocking(
   methods: Record<string, ServiceMethod>,
   config: Partial<ClusterConfig> = {},
 ) {
   let blockedMs = 0;
-  const clock = { ...systemClock, now: () => blockedMs };
+  const longTimers = new Set<{ at: number; fire(): void }>();
+  const clock: Clock = {
+    ...systemClock,
+    now: () => blockedMs,
+    setTimeout(fire, delayMs) {
+      if (delayMs !== STOP_LIMIT_MS) return systemClock.setTimeout(fire, delayMs);
+      longTimers.add({ at: blockedMs + delayMs, fire });
+      return null;
+    },
+  };
   const { cluster } = await LocalNode.start({ nodeName: 'replica', ...config }, { clock });
   const block = (ms: number) => {
     blockedMs += ms;
+    for (const timer of longTimers)
+      if (timer.at <= blockedMs && longTimers.delete(timer)) setImmediate(timer.fire);
   };
   const replica = await cluster.actors.serve('shop', methods);
   const shop = cluster.actors.service('shop');
@@ -235,19 +250,19 @@ test('a generator that only computes lets the event loop turn between its items'
 
 describe.each(['replica', 'node'] as const)('when a %s stops with a backlog', (subject) => {
   /** Stops in the second call. Each call outlasts a slice, and also the limit of the stop. */
-  async function stopping(then: (id: unknown) => unknown, limitMs = 1) {
+  async function stopping(then: (id: unknown) => unknown) {
     const stops: Promise<void>[] = [];
     const work = (id: unknown) => {
       if (id === 1)
         stops.push(
-          subject === 'node' ? node.cluster.stop() : node.replica.stop({ timeoutMs: limitMs }),
+          subject === 'node'
+            ? node.cluster.stop()
+            : node.replica.stop({ timeoutMs: STOP_LIMIT_MS }),
         );
       node.block(MINUTE);
-      // The limit of `replica.stop` is a real timer.
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2);
       return then(id);
     };
-    const node = await blocking({ work }, { leaveTimeoutMs: limitMs });
+    const node = await blocking({ work }, { leaveTimeoutMs: STOP_LIMIT_MS });
     return { ...node, stopped: () => Promise.all(stops) };
   }
 
@@ -264,7 +279,7 @@ describe.each(['replica', 'node'] as const)('when a %s stops with a backlog', (s
   });
 
   test('the time limit counts from the start of the last call', async () => {
-    const { burst, stopped } = await stopping((id) => sleep(30, id), MINUTE / 2);
+    const { burst, stopped } = await stopping((id) => sleep(30, id));
     expect(await burst(5, 10 * MINUTE)).toEqual([0, 1, 2, 3, 4]);
     await stopped();
   });
@@ -288,13 +303,36 @@ test('calls that are in transit when a replica stops run although they outlast i
   const { block, burst, replica } = await blocking({
     work(id) {
       block(MINUTE);
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2);
       return id;
     },
   });
   const outcomes = burst(5, 10 * MINUTE);
-  await replica.stop({ timeoutMs: 1 });
+  await replica.stop({ timeoutMs: STOP_LIMIT_MS });
   expect(await outcomes).toEqual([0, 1, 2, 3, 4]);
+});
+
+test('after a backlog, a node still has its whole time limit for moving shards', async () => {
+  const order: string[] = [];
+  const stops: Promise<void>[] = [];
+  const { block, burst, cluster } = await blocking({
+    work(id) {
+      if (id === 1) stops.push(cluster.stop());
+      block(MINUTE);
+    },
+  });
+  const calls = burst(5, 10 * MINUTE);
+  const soon = (what: string) => sleep(30).then(() => order.push(what));
+  ActorsOwner.internals(cluster.actors)?.actors.node.drain.departures.add({
+    ...{ isIdle: false, unfinished: 0, hasStates: false },
+    leave: () => calls.then(() => soon('moved')),
+    close() {
+      order.push('closing');
+      return soon('closed');
+    },
+  });
+  await calls;
+  await Promise.all(stops);
+  expect(order).toEqual(['moved', 'closing', 'closed']);
 });
 
 test('a node stops although its own calls keep the line filled', async () => {

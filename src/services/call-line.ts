@@ -51,8 +51,9 @@ export class CallLine {
     if (this.#isFull) this.#run();
   }
 
-  hasCallReadBy(time: number): boolean {
-    return this.#calls.some(({ readAt }) => readAt <= time);
+  /** `from` limits the question to the asks of one calling node. */
+  hasCallReadBy(time: number, from?: object): boolean {
+    return this.#calls.some(({ readAt }) => readAt <= time, from);
   }
 
   /** Starts no further call until the microtasks have run, in which quick `async` methods end. */

@@ -40,8 +40,9 @@ export class CallOrder {
     lane.add(call);
   }
 
-  some(isMeant: (call: QueuedCall) => boolean): boolean {
-    for (const lane of this.#lanes.values()) {
+  some(isMeant: (call: QueuedCall) => boolean, from?: object): boolean {
+    for (const [caller, lane] of this.#lanes) {
+      if (from && caller !== from) continue;
       for (let call = lane.first; call; call = call.next) if (isMeant(call)) return true;
     }
     return false;

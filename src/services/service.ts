@@ -19,6 +19,7 @@ import { systemClock } from '../system/clock.ts';
 import { isExiting } from '../system/signals.ts';
 import { outerCallOf } from './call-argument.ts';
 import { namedError, noReplicaError } from './call-errors.ts';
+import { KeyedCall } from './key-order.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
 import { readReply, writeRequest } from './protocol.ts';
 import { ReplicaHealth } from './replica-health.ts';
@@ -181,23 +182,32 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       throw error;
     }
     const deadline = clock.now() + timeoutMs;
+    if (reader) reader.timeoutMs = timeoutMs;
+    const keyed = typeof by === 'object' ? new KeyedCall(run.node, this.name, by.key) : undefined;
+    const maxBytes = run.node.limits.maxMessageBytes;
     for (;;) {
       const asked: Ref = replica;
       const attempt = health.begin(asked, deadline - timeoutMs);
       if (reader) reader.onSubscribed = () => health.answered(attempt);
       try {
+        if (keyed?.mustWait(asked)) {
+          request.keep(maxBytes);
+          timeoutMs = await keyed.wait(asked, deadline, usableSignal(given.signal));
+        }
+        keyed?.sendTo(asked);
         const { payloadWarnings } = run.node;
         const { asksWithBuffers } = payloadWarnings;
         const limits = { timeoutMs, signal };
         const answer = reader
           ? reader.ask(run.node, asked, request, limits, measured?.trace)
           : asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
-        request.keep(run.node.limits.maxMessageBytes);
+        request.keep(maxBytes);
         if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
           payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
         }
         const result = readReply(await answer);
         request.release();
+        keyed?.end();
         health.succeeded(attempt);
         measured?.end();
         return result;
@@ -207,8 +217,12 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         else health.failed(attempt, fault, typeof by === 'object');
         timeoutMs = deadline - clock.now();
         replica = timeoutMs > 0 ? route.chooseAfter(asked, error) : undefined;
-        if (replica) continue;
+        if (replica) {
+          keyed?.refused();
+          continue;
+        }
         request.release();
+        keyed?.end();
         measured?.end(fault);
         throw namedError(error, `${this.name}.${method}`, asked, reader !== undefined);
       }

@@ -28,6 +28,8 @@ export class StreamReader implements ItemReceiver {
   hasLeft = false;
   /** Called at the first item of a subscription, which never ends with a success. */
   onSubscribed: (() => void) | undefined;
+  /** The wait for each item. An attempt gets only what remains of the wait for the first one. */
+  timeoutMs = 0;
   /** `service.method` */
   readonly #name: () => string;
   readonly #controller = new AbortController();
@@ -37,7 +39,6 @@ export class StreamReader implements ItemReceiver {
   #open: { node: ActorNode; from: Association; token: number } | undefined;
   #replica: Ref | undefined;
   #signal: AbortSignal | null = null;
-  #timeoutMs = 0;
   #received = 0;
   #confirmed = 0;
   #ending: Ending | undefined;
@@ -61,8 +62,6 @@ export class StreamReader implements ItemReceiver {
     options: AskOptions & { readonly timeoutMs: number },
     trace: string | undefined,
   ): Promise<void> {
-    // The timeout of a later attempt is only what remains of the wait for the first item.
-    this.#timeoutMs ||= options.timeoutMs;
     this.#replica = replica;
     const signal = usableSignal(options.signal);
     this.#signal = signal;
@@ -71,7 +70,7 @@ export class StreamReader implements ItemReceiver {
     this.#open = { node, from, token };
     const detach = signal && onAbort(signal, () => this.cancel(signal.reason));
     try {
-      request.value = writeStreamRequest(request.value, { token, timeoutMs: this.#timeoutMs });
+      request.value = writeStreamRequest(request.value, { token, timeoutMs: this.timeoutMs });
       const whole = { timeoutMs: Number.POSITIVE_INFINITY, signal: this.#controller.signal };
       if (this.items.isAwaited) this.#checkAfter(options.timeoutMs);
       const reply = await from.askUnmeasured(replica.number, request, whole, trace);
@@ -105,7 +104,7 @@ export class StreamReader implements ItemReceiver {
    */
   cancel(cause?: unknown): void {
     const { items } = this;
-    const since = { readAt: this.#waitingSince, timeoutMs: this.#timeoutMs };
+    const since = { readAt: this.#waitingSince, timeoutMs: this.timeoutMs };
     const now = this.#open?.node.ports.clock.now() ?? 0;
     if (!this.#ending) this.hasLeft = !(items.isAwaited && isExpiring(since, now));
     this.#isCancelled = true;
@@ -121,7 +120,7 @@ export class StreamReader implements ItemReceiver {
     if (this.#ending) return;
     if (index !== this.#received || this.items.unreadCount > MAX_UNREAD) return this.gone();
     this.#received += 1;
-    if (index === 0 && isEndless(this.#timeoutMs)) this.onSubscribed?.();
+    if (index === 0 && isEndless(this.timeoutMs)) this.onSubscribed?.();
     this.items.add(value);
     if (this.items.isAwaited) this.#beginWait();
     this.#confirmRead();
@@ -144,7 +143,7 @@ export class StreamReader implements ItemReceiver {
   }
 
   stopping(): void {
-    if (isEndless(this.#timeoutMs)) this.cutOff();
+    if (isEndless(this.timeoutMs)) this.cutOff();
   }
 
   cutOff(): void {
@@ -186,19 +185,19 @@ export class StreamReader implements ItemReceiver {
   #beginWait(): void {
     if (!this.#open) return;
     this.#waitingSince = this.#open.node.ports.clock.now();
-    if (this.#timer === null) this.#checkAfter(this.#timeoutMs);
+    if (this.#timer === null) this.#checkAfter(this.timeoutMs);
   }
 
   /** One timer serves many waits, because a timer for each would double the cost of an item. */
   #checkAfter(delayMs: number): void {
     const open = this.#open;
-    if (!open || isEndless(this.#timeoutMs)) return;
+    if (!open || isEndless(this.timeoutMs)) return;
     const { clock } = open.node.ports;
     const check = () => {
       if (this.#open !== open) return;
       this.#timer = null;
       if (!this.items.isAwaited) return;
-      const leftMs = this.#waitingSince + this.#timeoutMs - clock.now();
+      const leftMs = this.#waitingSince + this.timeoutMs - clock.now();
       if (leftMs > 0) this.#checkAfter(leftMs);
       else this.#end('timeout');
     };

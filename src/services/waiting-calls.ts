@@ -37,6 +37,8 @@ export class WaitingCalls {
   readonly all = new Set<WaitingCall>();
   readonly #maxQueueBytes: number;
   #isStopping = false;
+  /** The calling nodes to which this stop has handed back a call that needs a slot. */
+  readonly #handedBack = new Set<IncomingAsks>();
 
   constructor(host: WaitingHost) {
     const { node } = host;
@@ -52,12 +54,17 @@ export class WaitingCalls {
   enter(call: IncomingCall, asks: IncomingAsks): void {
     const { slots } = call.method;
     if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
-    if (!slots || slots.take()) {
+    // With a slot that has become free, this call would overtake those that were handed back.
+    const mustFollow =
+      this.#isStopping && this.#handedBack.has(asks) && this.#hasOtherReplica(call);
+    if (!slots || (!mustFollow && slots.take())) {
       if (this.line.admits(call, call.readAt)) return call.start(call.readAt);
       this.line.add(new WaitingCall(this, call, asks, true));
       this.line.makeRoom();
-    } else if (this.#isStopping && this.#hasOtherReplica(call)) call.refuse('no_actor');
-    else if (slots.queue.bytes >= this.#maxQueueBytes) {
+    } else if (this.#isStopping && this.#hasOtherReplica(call)) {
+      this.#handedBack.add(asks);
+      call.refuse('no_actor');
+    } else if (slots.queue.bytes >= this.#maxQueueBytes) {
       this.host.loadReports.refused(call.request.method, 'full');
       call.refuse('busy');
     } else {
@@ -89,9 +96,10 @@ export class WaitingCalls {
   beginStop(): void {
     this.#isStopping = true;
     for (const waiting of this.all) {
-      const { call } = waiting;
-      if (call.isEndless || (call.method.slots && this.#hasOtherReplica(call)))
-        waiting.refuse('no_actor');
+      const { call, asks } = waiting;
+      const isMovable = call.method.slots !== undefined && this.#hasOtherReplica(call);
+      if (isMovable) this.#handedBack.add(asks);
+      if (isMovable || call.isEndless) waiting.refuse('no_actor');
     }
   }
 

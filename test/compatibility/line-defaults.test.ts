@@ -69,6 +69,38 @@ describeRelease(OLD, 'programs for release', () => {
       20,
     ],
     [
+      'calls with one key keep their order through `replica.stop` with a backlog',
+      blocking(`const [caller, ...both] = [await start(), await start(), await start()];
+        const [result, replicas, calls] = [[], [], []];
+        const call = (id) => caller.actors.service('shop').ask('work', id, { by: { key: 'a' }, timeoutMs: 600_000 });
+        for (const [n, node] of both.entries()) {
+          const work = (id) => (id === 2 && replicas[n].stop({ timeoutMs: 600_000 }), block(), result.push(id));
+          replicas.push(await node.actors.serve('shop', { work }));
+        }
+        caller.actors.service('shop').replicas$.subscribe(({ length }) => length === 1 && calls.push(call(19)));
+        await Promise.all(Array.from({ length: 19 }, (_, id) => call(id)));
+        while (calls.length === 0) await new Promise(setImmediate);
+        await calls[0];`),
+      IDS,
+    ],
+    [
+      'a running call does not hold up a newer one with its key while its replica stops',
+      blocking(`const [caller, ...both] = [await start(), await start(), await start()];
+        const replicas = [];
+        let end;
+        const call = (method) => caller.actors.service('shop').ask(method, 0, { by: { key: 'a' }, timeoutMs: 600_000 });
+        for (const [n, node] of both.entries()) {
+          const poll = () => new Promise((resolve) => (end = resolve));
+          replicas.push(await node.actors.serve('shop', { poll, owner: () => n }));
+        }
+        const [polled, owner] = [call('poll'), await call('owner')];
+        const stopped = replicas[owner].stop({ timeoutMs: 600_000 });
+        while ((await call('owner')) === owner);
+        end('answered');
+        const result = await stopped.then(() => polled);`),
+      'answered',
+    ],
+    [
       'a getter in the input runs once',
       blocking(`const node = await start();
         await node.actors.serve('shop', { work: ({ id }) => id });

@@ -139,6 +139,12 @@ export interface ServiceSends {
 
 /** Messages with an answer: the return type of the method. */
 export interface ServiceAsks {
+  /**
+   * `Drain` answers once the sender's earlier calls of services have left the line of this node.
+   * Nodes up to 1.2.0 do not know this ask.
+   */
+  'calls.started'(): true;
+
   // ---- actors: `SpawnService` answers -----------------------------------------------------------
 
   spawn(token: number, behavior: string, input: unknown, id: string | undefined): SpawnAnswer;

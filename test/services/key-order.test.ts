@@ -1,0 +1,225 @@
+/** The order of one node's calls with a key, while the replica of that key stops. */
+import { EventEmitter, once } from 'node:events';
+import { filter, firstValueFrom } from 'rxjs';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { ClusterConfig, ServiceAskOptions } from '../../src/index.ts';
+import { systemClock } from '../../src/system/clock.ts';
+import { LocalNode } from '../support/local-node.ts';
+import { simulated } from './simulated.ts';
+
+const timeoutMs = 600_000;
+
+/** The line of the replica `first` stays paused after the call `block`, until `resume`. */
+async function withBacklog(config: Partial<ClusterConfig> = {}) {
+  const state = { blockedMs: 0, paused: null as (() => void)[] | null };
+  const clock = {
+    ...systemClock,
+    now: () => systemClock.now() + state.blockedMs,
+    endOfPoll: (run: () => void) =>
+      void (state.paused ? state.paused.push(run) : setImmediate(run)),
+  };
+  const caller = await LocalNode.start({ nodeName: 'caller', ...config });
+  const join = (nodeName: string, ports = {}) =>
+    LocalNode.start({ nodeName, seeds: [caller.id], leaveTimeoutMs: timeoutMs }, ports);
+  const [first, other] = [await join('first', { clock }), await join('other')];
+  const started: string[] = [];
+  const gate = new EventEmitter();
+  const methodsOf = (name: string) => ({
+    owner: () => name,
+    note: (what: unknown) => void started.push(`${what} on ${name}`),
+    mark: (what: unknown) => void started.push(`${what} on ${name}`),
+    hang: () => once(gate, 'open'),
+    block() {
+      state.paused = [];
+      state.blockedMs += 20;
+    },
+  });
+  const replica = await first.cluster.actors.serve('shop', methodsOf('first'));
+  const serveOther = () => other.cluster.actors.serve('shop', methodsOf('other'));
+  const dropNote = () => {
+    const { note: _, ...rest } = methodsOf('first');
+    return first.cluster.actors.serve('shop', rest);
+  };
+  const otherReplica = await serveOther();
+  const shop = caller.cluster.actors.service('shop', { timeoutMs });
+  const keys: string[] = [];
+  for (let key = 0; keys.length < 2 && key < 200; key += 1) {
+    if ((await shop.ask('owner', 0, { by: { key: `${key}` } })) === 'first') keys.push(`${key}`);
+  }
+  const [key = '', otherKey = ''] = keys;
+  const resume = () => {
+    const runs = state.paused ?? [];
+    state.paused = null;
+    for (const run of runs) run();
+    gate.emit('open');
+  };
+  onTestFinished(resume);
+  const ask = (method: string, what?: unknown, options: ServiceAskOptions = {}) =>
+    shop.ask(method, what, { by: { key }, ...options });
+  /** The reply to any ask shows that the earlier calls have arrived. */
+  const arrived = async () => {
+    for (const { cluster } of [caller, other])
+      await cluster.actors.spawn('none', { on: first.cluster.getLocalNodeId() }).catch(() => {});
+  };
+  /** Resolves once the caller knows that the replica has withdrawn. */
+  const stop = async (subject: string) => {
+    await arrived();
+    void (subject === 'node' ? first.cluster.stop() : replica.stop({ timeoutMs }));
+    await firstValueFrom(shop.replicas$.pipe(filter(({ length }) => length === 1)));
+  };
+  return {
+    ask,
+    arrived,
+    dropNote,
+    key,
+    other,
+    otherKey,
+    otherReplica,
+    resume,
+    serveOther,
+    started,
+    stop,
+  };
+}
+
+describe.each(['replica', 'node'])('while a %s stops', (subject) => {
+  test('a newer call waits until the backlog of its key has started, but other keys do not', async () => {
+    const { ask, otherKey, resume, started, stop } = await withBacklog();
+    await ask('block');
+    const earlier = [ask('note', 1).then(() => ask('note', 5)), ask('note', 2)];
+    await stop(subject);
+    const input = [3];
+    const newer = [ask('note', input), ask('note', 4)];
+    input[0] = -1;
+    await ask('note', 'another key', { by: { key: otherKey } });
+    resume();
+    await Promise.all([...earlier, ...newer]);
+    expect(started).toEqual([
+      'another key on other',
+      '1 on first',
+      '2 on first',
+      '3 on other',
+      '4 on other',
+      '5 on other',
+    ]);
+  });
+
+  test("a newer call waits neither for a running call of its key, nor for another node's backlog", async () => {
+    const { ask, key, other, resume, stop } = await withBacklog();
+    const running = ask('hang');
+    await ask('block');
+    const foreign = other.cluster.actors
+      .service('shop')
+      .ask('owner', 0, { by: { key }, timeoutMs });
+    await stop(subject);
+    expect(await ask('owner')).toBe('other');
+    resume();
+    expect([await foreign, await running]).toEqual(['first', []]);
+  });
+});
+
+test('a call that comes back from a replica which is still listed waits for the earlier calls there', async () => {
+  const { arrived, ask, dropNote, otherKey, resume, started } = await withBacklog();
+  await ask('block');
+  const calls = [ask('mark', 1), ask('note', 2)];
+  await arrived();
+  await dropNote();
+  await ask('note', 'another key', { by: { key: otherKey } });
+  resume();
+  await Promise.all(calls);
+  expect(started).toEqual(['another key on other', '1 on first', '2 on other']);
+});
+
+test('a replica that joins gets its keys at once, although they have a backlog on another', async () => {
+  const { ask, otherReplica, resume, serveOther } = await withBacklog();
+  await otherReplica.stop();
+  await ask('block');
+  const askAll = () =>
+    Array.from({ length: 60 }, (_, n) => ask('owner', 0, { by: { key: `${n}` } }));
+  const earlier = askAll();
+  await serveOther();
+  const newer = askAll();
+  expect(await Promise.any(newer)).toBe('other');
+  resume();
+  await Promise.all([...earlier, ...newer]);
+});
+
+test('a call that waits behind its key fails as not delivered at its timeout, its abort or the limit of asks', async () => {
+  const { ask, resume, started, stop } = await withBacklog({ limits: { maxPendingAsks: 3 } });
+  await ask('block');
+  const earlier = ask('note', 1);
+  await stop('replica');
+  const user = new AbortController();
+  const failed = [
+    ask('note', 'late', { timeoutMs: 1 }),
+    ask('note', 'left', { signal: user.signal }),
+  ];
+  const patient = ask('note', 2);
+  failed.push(ask('note', 'too many'));
+  user.abort();
+  const errors = await Promise.all(failed.map((call) => call.catch((error) => error)));
+  expect(errors).toMatchObject([
+    { reason: 'timeout', delivered: 'no' },
+    { reason: 'cancelled', delivered: 'no' },
+    { name: 'OverloadedError' },
+  ]);
+  resume();
+  await Promise.all([earlier, patient]);
+  expect(started).toEqual(['1 on first', '2 on other']);
+});
+
+describe.each(['replica', 'node'])(
+  'when a %s hands back the calls that wait for a slot',
+  (subject) => {
+    test.each([1, 2, 3])(
+      'no newer call of their key overtakes them, with seed %i',
+      async (seed) => {
+        const { sim, on, users, pause } = await simulated(3, {}, seed);
+        const started: number[] = [];
+        const row = { id: 0 };
+        const serve = (n: number) => {
+          const add = ({ id }: typeof row) => pause(started.push(id) && 10).then(() => n);
+          return sim.settle(on(n).serve('users', { add, owner: () => n }, { concurrency: 1 }));
+        };
+        const replicas = [await serve(2), await serve(3)];
+        const by = { key: 'a' };
+        const owner = Number(await sim.settle(users.ask('owner', 0, { by })));
+        const calls: Promise<unknown>[] = [];
+        for (row.id = 0; row.id < 200; row.id += 1) {
+          // A stream takes more ticks to notice a refusal than an ask does.
+          calls.push(
+            row.id % 3 ? users.ask('add', row, { by }) : users.stream('add', row, { by }).next(),
+          );
+          if (row.id === 100 && subject === 'node') void sim.node(`n${owner}`).cluster.stop();
+          else if (row.id === 100) void replicas[owner - 2]?.stop();
+          await sim.advance(0.1);
+        }
+        await sim.settle(Promise.all(calls));
+        expect(started).toEqual([...Array(200).keys()]);
+      },
+    );
+  },
+);
+
+test('a call in transit does not take the slot that the calls before it have left', async () => {
+  const { sim, on, users, pause } = await simulated(3);
+  const started: string[] = [];
+  const methods = (n: number) => ({
+    add: (id: unknown) => pause(started.push(`${id}`) && 1),
+    owner: () => n,
+  });
+  const replicas = [];
+  for (const n of [2, 3])
+    replicas.push(await sim.settle(on(n).serve('users', methods(n), { concurrency: 1 })));
+  const options = { by: { key: 'a' }, timeoutMs };
+  const owner = Number(await sim.settle(users.ask('owner', 0, options)));
+  const calls = Array.from({ length: 200 }, (_, id) => users.ask('add', id, options));
+  await sim.advance(100);
+  void replicas[owner - 2]?.stop();
+  for (let id = 200; id < 400; id += 1) {
+    calls.push(users.ask('add', id, options));
+    await sim.advance(0.1);
+  }
+  await sim.settle(Promise.all(calls));
+  expect(started.filter((id, at) => id !== `${at}`)).toEqual([]);
+});

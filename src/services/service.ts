@@ -19,7 +19,8 @@ import { systemClock } from '../system/clock.ts';
 import { isExiting } from '../system/signals.ts';
 import { outerCallOf } from './call-argument.ts';
 import { namedError, noReplicaError } from './call-errors.ts';
-import { KeyedCall } from './key-order.ts';
+import { KeyOrder } from './key-order.ts';
+import { KeyedCall } from './keyed-call.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
 import { readReply, writeRequest } from './protocol.ts';
 import { ReplicaHealth } from './replica-health.ts';
@@ -183,7 +184,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     }
     const deadline = clock.now() + timeoutMs;
     if (reader) reader.timeoutMs = timeoutMs;
-    const keyed = typeof by === 'object' ? new KeyedCall(run.node, this.name, by.key) : undefined;
+    const keyed =
+      typeof by === 'object' ? new KeyedCall(KeyOrder.of(run.node, this.name), by.key) : undefined;
     const maxBytes = run.node.limits.maxMessageBytes;
     for (;;) {
       const asked: Ref = replica;

@@ -22,14 +22,18 @@ describe('the random fault campaign', () => {
     ],
   ];
   it.each(allOrFew(mistakes, mistakes.slice(0, 1)))(
-    'detects this planted bug: %s',
+    'detects this planted bug, with a seed that passes without it: %s',
     async (_, sign, plant) => {
       const options = plant();
       let broken = '';
-      for (let seed = 1; seed <= SEEDS && !broken.includes(sign); seed += 1) {
+      let seed = 0;
+      while (seed < SEEDS && !broken.includes(sign)) {
+        seed += 1;
         broken = (await campaign({ ...options, seed })).broken.join('\n');
       }
       expect(broken).toContain(sign);
+      vi.restoreAllMocks();
+      expect((await campaign({ seed })).broken, `seed ${seed} without the bug`).toEqual([]);
     },
   );
 });

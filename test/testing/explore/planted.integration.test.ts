@@ -75,6 +75,10 @@ describe.each([true, false])('`explore` with prune: %s', (prune) => {
       expect(await SCENARIOS[name]('', { prune })).toMatchObject({ unreached });
     },
   );
+
+  test('finds no violation in the trip scenario without a planted bug, even with two faults', async () => {
+    expect(await trip('', { prune, faults: 2 })).toMatchObject({ unreached: [] });
+  });
 });
 
 describe('the quick and the full engine of `explore` give the same verdict', () => {

@@ -8,35 +8,10 @@ import { bundle } from '../../harness/bundle.mjs';
 import { flag, text, whole } from '../../harness/options.mjs';
 import { failureOf } from './failing-test.mjs';
 
-/**
- * @typedef {object} Bug
- * @property {string} name
- * @property {readonly import('../../harness/bundle.mjs').Edit[]} edits
- * @property {string} [rule] The rule that must fire. By default, any rule may find the bug.
- * @property {{ file: string, title: string }} [test] Must find a bug that the seeds do not reach.
- *
- * @typedef {object} Failure
- * @property {number} seed
- * @property {readonly [rule: string, detail: string][]} findings
- *
- * @typedef {object} Campaign
- * @property {string} entry The program to bundle.
- * @property {[first: number, last: number]} seeds The seeds in which each bug must be found.
- * @property {(file: string, seeds: [number, number], bug: Bug) => Promise<Failure | null>} play
- *   Plays the seeds on a bundle until one fails. It may leave out parts of what the ordinary
- *   campaign plays, but must add nothing, or the ordinary campaign could miss a bug that is "found".
- * @property {Map<string, { rule: string, seed: number }>} [recorded] See `recordedFinds`.
- */
-
 /** A wrong edit breaks the whole program instead of one rule. */
 const BROKEN_PROGRAM = /\b(TypeError|ReferenceError|SyntaxError)\b/;
 
-/**
- * Prints the outcome for each bug, and resolves to the rows of a report.
- *
- * @param {readonly Bug[]} bugs
- * @param {Campaign} campaign
- */
+/** Prints the outcome for each bug, and resolves to the rows of a report. See search.d.mts. */
 export async function findBugs(bugs, campaign) {
   const rows = new Map();
   const note = (bug, goal, { measured, ok = false, detail }) => {

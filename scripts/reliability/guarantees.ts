@@ -22,6 +22,8 @@ export interface Guarantee {
 
 const EVENTS: Shown = ['wrong events', 'events lost, doubled or out of order'];
 const SEEDS: Shown = ['seeds that break an invariant', 'seeds that broke a promise'];
+const FIXED: Shown = ['fixed seeds', 'fixed seeds played'];
+const PLAYED: readonly Shown[] = [FIXED, ['new seeds', 'new seeds played']];
 const ROLLING: readonly Shown[] = [
   EVENTS,
   ['failed asks', 'asks that failed'],
@@ -84,15 +86,13 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
       },
       model: {
         about: 'Simulated: generated machines and faults, checked by a reference model',
+        shown: PLAYED,
       },
       'model-mutants': { about: 'Planted bugs, which that model or a test must find' },
       swarm: {
         about:
           'Simulated: random applications with jobs, limits, rooms, pages and topics, through faults',
-        shown: [
-          ['applications', 'applications played'],
-          ['with a broken rule', 'applications that broke a rule'],
-        ],
+        shown: [...PLAYED, ['seeds that break a rule', 'applications that broke a rule']],
       },
       'swarm-mutants': { about: 'Planted bugs, which those applications must find' },
       explore: {
@@ -229,7 +229,7 @@ starts afresh on another, and a room must be created again. These campaigns have
       },
       moves: {
         about: 'Simulated: generated machines move after each event, as rooms and as entities',
-        shown: [['differences from plain XState', 'differences']],
+        shown: [...PLAYED, ['differences from plain XState', 'differences']],
       },
       singletons: {
         about: 'A singleton takes asks through two rolling restarts, and then two nodes are killed',
@@ -253,12 +253,12 @@ start at once and saturate its cores, live nodes may be reported as down and the
       simulation: {
         run: 'sim',
         about: '3 to 9 simulated nodes with random crashes, pauses, partitions and clock jumps',
-        shown: [SEEDS],
+        shown: [...PLAYED, SEEDS],
       },
       'simulation-large': {
         run: 'sim -- large',
-        about: 'The same with 20 nodes',
-        shown: [SEEDS],
+        about: 'The same with 20 nodes, and without new seeds',
+        shown: [FIXED, SEEDS],
       },
       'simulation-mutants': {
         run: 'sim -- mutants',
@@ -266,7 +266,7 @@ start at once and saturate its cores, live nodes may be reported as down and the
       },
       topics: {
         about: 'Simulated: topics deliver in order or report a gap, and planted bugs are found',
-        shown: [['broken rules', 'broken rules']],
+        shown: [...PLAYED, ['broken rules', 'broken rules']],
       },
       races: {
         about: 'Two nodes dial each other simultaneously, 10,000 times',

@@ -177,6 +177,20 @@ test('a broken guarantee fails its campaign, and is named', () => {
   expect(failed.map(hasFailed)).toEqual([true]);
 });
 
+test('planted bugs are counted by what has to find them, and one that its control rejects is named', () => {
+  const bySeeds = { goal: 'found within the seeds 1 to 9', measured: 'D8, seed 3', ok: true };
+  const rows = [
+    { ...bySeeds, what: 'one' },
+    { ...bySeeds, what: 'two', measured: 'fails without the bug too (E6, seed 5)', ok: false },
+    { what: 'three', goal: 'found by the test "a title"', measured: 'expected 1', ok: true },
+  ];
+  const planted = races.map((figures) => ({ ...figures, name: 'model-mutants', rows }));
+  expect(reliabilityPage(planted)).toContain(
+    '| **failed** 1 of 3; two: fails without the bug too (E6, seed 5) (goal: found within the seeds 1 to 9); ' +
+      'bugs found by seeds: 1 of 2; bugs found by tests: 1 of 1 |',
+  );
+});
+
 test('a campaign that has crashed is shown as failed, without its earlier figures', () => {
   const failed = races.map((figures) => crashed(figures, 'SIGKILL'));
   expect(reliabilityPage(failed)).toContain(

@@ -37,9 +37,11 @@ const DISTURBANCES = {
   stall() {},
   signal: () => void process.kill(process.pid, 'SIGTERM'),
   'cluster.stop': () => current.cluster.stop(),
-  'replica.stop': () => current.replica.stop(),
+  // The handle from before a reload stops nothing, so this waits for a reload that is under way.
+  'replica.stop': async () => (await current.replica).stop(),
   async reload() {
-    current.replica = await current.serve();
+    current.replica = current.serve();
+    await current.replica;
   },
 };
 

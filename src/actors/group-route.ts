@@ -64,7 +64,8 @@ export class GroupRoute {
   constructor(run: NodeRun, group: string, by: MemberChoice, rules: RouteRules) {
     this.#run = run;
     this.#group = group;
-    this.#by = by;
+    // The caller may refill its object for the next call.
+    this.#by = typeof by === 'object' ? { key: by.key } : by;
     this.#rules = rules;
   }
 

@@ -154,16 +154,17 @@ export class Group<TMessage = unknown> {
       const asked: Ref = member;
       pending.set(asked, (pending.get(asked) ?? 0) + 1);
       try {
-        const answer = asked.ask(kept, limited);
-        kept.keep(run.node.limits.maxMessageBytes);
-        const reply = await answer;
+        if (asked.refusesAtOnce) kept.keep(run.node.limits.maxMessageBytes);
+        const reply = await asked.ask(kept, limited);
         kept.release();
         return reply as Answer<TMessage, TQuestion>;
       } catch (error) {
         member = route.chooseAfter(asked, error);
-        if (!member) throw error;
-        const timeoutMs = beganAt + timeLimitMs(options.timeoutMs) - clock.now();
-        if (timeoutMs <= 0) throw error;
+        const timeoutMs = member ? beganAt + timeLimitMs(options.timeoutMs) - clock.now() : 0;
+        if (!member || timeoutMs <= 0) {
+          kept.release();
+          throw error;
+        }
         limited = { ...options, timeoutMs };
       } finally {
         pending.set(asked, (pending.get(asked) ?? 1) - 1);

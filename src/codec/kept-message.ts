@@ -4,7 +4,7 @@
  *
  * A `Writer` encodes the value in place of this wrapper, and passes the bytes back. Keeping them
  * costs little whatever the value is, whereas a deep copy of many small objects would make the call
- * half as slow again. So the value is copied only if the call could not be sent at once.
+ * half as slow again. So the value is copied only if it is mostly text, or has to wait.
  */
 import type { Foreign } from './foreign.ts';
 import { copyOfMessage } from './message-copy.ts';
@@ -22,10 +22,31 @@ const SHORT_BYTES = 64;
 let shared = new Uint8Array(0);
 let sharedAt = 0;
 
+/**
+ * Many large calls in flight would exhaust the pool of the links, and a new buffer costs more than
+ * the copy into it. So while such calls are pending, up to as many used slabs wait here.
+ */
+const spare: Slab[] = [];
+let takenCount = 0;
+
+function takeSlab(length: number): Slab {
+  takenCount += 1;
+  const last = spare.pop();
+  if (last?.fits(length)) return last;
+  last?.release();
+  return Slab.take(length);
+}
+
+function returnSlab(slab: Slab): void {
+  takenCount -= 1;
+  spare.push(slab);
+  while (spare.length > takenCount) spare.pop()?.release();
+}
+
 export class KeptMessage<T = unknown> {
   #value: T;
-  /** Whether the caller has no reference to `#value`. */
-  #isCopied = false;
+  /** Whether `#value` needs no further copy, because it is one, or will not be sent again. */
+  #isKept = false;
   #bytes: Uint8Array | null = null;
   #at = 0;
   #length = 0;
@@ -42,7 +63,6 @@ export class KeptMessage<T = unknown> {
     const reader = new Reader(this.#foreign, () => 0);
     reader.begin(this.#bytes.subarray(this.#at, this.#at + this.#length), this.#length + 1);
     this.#value = reader.value() as T;
-    this.#isCopied = true;
     this.release();
     return this.#value;
   }
@@ -52,8 +72,8 @@ export class KeptMessage<T = unknown> {
   }
 
   /** Called by the writer, which has encoded the value into this part of its buffer. */
-  written(source: Buffer, from: number, length: number, foreign: Foreign): void {
-    if (this.#isCopied) return;
+  keepBytes(source: Buffer, from: number, length: number, foreign: Foreign): void {
+    if (this.#isKept) return;
     const bytes = this.#allocate(length);
     const at = this.#at;
     if (length > SHORT_BYTES) source.copy(bytes, at, from, from + length);
@@ -65,7 +85,7 @@ export class KeptMessage<T = unknown> {
 
   #allocate(length: number): Uint8Array {
     if (length > SHARED_BYTES) {
-      this.#slab = Slab.take(length);
+      this.#slab = takeSlab(length);
       return this.#slab.bytes;
     }
     if (sharedAt + length > shared.length) {
@@ -77,18 +97,19 @@ export class KeptMessage<T = unknown> {
     return shared;
   }
 
-  /** Call this after the first attempt to send, and before the caller's own code continues. */
+  /** Copies the value unless its bytes are kept. Call it before the caller's own code continues. */
   keep(maxBytes?: number): void {
-    if (this.#isCopied || this.#bytes !== null) return;
+    if (this.#isKept || this.#bytes !== null) return;
     this.#value = copyOfMessage(this.#value, maxBytes);
-    this.#isCopied = true;
+    this.#isKept = true;
   }
 
-  /** Lets other messages reuse the memory. Call it when the call has settled. */
+  /** Lets other messages reuse the memory. Call it when the call cannot be sent again. */
   release(): void {
-    this.#slab?.release();
+    if (this.#slab) returnSlab(this.#slab);
     this.#slab = null;
     this.#bytes = null;
+    this.#isKept = true;
   }
 }
 

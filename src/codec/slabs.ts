@@ -24,14 +24,17 @@ export class Slab {
 
   /** Returns a slab for `length` bytes, with one holder, and at most a quarter larger. */
   static take(length: number): Slab {
-    const most = 1.25 * length;
-    const at = free.findLastIndex(({ bytes }) => bytes.length >= length && bytes.length <= most);
+    const at = free.findLastIndex((slab) => slab.fits(length));
     const found = free[at];
     if (found === undefined) return new Slab(length);
     free.splice(at, 1);
     freeBytes -= found.bytes.length;
     found.#holders = 1;
     return found;
+  }
+
+  fits(length: number): boolean {
+    return this.bytes.length >= length && this.bytes.length <= 1.25 * length;
   }
 
   get isShared(): boolean {

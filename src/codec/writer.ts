@@ -26,6 +26,9 @@ const SPARE_BYTES = 64;
 /** Larger than any value, and still a small integer (Smi) in V8. */
 export const NO_LIMIT = 2 ** 30 - 1;
 
+/** The bytes of a message up to this size are copied in about the time that a deep copy takes. */
+const SMALL_MESSAGE_BYTES = 2_048;
+
 const TOO_LONG = Symbol('too long');
 
 /** The limits for the size of one value. */
@@ -48,6 +51,7 @@ export class Writer extends RecordMemory {
   #objects = 0;
   #costly = 0;
   #hasBuffer = false;
+  #longTextBytes = 0;
   #maxValues: number = FIXED.maxPayloadValues;
   /** The record length at which the current stored value or message exceeds its limit. */
   #maxLength = NO_LIMIT;
@@ -229,6 +233,7 @@ export class Writer extends RecordMemory {
     else if (length < 0x1_0000) this.#tagged16(0xda, length);
     else this.#tagged32(0xdb, length);
     this.at += length;
+    this.#longTextBytes += length;
   }
 
   /** Writes a string with a lone surrogate as UTF-16, since UTF-8 cannot encode it. */
@@ -300,9 +305,13 @@ export class Writer extends RecordMemory {
   #kept(message: KeptMessage, depth: number): void {
     // The receiver never sees the wrapper.
     this.#objects -= 1;
-    const { length } = this;
+    const start = this.length;
+    this.#longTextBytes = 0;
     this.#value(message.value, depth);
-    message.written(this.bytes, this.start + length, this.length - length, this.#foreign);
+    const length = this.length - start;
+    // A deep copy shares the strings, so it is the cheaper way to keep a message that is mostly text.
+    if (length > SMALL_MESSAGE_BYTES && 2 * this.#longTextBytes > length) message.keep(length);
+    else message.keepBytes(this.bytes, this.start + start, length, this.#foreign);
   }
 
   #fromOtherRealm(value: object, depth: number): void {

@@ -51,9 +51,8 @@ export class CallLine {
     if (this.#isFull) this.#run();
   }
 
-  /** `from` limits the question to the asks of one calling node. */
   hasCallReadBy(time: number, from?: object): boolean {
-    return this.#calls.some(({ readAt }) => readAt <= time, from);
+    return this.#calls.hasCallReadBy(time, from);
   }
 
   /** Starts no further call until the microtasks have run, in which quick `async` methods end. */

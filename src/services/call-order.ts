@@ -1,8 +1,8 @@
 /**
  * The order in which the calls of a node's line start. That is the order of their arrival, because
  * programs rely on it, also between calling nodes. The only exception keeps one node's backlog from
- * starving the others: a node whose oldest call is urgent goes first, and such nodes share
- * the time equally. Equal numbers of calls would let slow calls crowd out quick ones.
+ * starving the others: a node whose oldest call is urgent shares the time equally with the node
+ * that has the oldest call of all. Equal numbers of calls would let slow calls crowd out quick ones.
  */
 import type { Clock } from '../ports.ts';
 import { CallQueue, type QueuedCall } from './call-queue.ts';
@@ -10,15 +10,32 @@ import { isUrgent } from './overload.ts';
 
 /** The waiting calls of one calling node. They always start in order. */
 class Lane extends CallQueue {
-  /** The time that its calls have used. Among urgent lanes, the one with the least goes first. */
+  /** The time that its calls have used. Of the lanes that share, the one with the least is next. */
   usedMs = 0;
+  readonly #removed: (call: QueuedCall, bytes: number) => void;
+
+  constructor(removed: (call: QueuedCall, bytes: number) => void) {
+    super();
+    this.#removed = removed;
+  }
+
+  override remove(call: QueuedCall): void {
+    const { bytes } = this;
+    super.remove(call);
+    this.#removed(call, bytes - this.bytes);
+  }
 }
 
 export class CallOrder {
+  bytes = 0;
   readonly #clock: Clock;
-  /** A call leaves its lane by itself, so `#nextLane` removes the lanes that it finds empty. */
+  /** The lanes that have calls. */
   readonly #lanes = new Map<object, Lane>();
-  #lastPosition = 0;
+  /** The ends of the list of all calls, which are linked by `older` and `newer`. */
+  #oldest: QueuedCall | undefined;
+  #newest: QueuedCall | undefined;
+  /** The shortest timeout since the line was last empty. */
+  #leastTimeoutMs = Number.POSITIVE_INFINITY;
   /** A lane counts as having used at least this much, so that it saves no time while it waits. */
   #leastUsedMs = 0;
 
@@ -26,26 +43,37 @@ export class CallOrder {
     this.#clock = clock;
   }
 
-  get bytes(): number {
-    let bytes = 0;
-    for (const lane of this.#lanes.values()) bytes += lane.bytes;
-    return bytes;
-  }
-
   add(call: QueuedCall): void {
-    const lane = this.#lanes.get(call.asks) ?? new Lane();
-    this.#lanes.set(call.asks, lane);
-    this.#lastPosition += 1;
-    call.position = this.#lastPosition;
+    const lane = this.#lanes.get(call.asks) ?? new Lane(this.#removed);
+    if (!lane.first) this.#lanes.set(call.asks, lane);
+    this.bytes -= lane.bytes;
     lane.add(call);
+    this.bytes += lane.bytes;
+    call.older = this.#newest;
+    if (this.#newest) this.#newest.newer = call;
+    else this.#oldest = call;
+    this.#newest = call;
+    this.#leastTimeoutMs = Math.min(this.#leastTimeoutMs, call.timeoutMs);
   }
 
-  some(isMeant: (call: QueuedCall) => boolean, from?: object): boolean {
-    for (const [caller, lane] of this.#lanes) {
-      if (from && caller !== from) continue;
-      for (let call = lane.first; call; call = call.next) if (isMeant(call)) return true;
-    }
-    return false;
+  readonly #removed = (call: QueuedCall, bytes: number): void => {
+    const { older, newer } = call;
+    if (older) older.newer = newer;
+    else this.#oldest = newer;
+    if (newer) newer.older = older;
+    else this.#newest = older;
+    call.older = undefined;
+    call.newer = undefined;
+    this.bytes -= bytes;
+    if (!this.#lanes.get(call.asks)?.first) this.#lanes.delete(call.asks);
+    if (!this.#oldest) this.#leastTimeoutMs = Number.POSITIVE_INFINITY;
+  };
+
+  /** `from` limits the question to the asks of one calling node. */
+  hasCallReadBy(time: number, from?: object): boolean {
+    let call = from ? this.#lanes.get(from)?.first : this.#oldest;
+    while (call && call.readAt > time) call = from ? call.next : call.newer;
+    return call !== undefined;
   }
 
   /** Gives one call after another its turn. */
@@ -62,14 +90,14 @@ export class CallOrder {
   }
 
   #nextLane(now: number): Lane | undefined {
-    let oldest: Lane | undefined;
-    let urgent: Lane | undefined;
-    for (const [caller, lane] of this.#lanes) {
-      if (!lane.first) this.#lanes.delete(caller);
-      else if (isUrgent(lane.first, now)) {
-        if (!urgent || lane.usedMs < urgent.usedMs) urgent = lane;
-      } else if (!oldest?.first || lane.first.position < oldest.first.position) oldest = lane;
+    const oldest = this.#oldest;
+    let next = oldest && this.#lanes.get(oldest.asks);
+    if (!oldest || !next) return undefined;
+    // Usually no call can be urgent yet, and a search among many nodes would slow small calls down.
+    if (!isUrgent({ readAt: oldest.readAt, timeoutMs: this.#leastTimeoutMs }, now)) return next;
+    for (const lane of this.#lanes.values()) {
+      if (lane.usedMs < next.usedMs && lane.first && isUrgent(lane.first, now)) next = lane;
     }
-    return urgent ?? oldest;
+    return next;
   }
 }

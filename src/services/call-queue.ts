@@ -6,8 +6,9 @@ export abstract class QueuedCall implements TimedCall {
   queue: CallQueue | undefined;
   previous: QueuedCall | undefined;
   next: QueuedCall | undefined;
-  /** Counts the calls that have entered the line, so an earlier call has a lower position. */
-  position = 0;
+  /** Its neighbours in the node's line, whichever node they come from. */
+  older: QueuedCall | undefined;
+  newer: QueuedCall | undefined;
   /** The asks from its caller's node, which identify that node. */
   abstract readonly asks: object;
   abstract readonly readAt: number;

@@ -19,10 +19,11 @@ export interface OrderedCall {
   wake(): void;
 }
 
-/** The calls of a key that were last sent, all to one replica. */
+/** The calls of a key that are pending on one replica. */
 export interface SentCalls {
   readonly replica: Ref;
-  pending: number;
+  /** Oldest first. */
+  readonly pending: Set<OrderedCall>;
   /** Whether the replica has returned one of them, as it does just before it withdraws. */
   hasRefused: boolean;
   /** Undefined until a call has to wait, and then whether the replica has started them all. */
@@ -32,7 +33,7 @@ export interface SentCalls {
 export interface KeyCalls {
   /** The number of calls that have not settled. */
   count: number;
-  sent: SentCalls | undefined;
+  readonly sent: Set<SentCalls>;
   /** The calls that wait in this node, oldest first. */
   readonly waiting: OrderedCall[];
 }
@@ -89,7 +90,7 @@ export class KeyOrder {
     return this.node.directory.groups.members(this.#group).some((member) => member.equals(ref));
   }
 
-  /** Resolves once our calls on that node have started. An earlier release refuses at once. */
+  /** Resolves once our calls on that node have started. Earlier releases refuse the question. */
   whenStarted({ nodeId, uid }: Ref): Promise<unknown> {
     const open = this.#questions.get(uid);
     if (open) return open;

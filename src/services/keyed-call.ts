@@ -32,7 +32,7 @@ export class KeyedCall implements OrderedCall {
 
   group(): void {
     const { keys } = this.#order;
-    this.#calls = keys.get(this.#key) ?? { count: 0, sent: undefined, waiting: [] };
+    this.#calls = keys.get(this.#key) ?? { count: 0, sent: new Set(), waiting: [] };
     this.#calls.count += 1;
     keys.set(this.#key, this.#calls);
     if (this.#replica) this.sendTo(this.#replica);
@@ -42,11 +42,19 @@ export class KeyedCall implements OrderedCall {
     if (!this.#calls) return false;
     const { sent, waiting } = this.#calls;
     if (waiting[0] && waiting[0].position < this.position) return true;
-    if (!sent || sent.pending === 0 || sent.haveStarted || sent.replica.equals(replica))
-      return false;
-    if (!sent.hasRefused && this.#order.isReplica(sent.replica)) return false;
-    if (sent.haveStarted === undefined) void this.#awaitStarts(sent);
-    return true;
+    for (const each of sent) {
+      if (each.replica.equals(replica) || !this.#mayOvertake(each)) continue;
+      if (each.haveStarted === undefined) void this.#awaitStarts(each);
+      return true;
+    }
+    return false;
+  }
+
+  /** Whether earlier calls may still wait on a replica that is leaving. */
+  #mayOvertake({ replica, pending, hasRefused, haveStarted }: SentCalls): boolean {
+    const [oldest] = pending;
+    if (!oldest || oldest.position > this.position || haveStarted) return false;
+    return hasRefused || !this.#order.isReplica(replica);
   }
 
   async #awaitStarts(sent: SentCalls): Promise<void> {
@@ -94,10 +102,10 @@ export class KeyedCall implements OrderedCall {
     const calls = this.#calls;
     this.#replica = replica;
     if (!calls) return;
-    if (!calls.sent || calls.sent.haveStarted || !calls.sent.replica.equals(replica))
-      calls.sent = { replica, pending: 0, hasRefused: false, haveStarted: undefined };
-    calls.sent.pending += 1;
-    this.#sent = calls.sent;
+    const open = [...calls.sent].find((each) => each.replica.equals(replica) && !each.haveStarted);
+    this.#sent = open ?? { replica, pending: new Set(), hasRefused: false, haveStarted: undefined };
+    this.#sent.pending.add(this);
+    calls.sent.add(this.#sent);
     this.#stopWaiting(calls);
   }
 
@@ -119,9 +127,10 @@ export class KeyedCall implements OrderedCall {
 
   #endAttempt(): void {
     if (!this.#sent) return;
-    this.#sent.pending -= 1;
-    if (this.#sent.pending === 0) this.#wakeOldest();
+    this.#sent.pending.delete(this);
+    if (this.#sent.pending.size === 0) this.#calls?.sent.delete(this.#sent);
     this.#sent = undefined;
+    this.#wakeOldest();
   }
 
   #stopWaiting({ waiting }: KeyCalls): void {

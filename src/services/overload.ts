@@ -30,7 +30,7 @@ export function isLate({ readAt, timeoutMs }: TimedCall, now: number): boolean {
   return now - readAt >= SERVICES.lateShare * timeoutMs;
 }
 
-/** Whether the call would soon time out, so that the calls of other nodes should yield to it. */
+/** Whether the call would soon time out, so that it may overtake those of other nodes. */
 export function isUrgent({ readAt, timeoutMs }: TimedCall, now: number): boolean {
   return now - readAt >= SERVICES.urgentShare * timeoutMs;
 }

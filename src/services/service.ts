@@ -118,7 +118,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   /**
    * Calls a method that returns an async iterable, a Readable or a web stream, and returns its
    * items. Any other result is the only item. The call begins when you begin to read, and is
-   * cancelled when you leave the loop, unsubscribe or abort the signal.
+   * cancelled when you leave the loop, unsubscribe or abort the signal. It takes the values of the
+   * input and of `meta` at that first read, so do not modify them before it.
    *
    * `timeoutMs` is the longest wait for each item. Its default is that of the handle, or else
    * 60,000 ms. Pass `Infinity` for a subscription, and a signal to limit the whole stream. The
@@ -186,14 +187,13 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     if (reader) reader.timeoutMs = timeoutMs;
     const keyed =
       typeof by === 'object' ? new KeyedCall(KeyOrder.of(run.node, this.name), by.key) : undefined;
-    const maxBytes = run.node.limits.maxMessageBytes;
     for (;;) {
       const asked: Ref = replica;
       const attempt = health.begin(asked, deadline - timeoutMs);
       if (reader) reader.onSubscribed = () => health.answered(attempt);
       try {
         if (keyed?.mustWait(asked)) {
-          request.keep(maxBytes);
+          request.keep(run.node.limits.maxMessageBytes);
           timeoutMs = await keyed.wait(asked, deadline, usableSignal(given.signal));
         }
         keyed?.sendTo(asked);
@@ -202,8 +202,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         const limits = { timeoutMs, signal };
         const answer = reader
           ? reader.ask(run.node, asked, request, limits, measured?.trace)
-          : asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
-        request.keep(maxBytes);
+          : asked.askOrThrow(request, limits, measured?.trace, outer?.replyTo);
         if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
           payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
         }

@@ -36,7 +36,7 @@ export class StreamReader implements ItemReceiver {
   /** The counts of items at which the replica expects a confirmation, in rising order. */
   #marks: number[] = [];
   /** Set while an ask is pending. */
-  #open: { node: ActorNode; from: Association; token: number } | undefined;
+  #open: { node: ActorNode; from: Association; token: number; request: KeptMessage } | undefined;
   #replica: Ref | undefined;
   #signal: AbortSignal | null = null;
   #received = 0;
@@ -54,8 +54,11 @@ export class StreamReader implements ItemReceiver {
     return this.#received > 0;
   }
 
-  /** Makes one attempt of the call, and resolves once all its items have arrived. */
-  async ask(
+  /**
+   * Makes one attempt of the call, and resolves once all its items have arrived. It throws if the
+   * call cannot be sent.
+   */
+  ask(
     node: ActorNode,
     replica: Ref,
     request: KeptMessage<readonly unknown[]>,
@@ -67,26 +70,40 @@ export class StreamReader implements ItemReceiver {
     this.#signal = signal;
     const from = node.refHost.associationTo(replica.nodeId, replica.uid);
     const token = node.streams.addReceiver(from, this);
-    this.#open = { node, from, token };
+    this.#open = { node, from, token, request };
     const detach = signal && onAbort(signal, () => this.cancel(signal.reason));
-    try {
-      request.value = writeStreamRequest(request.value, { token, timeoutMs: this.timeoutMs });
-      const whole = { timeoutMs: Number.POSITIVE_INFINITY, signal: this.#controller.signal };
-      if (this.items.isAwaited) this.#checkAfter(options.timeoutMs);
-      const reply = await from.askUnmeasured(replica.number, request, whole, trace);
-      // The reply decides. `gone` may follow it at once, in answer to a late confirmation.
-      this.#ending = this.#isCancelled ? 'cancelled' : undefined;
-      // A replica of release 1.1.0 answers as it does for `ask`.
-      if (!isStreamEnd(reply)) this.item(0, readReply(reply));
-      if (this.#ending) throw from.failure('cancelled', 'yes', replica.number, signal?.reason);
-    } catch (error) {
-      throw error instanceof AskError ? this.#errorOf(error) : error;
-    } finally {
+    const close = (): void => {
       detach?.();
       node.streams.remove('receivers', from, token);
       node.ports.clock.clearTimeout(this.#timer);
       this.#timer = null;
       this.#open = undefined;
+    };
+    const failed = (given: unknown): never => {
+      const error = given instanceof AskError ? this.#errorOf(given) : given;
+      close();
+      throw error;
+    };
+    const read = async (answer: Promise<unknown>): Promise<void> => {
+      try {
+        const reply = await answer;
+        // The reply decides. `gone` may follow it at once, in answer to a late confirmation.
+        this.#ending = this.#isCancelled ? 'cancelled' : undefined;
+        // A replica of release 1.1.0 answers as it does for `ask`.
+        if (!isStreamEnd(reply)) this.item(0, readReply(reply));
+        if (this.#ending) throw from.failure('cancelled', 'yes', replica.number, signal?.reason);
+      } catch (error) {
+        failed(error);
+      }
+      close();
+    };
+    try {
+      request.value = writeStreamRequest(request.value, { token, timeoutMs: this.timeoutMs });
+      const whole = { timeoutMs: Number.POSITIVE_INFINITY, signal: this.#controller.signal };
+      if (this.items.isAwaited) this.#checkAfter(options.timeoutMs);
+      return read(from.askOrThrow(replica.number, request, whole, trace));
+    } catch (error) {
+      return failed(error);
     }
   }
 
@@ -120,6 +137,8 @@ export class StreamReader implements ItemReceiver {
     if (this.#ending) return;
     if (index !== this.#received || this.items.unreadCount > MAX_UNREAD) return this.gone();
     this.#received += 1;
+    // The call cannot move any more, and a subscription would hold the memory for its whole life.
+    if (index === 0) this.#open?.request.release();
     if (index === 0 && isEndless(this.timeoutMs)) this.onSubscribed?.();
     this.items.add(value);
     if (this.items.isAwaited) this.#beginWait();

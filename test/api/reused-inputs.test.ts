@@ -11,7 +11,7 @@ import { simulated } from '../services/simulated.ts';
 
 const IDS = [0, 1, 2, 3, 4, 5];
 
-function reusing<T>(call: (row: { type: 'add'; ids: number[] }) => T, text = ''): T[] {
+function reusing<T>(call: (row: { type: 'add'; ids: number[] }) => T, text: unknown = ''): T[] {
   const row = { type: 'add' as const, ids: [0], text };
   const calls = IDS.map((id) => {
     row.ids[0] = id;
@@ -40,7 +40,8 @@ async function stopOwner(
 
 test.each([
   ['small', ''],
-  ['large', 'x'.repeat(20_000)],
+  ['long', 'x'.repeat(20_000)],
+  ['large', new Uint8Array(20_000)],
 ])(
   '%s calls in transit to a stopping node move on in order, with their own input and `meta`',
   async (_, text) => {
@@ -77,6 +78,42 @@ test('calls that find the send queue of their first replica full keep their inpu
   void Promise.allSettled([put(), put(), put(), put()]);
   const replies = await sim.settle(Promise.all(reusing((row) => users.ask('add', row))));
   expect(replies).toEqual(IDS.map((id) => [3, id]));
+});
+
+test('a call that no replica can take is not copied', async () => {
+  const limits = { maxDataQueueBytes: 262_144, maxMessageBytes: 131_072 };
+  const { sim, on, users } = await simulated(3, { limits });
+  for (const n of [2, 3]) await sim.settle(on(n).serve('users', { put() {} }));
+  let reads = 0;
+  const input = {
+    get bytes() {
+      reads += 1;
+      return new Uint8Array(100_000);
+    },
+  };
+  const calls = Array.from({ length: 20 }, () => users.ask('put', input));
+  const sent = (await sim.settle(Promise.allSettled(calls))).filter(
+    ({ status }) => status === 'fulfilled',
+  );
+  expect([sent.length, reads]).toEqual([6, 6]);
+});
+
+test('calls that move go to the replica of their own key, although `by` was refilled', async () => {
+  const { sim, on, users } = await simulated(4);
+  for (const n of [2, 3, 4]) await sim.settle(on(n).serve('users', { owner: () => n }));
+  const by = { key: '' };
+  const owners = () =>
+    sim.settle(
+      Promise.all(
+        [...'abcdefghijklmnopqrstuvwxyz'].map((key) =>
+          users.ask('owner', 0, { by: Object.assign(by, { key }) }),
+        ),
+      ),
+    );
+  void sim.node('n2').cluster.stop();
+  const moved = await owners();
+  expect(moved).toEqual(await owners());
+  expect(new Set(moved)).toEqual(new Set([3, 4]));
 });
 
 test('asks of a group that move to another member keep their message and their order', async () => {

@@ -42,6 +42,21 @@ test.each([
   expect(messages.map(({ value }) => value)).toEqual(texts.map(filled));
 });
 
+test('large messages that are pending together never share their memory', () => {
+  const send = (id: number) => {
+    const message = new KeptMessage(new Uint8Array(20_000 + (id % 3) * 9_000).fill(id));
+    write(message);
+    return message;
+  };
+  const pending = [0, 1, 2, 3].map(send);
+  for (let id = 4; id < 40; id += 1) {
+    pending.splice(id % 4, 1)[0]?.release();
+    pending.push(send(id));
+  }
+  const contents = pending.map(({ value }) => [...new Set(value)]);
+  expect(contents).toEqual([[31], [35], [37], [39]]);
+});
+
 test('the wrapper does not change the encoded bytes', () => {
   expect([...write([new KeptMessage({ a: 1 })])]).toEqual([0x91, 0x81, 0xa1, 0x61, 0x01]);
 });

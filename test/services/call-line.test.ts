@@ -104,6 +104,14 @@ test('nodes with urgent calls get equal shares of the time, and not of the calls
   expect(slice(7_000) + rest()).toBe('aUVWbXYZc');
 });
 
+test('a node whose calls are always urgent does not starve an older call of a patient node', () => {
+  const { add, rest, slice } = lineOfCalls();
+  add(BATCH, 'abc', { timeoutMs: 10_000 });
+  add(SHOP, '1');
+  add(BATCH, 'defg', { timeoutMs: 10_000 });
+  expect(slice(7_000) + rest()).toBe('abc1defg');
+});
+
 test('a node that becomes urgent gets no extra time for the turns that it has not taken', () => {
   const { add, rest, slice } = lineOfCalls();
   add(BATCH, 'abcdefgh', { timeoutMs: 10_000 });

@@ -28,13 +28,16 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
     owner: () => name,
     note: (what: unknown) => void started.push(`${what} on ${name}`),
     mark: (what: unknown) => void started.push(`${what} on ${name}`),
+    limited: (what: unknown) => void started.push(`${what} on ${name}`),
     hang: () => once(gate, 'open'),
     block() {
       state.paused = [];
       state.blockedMs += 20;
     },
   });
-  const replica = await first.cluster.actors.serve('shop', methodsOf('first'));
+  const replica = await first.cluster.actors.serve('shop', methodsOf('first'), {
+    concurrency: { limited: 9 },
+  });
   const serveOther = () => other.cluster.actors.serve('shop', methodsOf('other'));
   const dropNote = () => {
     const { note: _, ...rest } = methodsOf('first');
@@ -128,6 +131,18 @@ test('a call that comes back from a replica which is still listed waits for the 
   resume();
   await Promise.all(calls);
   expect(started).toEqual(['another key on other', '1 on first', '2 on other']);
+});
+
+test('a call that a stop hands back does not wait for a later call of its key', async () => {
+  const { ask, resume, started, stop } = await withBacklog();
+  await ask('block');
+  const [limited, later] = [ask('limited', 1), ask('note', 2)];
+  await stop('replica');
+  await limited;
+  const newest = ask('limited', 3);
+  resume();
+  await Promise.all([later, newest]);
+  expect(started).toEqual(['1 on other', '2 on first', '3 on other']);
 });
 
 test('a replica that joins gets its keys at once, although they have a backlog on another', async () => {

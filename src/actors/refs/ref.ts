@@ -112,14 +112,19 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
     return answered as Promise<Answer<TMessage, TQuestion>>;
   }
 
-  /** As `ask`, for a caller that records its own span and duration. @internal */
-  askUnmeasured(
+  /** See `Association.refusesAtOnce`. @internal */
+  get refusesAtOnce(): boolean {
+    return this.#association().refusesAtOnce;
+  }
+
+  /** See `Association.askOrThrow`. @internal */
+  askOrThrow(
     message: TMessage,
     options: AskOptions,
     trace?: string,
     outer?: ReplyTo,
   ): Promise<unknown> {
-    return this.#association().askUnmeasured(this.number, message, options, trace, outer);
+    return this.#association().askOrThrow(this.number, message, options, trace, outer);
   }
 
   /**

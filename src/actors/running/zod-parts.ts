@@ -4,24 +4,28 @@
  */
 import { fieldsOf } from '../../fields.ts';
 
-/** A getter in a shape may create new schemas without end. */
-const MAX_PARTS = 100_000;
+/**
+ * A getter in a shape may create new schemas without end. zod keeps those that the search has
+ * created, and overflows its stack on a long chain of them.
+ */
+const MAX_DEPTH = 64;
+const MAX_PARTS = 5_000;
 /** The types whose content is unknown. Transforms and codecs have the field `transform` instead. */
 const OPEN_TYPES: readonly unknown[] = ['custom', 'lazy', 'promise'];
 
 /** The refinements, transforms and lazy parts of the schema, or the schema itself if in doubt. */
 export function openPartsOf(schema: object): readonly object[] {
-  const parts = new Set([schema]);
+  const depths = new Map([[schema, 0]]);
   try {
-    for (const part of parts) {
-      if (parts.size > MAX_PARTS) return [schema];
-      for (const child of childrenOf(part)) parts.add(child);
+    for (const [part, depth] of depths) {
+      if (depth > MAX_DEPTH || depths.size > MAX_PARTS) return [schema];
+      for (const child of childrenOf(part)) if (!depths.has(child)) depths.set(child, depth + 1);
     }
   } catch {
     // Only a getter of the application throws, and zod reports that when it parses.
     return [schema];
   }
-  return [...parts].filter((part) => {
+  return [...depths.keys()].filter((part) => {
     const { type, check, transform } = definitionOf(part);
     return OPEN_TYPES.includes(type) || check === 'custom' || transform !== undefined;
   });

@@ -132,6 +132,23 @@ describe.each<[string, typeof newest, typeof mini]>([
     ]);
   });
 
+  test.each([1, 2])(
+    'a function may build a recursive schema with %i getters anew for each level',
+    async (count) => {
+      const tree = (): newest.ZodType =>
+        z.object({
+          get left() {
+            return tree().optional();
+          },
+          get right() {
+            return (count === 2 ? tree() : z.string()).optional();
+          },
+        });
+      const input = { left: { left: {} } };
+      expect(await validated(tree(), (value) => value)(input, undefined as never)).toEqual(input);
+    },
+  );
+
   test('a recursive schema may be defined after the method that uses it', async () => {
     const outer = z.object({
       get inner() {

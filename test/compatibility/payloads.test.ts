@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Release } from '../../harness/release.mjs';
 import { type Build, Member } from './member.ts';
-import { describeReleases } from './release.ts';
+import { describeReleases, isSince } from './release.ts';
 
 /** A node with an actor of its name, which answers a number with as many rows, and else counts. */
 async function start(build: Build, nodeName: string, seeds: string[] = []) {
@@ -48,7 +48,7 @@ function exchange(from: Member, to: string, count: number) {
   );
 }
 
-function testPayloads(release: Release): void {
+function testOldLimit(release: Release): void {
   test('a list beyond the old limit is refused in both directions, and a list within it arrives', async () => {
     const old = await start(release, 'old');
     const today = await start('today', 'today', [old.id]);
@@ -80,6 +80,17 @@ function testPayloads(release: Release): void {
     }, home.id);
     expect(outcomes).toEqual(['NOT_SERIALIZABLE', 60_000, 100_000]);
   });
+}
+
+function testPayloads(release: Release): void {
+  if (isSince('1.2.0', release)) {
+    test('a list beyond the old limit arrives in both directions', async () => {
+      const old = await start(release, 'old');
+      const today = await start('today', 'today', [old.id]);
+      expect(await exchange(old, 'today', 5_000)).toEqual([5_000, 5_000]);
+      expect(await exchange(today, 'old', 5_000)).toEqual([5_000, 5_000]);
+    });
+  } else testOldLimit(release);
 
   test('an old caller gets all replies of a burst that fits into the send queue', async () => {
     const today = await start('today', 'today');

@@ -4,7 +4,7 @@
  *
  * A `Writer` encodes the value in place of this wrapper, and passes the bytes back. Keeping them
  * costs little whatever the value is, whereas a deep copy of many small objects would make the call
- * half as slow again. So the value is copied only if it is mostly text, or has to wait.
+ * half as slow again. So the value is copied only if it has a few long strings, or must wait.
  */
 import type { Foreign } from './foreign.ts';
 import { copyOfMessage } from './message-copy.ts';
@@ -24,26 +24,39 @@ let sharedAt = 0;
 
 /**
  * Many large calls in flight would exhaust the pool of the links, and a new buffer costs more than
- * the copy into it. So while such calls are pending, up to as many used slabs wait here.
+ * the copy into it. So used slabs wait here, with at most as many bytes as pending calls hold.
  */
 const spare: Slab[] = [];
-let takenCount = 0;
+/** The bytes of the slabs that pending calls hold, minus those of the spare ones. */
+let balance = 0;
+
+function takeSpare(): Slab | undefined {
+  const slab = spare.pop();
+  balance += slab?.bytes.length ?? 0;
+  return slab;
+}
 
 function takeSlab(length: number): Slab {
-  takenCount += 1;
-  const last = spare.pop();
-  if (last?.fits(length)) return last;
-  last?.release();
-  return Slab.take(length);
+  let slab = takeSpare();
+  if (!slab?.fits(length)) {
+    slab?.release();
+    slab = Slab.take(length);
+  }
+  balance += slab.bytes.length;
+  return slab;
 }
 
 function returnSlab(slab: Slab): void {
-  takenCount -= 1;
   spare.push(slab);
-  while (spare.length > takenCount) spare.pop()?.release();
+  balance -= 2 * slab.bytes.length;
+  while (balance < 0 && spare.length > 0) takeSpare()?.release();
 }
 
 export class KeptMessage<T = unknown> {
+  /** What the writer has counted in the kept bytes. */
+  values = 0;
+  objects = 0;
+  costly = 0;
   #value: T;
   /** Whether `#value` needs no further copy, because it is one, or will not be sent again. */
   #isKept = false;
@@ -57,11 +70,20 @@ export class KeptMessage<T = unknown> {
     this.#value = value;
   }
 
+  get isKept(): boolean {
+    return this.#isKept || this.#bytes !== null;
+  }
+
+  get bytes(): Uint8Array | null {
+    return this.#bytes?.subarray(this.#at, this.#at + this.#length) ?? null;
+  }
+
   get value(): T {
-    if (this.#bytes === null) return this.#value;
+    const { bytes } = this;
+    if (bytes === null) return this.#value;
     // These bytes are our own, so the reader needs no clock to limit its time.
     const reader = new Reader(this.#foreign, () => 0);
-    reader.begin(this.#bytes.subarray(this.#at, this.#at + this.#length), this.#length + 1);
+    reader.begin(bytes, bytes.length + 1);
     this.#value = reader.value() as T;
     this.release();
     return this.#value;
@@ -99,7 +121,7 @@ export class KeptMessage<T = unknown> {
 
   /** Copies the value unless its bytes are kept. Call it before the caller's own code continues. */
   keep(maxBytes?: number): void {
-    if (this.#isKept || this.#bytes !== null) return;
+    if (this.isKept) return;
     this.#value = copyOfMessage(this.#value, maxBytes);
     this.#isKept = true;
   }

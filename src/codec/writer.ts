@@ -26,8 +26,8 @@ const SPARE_BYTES = 64;
 /** Larger than any value, and still a small integer (Smi) in V8. */
 export const NO_LIMIT = 2 ** 30 - 1;
 
-/** The bytes of a message up to this size are copied in about the time that a deep copy takes. */
-const SMALL_MESSAGE_BYTES = 2_048;
+/** A deep copy of one value takes about as long as a copy of this many bytes. */
+const BYTES_PER_VALUE = 512;
 
 const TOO_LONG = Symbol('too long');
 
@@ -305,12 +305,28 @@ export class Writer extends RecordMemory {
   #kept(message: KeptMessage, depth: number): void {
     // The receiver never sees the wrapper.
     this.#objects -= 1;
+    const bytes = this.takesBrokenText ? message.bytes : null;
+    if (bytes === null) return this.#keep(message, depth);
+    this.#count(message.values);
+    this.#objects += message.objects;
+    this.#costly += message.costly;
+    this.put(bytes);
+  }
+
+  #keep(message: KeptMessage, depth: number): void {
     const start = this.length;
+    const values = this.#values;
+    const objects = this.#objects;
+    const costly = this.#costly;
     this.#longTextBytes = 0;
     this.#value(message.value, depth);
     const length = this.length - start;
-    // A deep copy shares the strings, so it is the cheaper way to keep a message that is mostly text.
-    if (length > SMALL_MESSAGE_BYTES && 2 * this.#longTextBytes > length) message.keep(length);
+    message.values = this.#values - values;
+    message.objects = this.#objects - objects;
+    message.costly = this.#costly - costly;
+    // A deep copy shares the strings, so it is the cheaper way to keep a few long ones.
+    const isText = 2 * this.#longTextBytes > length && length > BYTES_PER_VALUE * message.values;
+    if (isText) message.keep(length);
     else message.keepBytes(this.bytes, this.start + start, length, this.#foreign);
   }
 

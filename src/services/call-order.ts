@@ -2,7 +2,7 @@
  * The order in which the calls of a node's line start. That is the order of their arrival, because
  * programs rely on it, also between calling nodes. The only exception keeps one node's backlog from
  * starving the others: a node whose oldest call is urgent shares the time equally with the node
- * that has the oldest call of all. Equal numbers of calls would let slow calls crowd out quick ones.
+ * that has the oldest call of all. Equal numbers of calls would favour the slow ones.
  */
 import type { Clock } from '../ports.ts';
 import { CallQueue, type QueuedCall } from './call-queue.ts';

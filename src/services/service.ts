@@ -202,7 +202,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         const limits = { timeoutMs, signal };
         const answer = reader
           ? reader.ask(run.node, asked, request, limits, measured?.trace)
-          : asked.askOrThrow(request, limits, measured?.trace, outer?.replyTo);
+          : asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
         if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
           payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
         }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { keepEncoded } from '../../src/codec/early-encoding.ts';
 import { KeptMessage } from '../../src/codec/kept-message.ts';
 import { copyOfMessage } from '../../src/codec/message-copy.ts';
 import { Writer } from '../../src/codec/writer.ts';
@@ -55,6 +56,25 @@ test('large messages that are pending together never share their memory', () => 
   }
   const contents = pending.map(({ value }) => [...new Set(value)]);
   expect(contents).toEqual([[31], [35], [37], [39]]);
+});
+
+test('a message that is encoded early is sent with the same bytes, and counts towards the same limits', () => {
+  const early = (value: unknown) => {
+    const message = new KeptMessage(value);
+    keepEncoded(message, foreign, 1_000_000);
+    return message;
+  };
+  const value = filled('ä\ud800');
+  const [expected, message] = [write([value]), early(value)];
+  refill(value);
+  expect(write([message])).toEqual(expected);
+
+  const writer = new Writer(foreign, true);
+  writer.begin(0);
+  const tooMany = [Array(100_000).fill([]), Array(23_000).fill(new Error('no'))].map(early);
+  expect(tooMany.map((each) => writer.message([each], 1_000_000))).toEqual(['objects', 'costly']);
+  expect(() => write([early(Array(70_000).fill(1))])).toThrow();
+  expect(() => new Writer(foreign).payload([early('\ud800')])).toThrow();
 });
 
 test('the wrapper does not change the encoded bytes', () => {

@@ -118,7 +118,7 @@ export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
   }
 
   /** See `Association.askOrThrow`. @internal */
-  askOrThrow(
+  askUnmeasured(
     message: TMessage,
     options: AskOptions,
     trace?: string,

@@ -3,6 +3,8 @@
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
 import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
+import { keepEncoded } from '../../codec/early-encoding.ts';
+import type { KeptMessage } from '../../codec/kept-message.ts';
 import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
 import { OLDER_RELEASE } from '../../errors/matched-texts.ts';
 import { textOf } from '../../errors/short-text.ts';
@@ -187,8 +189,9 @@ export class EntityMesh implements EndpointHandler {
     return routes.nodes.every((node) => fieldsIn(routes.endpointOf(node)?.notice).namesCursors);
   }
 
-  get maxMessageBytes(): number {
-    return this.#node.limits.maxMessageBytes;
+  /** Protects an event that has to wait from later changes by its caller. */
+  keep(event: KeptMessage): void {
+    keepEncoded(event, this.#node.foreign, this.#node.limits.maxMessageBytes);
   }
 
   /** Copies a value as a message does. Returns undefined if no message can carry the value. */
@@ -196,7 +199,7 @@ export class EntityMesh implements EndpointHandler {
     this.#codec ??= new RecordCodec(this.#node.foreign);
     try {
       // Each value takes at least one byte.
-      return this.#codec.read(this.#codec.writeAsMessage(value, this.maxMessageBytes));
+      return this.#codec.read(this.#codec.writeAsMessage(value, this.#node.limits.maxMessageBytes));
     } catch {
       return undefined;
     }

@@ -161,16 +161,18 @@ export class Audit {
   /**
    * A node counts a stall from the last receipt that the peer has reported. The peer leaves its own
    * pauses out of its silence, so that receipt may seem later than the start of the stall. Pauses
-   * that no heartbeat has reported excuse nothing.
+   * that no heartbeat has reported excuse nothing while the peer's end of the link is open. After
+   * that its reports are no longer known, so any pause counts. The excuse is at most twice the
+   * heartbeat timeout.
    */
   #excusedMs(peer: number, { local }: TappedLink, sinceMs: number): number {
-    const { members, troubles, now } = this.#scene;
+    const { members, troubles, now, plan } = this.#scene;
     const { lastedMs } = troubles.within(node(peer), 'frozen', sinceMs, now());
+    const mostMs = Math.min(lastedMs, 2 * plan.silenceLimitMs);
     const ends = members[peer]?.tap?.to(local.host);
     const farEnd = ends?.find(({ remote }) => remote.port === local.port);
-    // The reports of a peer that has closed its end are no longer known.
-    if (!farEnd) return lastedMs;
-    return Math.min(lastedMs, Math.max(0, farEnd.reportedReceiptMs - sinceMs));
+    if (!farEnd) return mostMs;
+    return Math.min(mostMs, Math.max(0, farEnd.reportedReceiptMs - sinceMs));
   }
 
   #frozenMs({ member }: Watch, sinceMs: number): number {

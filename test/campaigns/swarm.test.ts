@@ -16,3 +16,22 @@ test.each([
   expect(await program.exit(100_000), program.log).toBe(0);
   expect(program.stdout).toMatch(/^seed \d+: passed$/m);
 });
+
+test('the rule for steady services allows for a slow store, but still finds its planted bug', async () => {
+  const script = `
+    import { readFileSync } from 'node:fs';
+    import { pathToFileURL } from 'node:url';
+    import { withBundle } from './campaigns/planted-bugs/search.mjs';
+    import { SWARM_MUTANTS } from './campaigns/planted-bugs/swarm.mjs';
+    import { play } from './campaigns/swarm/play.mjs';
+    const { edits } = SWARM_MUTANTS.find(({ name }) => name === 'a backlog keeps its share');
+    const plan = JSON.parse(readFileSync('campaigns/swarm/plans/slow-store.json', 'utf8'));
+    const { findings } = await withBundle('campaigns/swarm/from-sources.mjs', edits, async (file) =>
+      play(await import(pathToFileURL(file)), plan),
+    );
+    console.log(findings.join('\\n'));`;
+  const program = new Program(['--expose-gc', '--input-type=module', '--eval', script]);
+  onTestFinished(() => program.dispose());
+  expect(await program.exit(100_000), program.log).toBe(0);
+  expect(program.stdout).toContain('a steady service falls behind a backlog');
+});

@@ -7,8 +7,8 @@ import { timeOf } from './names.mjs';
 /** Shares are judged for calls that end within this time, and over periods at least as long. */
 const SHORT_MS = 5_000;
 /**
- * Nodes stop keeping their shares while all attempts of a busy node have run for this long. See
- * docs/reference/limits.md, "How nodes share permits".
+ * Nodes stop keeping their shares while a node has waiting steps and all its attempts have run for
+ * this long. See docs/reference/limits.md, "How nodes share permits".
  */
 const LONG_MS = 1_500;
 /** A permit is unused while the store is read and written between two calls. */
@@ -38,7 +38,7 @@ export function judgeShares(world) {
         if (!last) continue;
         // Another node returns its surplus as its calls end.
         const from = Math.max(at, lastArrival(world, last.at)) + longestMs;
-        const minUse = hasOnlyLongCalls(calls, from, last.at) ? MIN_USE_BESIDE_LONG : MIN_USE;
+        const minUse = waitsBehindLong(calls, from, last.at) ? MIN_USE_BESIDE_LONG : MIN_USE;
         judgeBacklog(world, limit, own, from, last.at, minUse);
       }
     }
@@ -57,19 +57,27 @@ function keepsShares(plan, limit) {
   );
 }
 
-/** Whether at some moment of this period all the running calls of one node were long. */
-function hasOnlyLongCalls(calls, from, to) {
+/** Whether at some moment of this period a node had waiting steps, and only long running calls. */
+function waitsBehindLong(calls, from, to) {
   // A node gets into that state when a call becomes long, or when a younger call ends.
   return calls.some((call) =>
     [call.at + LONG_MS, endOf(call)].some((moment) => {
       const at = Math.max(moment, from);
       if (at > to) return false;
-      const running = calls.filter(
-        (each) => each.node === call.node && each.at <= at && at < endOf(each),
-      );
-      return running.length > 0 && running.every((each) => each.at + LONG_MS <= at);
+      const own = calls.filter(({ node }) => node === call.node);
+      const running = own.filter((each) => each.at <= at && at < endOf(each));
+      const areLong = running.length > 0 && running.every((each) => each.at + LONG_MS <= at);
+      return areLong && own.some((later) => mayHaveWaited(later, running, at));
     }),
   );
+}
+
+/**
+ * The diary does not record when a step was queued. So each later call counts as a waiting step,
+ * unless its job was still running an earlier part.
+ */
+function mayHaveWaited(call, running, at) {
+  return call.at > at && !running.some(({ id, part }) => id === call.id && part !== call.part);
 }
 
 /** The node of these calls had a queued step throughout the period. */

@@ -7,7 +7,8 @@ import { COMMANDS } from './commands.mjs';
 const ROOT = fileURLToPath(new URL('../', import.meta.url));
 
 /**
- * `own` is the command up to its options. `whole` adds the options of this run, without `--record`.
+ * `own` is the command up to its options. `given` has the words that this run adds to it, without
+ * `--record`, and `whole` is both together.
  *
  * @param {readonly string[]} argv Has the format of `process.argv`.
  */
@@ -21,11 +22,8 @@ export function npmCommand(argv) {
     commands.findLast(({ preset }) => preset.every((word, at) => args[at] === word)) ?? commands[0];
   const own = used ? `npm run ${used.script} -- ${used.name}`.trimEnd() : `node ${file}`;
   const isUsed = used?.preset.every((word, at) => args[at] === word);
-  const given = args
-    .slice(isUsed ? used.preset.length : 0)
-    .filter((word) => word !== '--record')
-    .map(quoted);
-  return { own, whole: [own, ...given].join(' ').replace(/ --$/, '') };
+  const given = args.slice(isUsed ? used.preset.length : 0).filter((word) => word !== '--record');
+  return { own, given, whole: [own, ...given.map(quoted)].join(' ').replace(/ --$/, '') };
 }
 
 /** All commands for a file, starting with the fewest options. */

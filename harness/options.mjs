@@ -56,8 +56,27 @@ export function readOptions(kinds, argv = process.argv) {
     process.exit(0);
   }
   if (read.problem === null) return read.values;
-  console.error(`${read.problem}\n${usage(kinds, argv)}`);
+  refuse(`${read.problem}\n${usage(kinds, argv)}`);
+}
+
+/** Ends the process with the exit code of a wrong command line. */
+export function refuse(problem) {
+  console.error(problem);
   process.exit(2);
+}
+
+/** Allows at most one of these options. It may override an option that is part of the command. */
+export function refuseTogether(...names) {
+  const given = npmCommand(process.argv).given.map((word) => word.split('=')[0]);
+  const [first, second] = names.filter((name) => given.includes(`--${name}`));
+  if (second !== undefined) refuse(`pass either --${first} or --${second}`);
+}
+
+/** Allows `--record` only without other options, so that a part never replaces a whole record. */
+export function refusePartialRecord() {
+  const { own, given } = npmCommand(process.argv);
+  if (process.argv.includes('--record') && given.length > 0)
+    refuse(`--record replaces the whole record, so it takes no other option: ${own} --record`);
 }
 
 function readLine(kinds, args) {

@@ -6,7 +6,7 @@
 //   npm run campaign -- model-mutants [--only history] [--rule RULE] [--count 100] [--record]
 import { fileURLToPath } from 'node:url';
 import { run } from '../../harness/child-process.mjs';
-import { readOptions } from '../../harness/options.mjs';
+import { readOptions, refusePartialRecord } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { MODEL_MUTANTS } from '../planted-bugs/model.mjs';
 import { chosenBugs, findBugs, recordedFinds, searchOptions } from '../planted-bugs/search.mjs';
@@ -14,7 +14,8 @@ import { FIXED_SEEDS } from '../seeds.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const recorded = recordedFinds('model-mutants');
-const options = readOptions(searchOptions(MODEL_MUTANTS, recorded, FIXED_SEEDS.model));
+const options = readOptions(searchOptions(MODEL_MUTANTS, FIXED_SEEDS.model));
+refusePartialRecord();
 /** A planted bug may put a node into an endless loop. */
 const HANG_MS = 1_800_000;
 

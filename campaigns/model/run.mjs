@@ -12,7 +12,14 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { exactly, unjudged } from '../../harness/goals.mjs';
-import { flag, range, readOptions, text } from '../../harness/options.mjs';
+import {
+  flag,
+  range,
+  readOptions,
+  refusePartialRecord,
+  refuseTogether,
+  text,
+} from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { describeRanges, playedRows, rangesOf, seedsIn } from '../seeds.mjs';
 import { groupBy } from './history.mjs';
@@ -40,6 +47,8 @@ const options = readOptions({
   'shares-only': flag,
   record: flag,
 });
+refuseTogether('provider-only', 'recovery-only', 'late-only', 'workers-only', 'shares-only');
+refusePartialRecord();
 const chartmesh = await loadPackage(
   options.package ?? fileURLToPath(new URL('../..', import.meta.url)),
 );

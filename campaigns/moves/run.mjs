@@ -5,7 +5,7 @@
 //   npm run campaign -- moves [--seeds 1..1000] [--charts FOLDER] [--record]
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { flag, range, readOptions, text } from '../../harness/options.mjs';
+import { flag, range, readOptions, refusePartialRecord, text } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { describeRanges, playedRows, rangesOf, seedsIn } from '../seeds.mjs';
 import { loadComparison } from './load.mjs';
@@ -16,6 +16,7 @@ const { seeds, charts } = readOptions({
   charts: text(undefined, 'a folder', existsSync),
   record: flag,
 });
+refusePartialRecord();
 const ranges = rangesOf('moves', seeds);
 const first = seeds?.[0] ?? 1;
 const { compare, generated, outlined } = await loadComparison();

@@ -4,15 +4,26 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { bundle } from '../../harness/bundle.mjs';
-import { flag, text, whole } from '../../harness/options.mjs';
+import { bundle, check } from '../../harness/bundle.mjs';
+import { flag, refuse, text, whole } from '../../harness/options.mjs';
 import { failureOf } from './failing-test.mjs';
 
 /** A wrong edit breaks the whole program instead of one rule. */
 const BROKEN_PROGRAM = /\b(TypeError|ReferenceError|SyntaxError)\b/;
 
+/** Throws if an edit does not fit the source, or if two bugs share a name, and so a recorded find. */
+export function checkTable(bugs) {
+  const names = new Set();
+  for (const { name, edits } of bugs) {
+    if (names.has(name)) throw new Error(`two planted bugs have the name "${name}"`);
+    names.add(name);
+    check(edits);
+  }
+}
+
 /** Prints the outcome for each bug, and resolves to the rows of a report. See search.d.mts. */
 export async function findBugs(bugs, campaign) {
+  checkTable(bugs);
   const rows = new Map();
   const note = (bug, goal, { measured, ok = false, detail }) => {
     const line = `${bug.name}: ${measured}${detail ? `: ${detail}` : ''}`;
@@ -31,12 +42,13 @@ export async function findBugs(bugs, campaign) {
     return Promise.all(Array.from({ length: availableParallelism() }, work));
   });
   for (const bug of bugs.filter(({ test }) => test))
-    note(bug, `found by the test "${bug.test.title}"`, await runTest(bug));
+    note(bug, `found by the test "${bug.test.title}"`, await runTest(bug).catch(unusable(bug)));
   return bugs.map((bug) => rows.get(bug));
 }
 
 /** Plays the recorded seed first, because it mostly fails again, and then all seeds in order. */
 async function searchSeeds(bug, { seeds, play, recorded }, planted, unchanged) {
+  const otherRules = new Set();
   const search = async (first, last) => {
     for (let next = first; next <= last; ) {
       const failure = await play(planted, [next, last], bug);
@@ -44,13 +56,17 @@ async function searchSeeds(bug, { seeds, play, recorded }, planted, unchanged) {
       const control = await play(unchanged, [failure.seed, failure.seed], bug);
       const outcome = judge(bug, failure, control);
       if (outcome !== null) return outcome;
+      for (const [rule] of failure.findings) otherRules.add(rule);
       next = failure.seed + 1;
     }
     return null;
   };
   const known = recorded?.get(bug.name)?.seed;
   const early = known >= seeds[0] && known <= seeds[1] ? await search(known, known) : null;
-  return early ?? (await search(...seeds)) ?? { measured: 'not found' };
+  const outcome = early ?? (await search(...seeds));
+  if (outcome !== null) return outcome;
+  if (otherRules.size === 0) return { measured: 'not found' };
+  return { measured: `not found by "${bug.rule}", but by "${[...otherRules].join('", "')}"` };
 }
 
 /** Returns null if only other rules than the bug's own have fired, so that the search goes on. */
@@ -71,6 +87,10 @@ async function runTest({ test, edits }) {
   if (control !== null) return { measured: `fails without the bug too (${control})` };
   const failure = await failureOf(test, edits);
   return { measured: failure ?? 'not found', ok: failure !== null };
+}
+
+function unusable({ test }) {
+  return ({ message }) => ({ measured: `the test in ${test.file} is unusable`, detail: message });
 }
 
 /** Calls `use` with the path of a temporary bundle of the edited sources. */
@@ -96,21 +116,31 @@ export function recordedFinds(campaign) {
 }
 
 /** The options of a command that plants bugs. `count` is the number of its campaign's fixed seeds. */
-export function searchOptions(bugs, recorded, count) {
-  const exists = (options) => chosenBugs(bugs, recorded, options).length > 0;
+export function searchOptions(bugs, count) {
+  const isInName = (part) => bugs.some(({ name }) => name.includes(part));
   return {
-    only: text(undefined, "a part of a bug's name", (only) => exists({ only })),
-    rule: text(undefined, 'a rule that has found a bug', (rule) => exists({ rule })),
+    only: text(undefined, "a part of a bug's name", isInName),
+    rule: text(undefined, 'a rule that has found a bug', () => true),
     count: whole(count),
     record: flag,
   };
 }
 
-/** `--rule` chooses the bugs that this rule found in the recorded run, and it must find them again. */
+/**
+ * `--rule` chooses the bugs that this rule found in the recorded run, and it must find them again.
+ * Ends the process if the options choose no bug, because an empty search would pass.
+ */
 export function chosenBugs(bugs, recorded, { only = '', rule }) {
   const named = bugs.filter(({ name }) => name.includes(only));
   if (rule === undefined) return named;
-  return named
-    .filter((bug) => (bug.rule ?? recorded.get(bug.name)?.rule) === rule)
-    .map((bug) => ({ ...bug, rule }));
+  const ruleOf = (bug) => bug.rule ?? recorded.get(bug.name)?.rule;
+  const rules = new Set(bugs.flatMap((bug) => ruleOf(bug) ?? []).sort());
+  if (!rules.has(rule))
+    refuse(
+      `no planted bug belongs to the rule "${rule}". If that is its exact name, plant a bug for it ` +
+        `first (docs/contributing/campaigns.md). These rules have bugs:\n  ${[...rules].join('\n  ')}`,
+    );
+  const chosen = named.filter((bug) => ruleOf(bug) === rule);
+  if (chosen.length === 0) refuse(`no bug of the rule "${rule}" has "${only}" in its name`);
+  return chosen.map((bug) => ({ ...bug, rule }));
 }

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { npmCommand } from '../../harness/npm-command.mjs';
-import { flag, range, readOptions, text, whole } from '../../harness/options.mjs';
+import { flag, range, readOptions, refuse, text, whole } from '../../harness/options.mjs';
 import { buildRelease, RELEASES, releaseFolder } from '../../harness/release.mjs';
 import { report } from '../../harness/report.mjs';
 import { versionSeeds } from '../../harness/version-seeds.mjs';
@@ -25,7 +25,8 @@ const STAGGER_MS = 2_500;
 const COMPARABLE = RELEASES.slice(RELEASES.indexOf('1.1.0'));
 
 const kept = keptCases();
-const isBuild = (name) => COMPARABLE.includes(name) || existsSync(join(name, 'dist/index.js'));
+const isBuild = (name) =>
+  COMPARABLE.includes(name) || (name !== '' && existsSync(join(name, 'dist/index.js')));
 const isKept = (name) => kept.some((each) => each.name === name);
 const listOf = (fallback, says, isGood) =>
   text(fallback, `a list with commas, of ${says}`, (given) => given.split(',').every(isGood));
@@ -92,11 +93,6 @@ report({
   seeds: seedRange?.join('..') ?? null,
   ...summaryOf(cases.map((each) => results.get(each))),
 });
-
-function refuse(problem) {
-  console.error(problem);
-  process.exit(2);
-}
 
 function numbersIn([first, last]) {
   return Array.from({ length: last - first + 1 }, (_, index) => first + index);

@@ -6,15 +6,20 @@
 //   npm run sim -- mutants --only gossip   the bugs with this text in their name
 //   npm run sim -- mutants --rule D8       the bugs of this rule, which it must find again
 //   npm run sim -- mutants --count 100     fewer seeds
-//   npm run sim -- mutants --check         only checks the edits of all tables against the source
+//   npm run sim -- mutants --check         only checks the names and the edits of all tables
 import { fileURLToPath } from 'node:url';
-import { check } from '../../harness/bundle.mjs';
-import { flag, readOptions } from '../../harness/options.mjs';
+import { flag, readOptions, refusePartialRecord } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { runSeeds } from '../../harness/seed-workers.mjs';
 import { MUTANTS } from '../planted-bugs/cluster.mjs';
 import { MODEL_MUTANTS } from '../planted-bugs/model.mjs';
-import { chosenBugs, findBugs, recordedFinds, searchOptions } from '../planted-bugs/search.mjs';
+import {
+  checkTable,
+  chosenBugs,
+  findBugs,
+  recordedFinds,
+  searchOptions,
+} from '../planted-bugs/search.mjs';
 import { SWARM_MUTANTS } from '../planted-bugs/swarm.mjs';
 import { TOPIC_MUTANTS } from '../planted-bugs/topics.mjs';
 import { FIXED_SEEDS } from '../seeds.mjs';
@@ -22,15 +27,15 @@ import { FIXED_SEEDS } from '../seeds.mjs';
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const recorded = recordedFinds('simulation-mutants');
 const options = readOptions({
-  ...searchOptions(MUTANTS, recorded, FIXED_SEEDS.simulation),
+  ...searchOptions(MUTANTS, FIXED_SEEDS.simulation),
   check: flag,
 });
+refusePartialRecord();
 /** A planted bug may put a node into an endless loop. */
 const HANG_MS = 120_000;
 
-// Checks all edits first, to report a changed source immediately.
-for (const { edits } of [...MUTANTS, ...MODEL_MUTANTS, ...SWARM_MUTANTS, ...TOPIC_MUTANTS])
-  check(edits);
+// Checks all tables first, to report a changed source immediately.
+for (const table of [MUTANTS, MODEL_MUTANTS, SWARM_MUTANTS, TOPIC_MUTANTS]) checkTable(table);
 if (options.check) process.exit();
 
 const campaign = { entry: 'test/simulation/worker.ts', seeds: [1, options.count], play, recorded };

@@ -86,7 +86,15 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { bundle } from '../../harness/bundle.mjs';
 import { atLeast } from '../../harness/goals.mjs';
-import { flag, range, readOptions, text, whole } from '../../harness/options.mjs';
+import {
+  flag,
+  range,
+  readOptions,
+  refusePartialRecord,
+  refuseTogether,
+  text,
+  whole,
+} from '../../harness/options.mjs';
 import { provenance } from '../../harness/provenance.mjs';
 import { report } from '../../harness/report.mjs';
 import { runSeeds } from '../../harness/seed-workers.mjs';
@@ -107,6 +115,8 @@ const options = readOptions({
   ),
   record: flag,
 });
+refuseTogether('seed', 'seeds', 'count');
+refusePartialRecord();
 const FILE = '.tmp/sim/worker.mjs';
 /** Enough failures to see a common cause. */
 const MAX_FAILURES = 3;

@@ -3,7 +3,7 @@
 //
 //   npm run campaign -- swarm-mutants [--only TEXT] [--rule RULE] [--count 1000] [--record]
 import { fileURLToPath } from 'node:url';
-import { readOptions } from '../../harness/options.mjs';
+import { readOptions, refusePartialRecord } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { chosenBugs, findBugs, recordedFinds, searchOptions } from '../planted-bugs/search.mjs';
 import { SWARM_MUTANTS } from '../planted-bugs/swarm.mjs';
@@ -12,7 +12,8 @@ import { playSeeds } from './seeds.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const recorded = recordedFinds('swarm-mutants');
-const options = readOptions(searchOptions(SWARM_MUTANTS, recorded, FIXED_SEEDS.swarm));
+const options = readOptions(searchOptions(SWARM_MUTANTS, FIXED_SEEDS.swarm));
+refusePartialRecord();
 
 const entry = 'campaigns/swarm/from-sources.mjs';
 const campaign = { entry, seeds: [1, options.count], play, recorded };

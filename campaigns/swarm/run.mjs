@@ -6,7 +6,15 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { exactly, unjudged } from '../../harness/goals.mjs';
-import { flag, range, readOptions, text, whole } from '../../harness/options.mjs';
+import {
+  flag,
+  range,
+  readOptions,
+  refusePartialRecord,
+  refuseTogether,
+  text,
+  whole,
+} from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { describeRanges, playedRows, rangesOf } from '../seeds.mjs';
 import { groupBy, total } from './lists.mjs';
@@ -39,6 +47,8 @@ const options = readOptions({
   runs: whole(80),
   record: flag,
 });
+refuseTogether('seeds', 'plan');
+refusePartialRecord();
 const folder = options.package ?? fileURLToPath(new URL('../..', import.meta.url));
 const shape = { omitted: options.without?.split(',') ?? [], scale: options.scale };
 await (options.plan || options.trace || options.shrink ? examine() : sweep());

@@ -104,6 +104,36 @@ test.each([
   },
 );
 
+const PARTIAL = '--record replaces the whole record, so it takes no other option';
+
+test.each([
+  ['campaign releases --seeds 1 --beside ,', '--beside must be a list'],
+  ['sim mutants --rule D8 --only gossip', 'no bug of the rule "D8" has "gossip" in its name'],
+  ['sim mutants --rule d8', /plant a bug for it first .* These rules have bugs:.* {2}D8\n/s],
+  ['campaign topics --rule D8', 'no planted bug belongs to the rule "D8"'],
+  ['campaign topics --only goodbye --no-bugs', 'pass either --only or --no-bugs'],
+  [
+    'campaign model --recovery-only --workers-only',
+    'pass either --recovery-only or --workers-only',
+  ],
+  ['campaign swarm --seeds 1 --plan package.json', 'pass either --seeds or --plan'],
+  ['sim --seed 2 --seeds=5..6', 'pass either --seed or --seeds'],
+  ['sim --seeds 2..2 --count 50', 'pass either --seeds or --count'],
+  ['sim --seeds 1 --record', PARTIAL],
+  ['sim large --count 1 --record', PARTIAL],
+  ['sim mutants --rule D8 --record', PARTIAL],
+  ['campaign model --seeds 1 --record', PARTIAL],
+  ['campaign model-mutants --count 1 --record', PARTIAL],
+  ['campaign swarm --seeds 1 --record', PARTIAL],
+  ['campaign swarm-mutants --only backlog --record', PARTIAL],
+  ['campaign topics --no-bugs --record', PARTIAL],
+  ['campaign moves --seeds 1 --record', PARTIAL],
+])('the command `%s` runs nothing, and says why', async (command, says) => {
+  const { code, stdout, stderr } = await run('scripts/run.mjs', ...command.split(' '));
+  expect([code, stdout]).toEqual([2, '']);
+  expect(stderr).toMatch(says);
+});
+
 const PROGRAMS = new Set(
   Object.values(COMMANDS)
     .flatMap((names) => Object.values(names))

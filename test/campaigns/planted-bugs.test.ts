@@ -9,6 +9,7 @@ import {
   findBugs,
 } from '../../campaigns/planted-bugs/search.mjs';
 import { FIXED_SEEDS } from '../../campaigns/seeds.mjs';
+import { firstFailure } from '../../campaigns/topics/seeds.mjs';
 import { recordedFigures } from '../../scripts/reliability.ts';
 import { expectGoals } from '../support/campaign.ts';
 
@@ -76,7 +77,30 @@ describe('a search through seeds', () => {
     const bug = { ...BUG, rule: 'D8' };
     const both = [...E6, ...D8];
     expect(await outcomeOf(bug, campaignOf({ 3: E6, 4: both }))).toEqual([true, 'D8, seed 4']);
-    expect(await outcomeOf(bug, campaignOf({ 3: E6 }))).toEqual([false, 'not found']);
+  });
+
+  test('names the other rules that have fired, if the rule that the bug names has not', async () => {
+    const campaign = campaignOf({ 3: E6, 4: D8, 5: E6 });
+    expect(await outcomeOf({ ...BUG, rule: 'd8' }, campaign)).toEqual([
+      false,
+      'not found by "d8", but by "E6", "D8"',
+    ]);
+  });
+
+  test('refuses two bugs with the same name', async () => {
+    await expect(findBugs([BUG, { ...BUG }], campaignOf({ 1: D8 }))).rejects.toThrow(
+      'two planted bugs have the name "a bug"',
+    );
+  });
+
+  test('of the campaign `topics` rejects an edit that uses an undefined name', async () => {
+    const file = 'src/actors/topics/publisher.ts';
+    const bug = { ...BUG, edits: [{ file, find: 'this.#dropped(to);', replace: 'nosuch();' }] };
+    const entry = 'campaigns/topics/play.ts';
+    expect(await outcomeOf(bug, { entry, seeds: [1, 10], play: firstFailure })).toEqual([
+      false,
+      'the edit breaks the program (the run throws, seed 1)',
+    ]);
   });
 
   test('rejects an edit that makes the program throw a TypeError', async () => {
@@ -109,6 +133,13 @@ test.for([
   );
   const bug = { ...BUG, test: { file, title: 'the finder' } };
   expect(await outcomeOf(bug, campaignOf({}))).toEqual([ok, expect.stringContaining(measured)]);
+});
+
+test('a bug whose test file does not exist is reported under its name, as not found', async () => {
+  const bug = { ...BUG, test: { file: 'test/nosuch.test.ts', title: 'the finder' } };
+  expect(await findBugs([bug], campaignOf({}))).toMatchObject([
+    { what: 'a bug', ok: false, measured: 'the test in test/nosuch.test.ts is unusable' },
+  ]);
 });
 
 test('`--rule` chooses the bugs that the rule has found, and requires it to find them again', () => {

@@ -62,6 +62,16 @@ describe.each<[string, typeof newest, typeof mini]>([
     });
   });
 
+  test('such a transform inside a lazy part runs if only `~standard` is passed', () => {
+    const length = mini.pipe(
+      mini.string(),
+      mini.transform((text) => text.length),
+    );
+    const schema = z.object({ text: z.lazy(() => length) });
+    const result = check({ '~standard': schema['~standard'] }, { text: 'abc' });
+    expect(result).toEqual({ ok: true, value: { text: 3 } });
+  });
+
   test('where a schema must be synchronous, a transform that rejects only refuses the message', async () => {
     const { state, isFree } = database();
     state.isDown = true;

@@ -100,8 +100,8 @@ export class ReplicaActor implements LocalActor, CallHost {
     return this.#running.all.filter(({ isEndless }) => !isEndless).length;
   }
 
-  get hasCallInLine(): boolean {
-    return this.#waiting.hasCallInLine;
+  get sinceBacklogMs(): number {
+    return this.#waiting.sinceBacklogMs;
   }
 
   beginStop(): void {

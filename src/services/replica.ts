@@ -5,7 +5,6 @@ import { checkOptions } from '../actors/arguments.ts';
 import type { Association } from '../actors/association/association.ts';
 import { timeLimitMs } from '../actors/association/deadlines.ts';
 import { doneWithin } from '../actors/association/planned.ts';
-import { polled } from '../actors/moving/polled.ts';
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { ActorLimitError, InvalidArgumentError, NameError } from '../errors/actors.ts';
 import { ClusterNotStartedError, preview } from '../errors.ts';
@@ -100,12 +99,11 @@ async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
     actor.methods = new Map();
     return actor.settled();
   });
-  // The time limit counts from the end of the backlog. Calls in transit may form another one.
+  // The time limit counts from the end of the backlog, which calls in transit may still extend.
   const { clock } = node.ports;
-  do {
-    if (actor.hasCallInLine) await polled(() => !actor.hasCallInLine, Infinity, clock);
-    await doneWithin(timeoutMs, finished, clock);
-  } while (actor.hasCallInLine);
+  let leftMs = timeoutMs;
+  while (leftMs > 0 && !(await doneWithin(leftMs, finished, clock)))
+    leftMs = timeoutMs - actor.sinceBacklogMs;
   const running = actor.finiteCount;
   if (running > 0 && !actor.hasEnded) {
     const message =

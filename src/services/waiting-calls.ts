@@ -37,6 +37,7 @@ export class WaitingCalls {
   readonly all = new Set<WaitingCall>();
   readonly #maxQueueBytes: number;
   #isStopping = false;
+  #ranAt = Number.NEGATIVE_INFINITY;
   /** The calling nodes to which this stop has handed back a call that needs a slot. */
   readonly #handedBack = new Set<IncomingAsks>();
 
@@ -73,9 +74,17 @@ export class WaitingCalls {
     }
   }
 
-  get hasCallInLine(): boolean {
-    for (const { isInLine } of this.all) if (isInLine) return true;
-    return false;
+  /** The time since one of these calls last waited for the node's thread. */
+  get sinceBacklogMs(): number {
+    for (const { isInLine } of this.all) if (isInLine) return 0;
+    return this.host.node.ports.clock.now() - this.#ranAt;
+  }
+
+  /** Notes that a call which has waited in the line has run, which extends the limit of a stop. */
+  ranFromLine(readAt: number): void {
+    const { drain, ports } = this.host.node;
+    this.#ranAt = ports.clock.now();
+    drain.callRan(readAt, this.#ranAt);
   }
 
   /** Lets the calls wait for new methods, because the old ones may have lost their resources. */
@@ -148,7 +157,8 @@ class WaitingCall extends QueuedCall {
     const { call } = this;
     const { host, line } = this.#owner;
     const now = host.node.ports.clock.now();
-    if (!this.isInLine) {
+    const wasInLine = this.isInLine;
+    if (!wasInLine) {
       this.queue?.remove(this);
       this.isInLine = true;
       if (!mayStart || !line.admits(this, now)) return line.add(this);
@@ -158,6 +168,7 @@ class WaitingCall extends QueuedCall {
     this.leave();
     const hadRoom = !host.hasFullMailbox(call.request.method);
     runWithoutContext(() => call.start(now));
+    if (wasInLine) this.#owner.ranFromLine(this.readAt);
     // Even a quick `async` method still counts as running, so the next call would be refused.
     if (hadRoom && host.hasFullMailbox(call.request.method)) line.letSettle();
     host.checkIdle();

@@ -19,6 +19,7 @@ const STOP_LIMIT_MS = 31_000;
 async function blocking(
   methods: Record<string, ServiceMethod>,
   config: Partial<ClusterConfig> = {},
+  concurrency?: number,
 ) {
   let blockedMs = 0;
   const longTimers = new Set<{ at: number; fire(): void }>();
@@ -37,7 +38,7 @@ async function blocking(
     for (const timer of longTimers)
       if (timer.at <= blockedMs && longTimers.delete(timer)) setImmediate(timer.fire);
   };
-  const replica = await cluster.actors.serve('shop', methods);
+  const replica = await cluster.actors.serve('shop', methods, { concurrency });
   const shop = cluster.actors.service('shop');
   const burst = (count: number, timeoutMs: number, input: (id: number) => unknown = (id) => id) =>
     Promise.all(
@@ -250,7 +251,7 @@ test('a generator that only computes lets the event loop turn between its items'
 
 describe.each(['replica', 'node'] as const)('when a %s stops with a backlog', (subject) => {
   /** Stops in the second call. Each call outlasts a slice, and also the limit of the stop. */
-  async function stopping(then: (id: unknown) => unknown) {
+  async function stopping(then: (id: unknown) => unknown, concurrency?: number) {
     const stops: Promise<void>[] = [];
     const work = (id: unknown) => {
       if (id === 1)
@@ -262,7 +263,7 @@ describe.each(['replica', 'node'] as const)('when a %s stops with a backlog', (s
       node.block(MINUTE);
       return then(id);
     };
-    const node = await blocking({ work }, { leaveTimeoutMs: STOP_LIMIT_MS });
+    const node = await blocking({ work }, { leaveTimeoutMs: STOP_LIMIT_MS }, concurrency);
     return { ...node, stopped: () => Promise.all(stops) };
   }
 
@@ -281,6 +282,19 @@ describe.each(['replica', 'node'] as const)('when a %s stops with a backlog', (s
   test('the time limit counts from the start of the last call', async () => {
     const { burst, stopped } = await stopping((id) => sleep(30, id));
     expect(await burst(5, 10 * MINUTE)).toEqual([0, 1, 2, 3, 4]);
+    await stopped();
+  });
+
+  test('a backlog that waits for slots runs too, although the line is empty at times', async () => {
+    // The calls of each wave end together, so those of the next one have to wait for the thread.
+    const waves = [0, 1, 2].map(() => new EventEmitter());
+    const wave = (id: number) => {
+      const gate = waves[Math.floor(id / 8)] ?? new EventEmitter();
+      if (id % 8 === 7) setTimeout(() => gate.emit('end'), 30);
+      return once(gate, 'end').then(() => id);
+    };
+    const { burst, stopped } = await stopping((id) => wave(Number(id)), 8);
+    expect(await burst(24, 100 * MINUTE)).toEqual([...Array(24).keys()]);
     await stopped();
   });
 

@@ -10,6 +10,7 @@ import {
 } from '../../campaigns/planted-bugs/search.mjs';
 import { FIXED_SEEDS } from '../../campaigns/seeds.mjs';
 import { firstFailure } from '../../campaigns/topics/seeds.mjs';
+import { blockOf } from '../../harness/manual/blocks.ts';
 import { recordedFigures } from '../../scripts/reliability.ts';
 import { expectGoals } from '../support/campaign.ts';
 
@@ -163,4 +164,11 @@ test.for([
   const { rows = [] } = recordedFigures().find(({ name }) => name === campaign) ?? {};
   const goals = rows.map(({ goal }) => goal).filter((goal) => goal.startsWith('found within'));
   expect(new Set(goals)).toEqual(new Set([`found within the seeds 1 to ${count}`]));
+});
+
+test("the example in the contributors' docs is an entry of the swarm's table", () => {
+  const withoutSpaces = (text: string) => text.replace(/\s+/g, '');
+  const example = blockOf('docs/contributing/campaigns.md', 'a backlog keeps its share');
+  const table = readFileSync('campaigns/planted-bugs/swarm.mjs', 'utf8');
+  expect(withoutSpaces(table)).toContain(withoutSpaces(example));
 });

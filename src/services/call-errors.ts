@@ -23,7 +23,7 @@ const UNLESS_UNDELIVERED =
 /** These replace the hints of an ask, which speak of actors and messages. */
 const HINTS: Partial<Record<AskReason, string>> = {
   failed:
-    'The log of that node shows the file and line. The method threw the error in `error.cause`.',
+    'The method threw the error in `error.cause`. The log of that node shows the file and line.',
   timeout: `No reply came in time: raise \`timeoutMs\`, or check what the method waits for. ${UNLESS_UNDELIVERED}`,
   node_down: `That node is gone. ${UNLESS_UNDELIVERED}`,
   no_actor: `That node no longer serves the method, ${NO_OTHER}`,

@@ -143,6 +143,7 @@ describe('errors', () => {
     expect(await outcome(showProfile())).toMatchObject({
       ...{ name: 'AskError', reason: 'failed', delivered: 'yes' },
       cause: { message: 'the pool is closed' },
+      message: expect.stringContaining('in `error.cause`. The log of that node shows the file'),
       stack: expect.stringMatching(/The call of users\.get on n2@.*showProfile/s),
     });
     expect(reports).toMatchObject([

@@ -94,10 +94,13 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
 
 test('the figures of topics in the README are ratios of the published rates', () => {
   const rateOf = (cell = '') => Number.parseInt(cell.replaceAll(',', ''), 10);
-  const [three, ten] = tableRows(section(read('docs/internals/performance.md'), 'Topics')).map(
-    ([, ours, redis]) => (rateOf(ours) / rateOf(redis)).toFixed(1),
+  const rows = tableRows(section(read('docs/internals/performance.md'), 'Topics'));
+  const [three = [], ten = [], large = []] = rows.map(([, ours, redis, nats]) =>
+    [nats, redis].map((theirs) => (rateOf(ours) / rateOf(theirs)).toFixed(1)),
   );
   expect(readme.replace(/\s+/g, ' ')).toContain(
-    `${three} times as fast as Redis pub/sub among three processes, and ${ten} times as fast among ten`,
+    `${three[0]} times as many small messages a second as NATS, and ${three[1]} times as many as Redis pub/sub. ` +
+      `Among ten, the ratios are ${ten.join(' and ')}. ` +
+      `With messages of 10 kB among three, they are ${large.join(' and ')}.`,
   );
 });

@@ -21,7 +21,7 @@ import { COMMANDS } from './commands.ts';
 import { HELP, helpFor } from './help.ts';
 import { openStore } from './stores/open-store.ts';
 import { withoutNodes } from './stores/without-nodes.ts';
-import { readEvent, readJson, textFor } from './terminal/events.ts';
+import { eventIn, jsonIn } from './terminal/events.ts';
 import { exitCodeOf, failureText, NotFoundError, UsageError } from './terminal/failures.ts';
 import { Printer } from './terminal/printer.ts';
 
@@ -159,8 +159,7 @@ async function inCluster(
 
 /** The value of the second argument, if that is JSON. */
 async function valueIn(argument: string | undefined, { second, around }: BaseCall) {
-  if (argument !== 'EVENT' && argument !== 'CHANGES') return undefined;
-  const text = await textFor(second, around);
-  if (argument === 'EVENT') return readEvent(text);
-  return readJson(text, 'the change', '{"currency":"EUR"}');
+  if (argument === 'EVENT') return await eventIn(second, around);
+  if (argument !== 'CHANGES') return undefined;
+  return await jsonIn(second, around, 'the change', '{"currency":"EUR"}');
 }

@@ -16,7 +16,7 @@ import type { BaseCall, Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { entityIn, findEntity, operatorOf } from '../call/targets.ts';
 import { dueText } from '../terminal/durations.ts';
-import { readJson, textFor } from '../terminal/events.ts';
+import { jsonIn } from '../terminal/events.ts';
 import { NoEffectError, NotFoundError, quoted, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { counted } from '../terminal/progress.ts';
@@ -62,8 +62,7 @@ async function readOptions({ target, second, flags, around }: BaseCall): Promise
   if (!from || !to)
     throw new UsageError('pass the final state with --from, and the new state with --to');
   if (once === '') throw new UsageError('--once is empty');
-  const text = second === '' ? '{}' : await textFor(second, around);
-  const changes = readJson(text, 'the change', '{"validDays":30}');
+  const changes = await jsonIn(second || '{}', around, 'the change', '{"validDays":30}');
   if (!isPlain(changes))
     throw new UsageError('CHANGES must be a JSON object with the fields to set');
   if (hasPlaceholder(changes)) {

@@ -13,7 +13,7 @@ import { confirm } from '../call/confirm.ts';
 import { findEntity, operatorOf } from '../call/targets.ts';
 import { missingEntity } from '../inspect/no-effect.ts';
 import { dueText } from '../terminal/durations.ts';
-import { readJson, textFor } from '../terminal/events.ts';
+import { jsonIn } from '../terminal/events.ts';
 import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { counted } from '../terminal/progress.ts';
@@ -155,7 +155,7 @@ async function inputsOf({ flags, around }: Call): Promise<Readonly<Record<string
       throw new UsageError(`--input takes NAME=JSON, got ${preview(given)}`);
     }
     if (inputs.has(name)) throw new UsageError(`--input has ${preview(name)} twice`);
-    inputs.set(name, readJson(await textFor(json, around), 'the input', '{"cents":10}'));
+    inputs.set(name, await jsonIn(json, around, 'the input', '{"cents":10}'));
   }
   return Object.fromEntries(inputs);
 }

@@ -14,7 +14,7 @@ import { confirm } from '../call/confirm.ts';
 import { hiding } from '../call/secrets.ts';
 import { checkEntity, findEntity, operatorOf } from '../call/targets.ts';
 import { missingEntity } from '../inspect/no-effect.ts';
-import { readJson, textFor } from '../terminal/events.ts';
+import { jsonIn } from '../terminal/events.ts';
 import { NotFoundError, UsageError } from '../terminal/failures.ts';
 import { oneLine } from '../terminal/printer.ts';
 import { noteEarlierOperator } from './interventions.ts';
@@ -74,7 +74,7 @@ async function readResolution({ target, second, flags, around }: BaseCall): Prom
   if (second === '') throw new UsageError('STEP is empty');
   if (flags['idempotency-key'] === '') throw new UsageError('--idempotency-key is empty');
   if (output !== undefined && error === undefined) {
-    return { output: readJson(await textFor(output, around), 'the output', '{"id":"ch-7"}') };
+    return { output: await jsonIn(output, around, 'the output', '{"id":"ch-7"}') };
   }
   if (output !== undefined || error === undefined) {
     const advice = 'For a step without an output, pass --output null.';

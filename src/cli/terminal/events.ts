@@ -21,26 +21,61 @@ const LITERALS = ['true', 'false', 'null'];
  */
 const MAX_TYPE_LENGTH = 4_096;
 
+interface Around {
+  readonly stdin?: Input | undefined;
+}
+
 /** The text that an argument stands for: `-` is standard input, and `@FILE` a file. */
-export async function textFor(
+export async function textFor(argument: string, around: Around): Promise<string> {
+  const text = unquoted(argument);
+  const source = sourceOf(argument);
+  if (source === undefined) return text;
+  const bytes = text === '-' ? await readAll(around.stdin) : readBytes(text.slice(1));
+  return decodedWhole(bytes, source);
+}
+
+/** Removes surrounding single quotes, which cmd.exe passes to the program. */
+function unquoted(argument: string): string {
+  return argument.replace(/^'(.*)'$/s, '$1');
+}
+
+/** Names the file or stream that an argument stands for, unless the argument is the text itself. */
+function sourceOf(argument: string): string | undefined {
+  const text = unquoted(argument);
+  if (text === '-') return 'standard input';
+  return text.startsWith('@') ? `the file ${preview(text.slice(1))}` : undefined;
+}
+
+/**
+ * Reads an argument that is an event or its type, or that stands for one.
+ *
+ * @throws UsageError
+ */
+export async function eventIn(argument: string, around: Around): Promise<unknown> {
+  return readEvent(await textFor(argument, around), sourceOf(argument));
+}
+
+/**
+ * Reads an argument that is JSON, or that stands for JSON. `what` and `example` are for the error.
+ *
+ * @throws UsageError
+ */
+export async function jsonIn(
   argument: string,
-  around: { readonly stdin?: Input | undefined },
-): Promise<string> {
-  // Remove surrounding single quotes, which cmd.exe passes to the program.
-  const text = argument.replace(/^'(.*)'$/s, '$1');
-  if (text === '-') return decodedWhole(await readAll(around.stdin), 'standard input');
-  if (!text.startsWith('@')) return text;
-  const path = text.slice(1);
-  return decodedWhole(readBytes(path), `the file ${preview(path)}`);
+  around: Around,
+  what: string,
+  example: string,
+): Promise<unknown> {
+  return readJson(await textFor(argument, around), what, example, sourceOf(argument));
 }
 
 /** @throws UsageError */
-export function readEvent(given: string): unknown {
+export function readEvent(given: string, source?: string): unknown {
   // This also removes a byte order mark.
   const text = given.trim();
   const isType = text.length <= MAX_TYPE_LENGTH && TYPE.test(text);
   if (isType && !LITERALS.includes(text)) return { type: text };
-  return readJson(given, 'the event', '{"type":"pay","cents":20}');
+  return readJson(given, 'the event', '{"type":"pay","cents":20}', source);
 }
 
 /**
@@ -48,11 +83,8 @@ export function readEvent(given: string): unknown {
  *
  * @throws UsageError
  */
-export async function entityEventIn(
-  argument: string,
-  around: { readonly stdin?: Input | undefined },
-): Promise<AnyEventObject> {
-  const event = readEvent(await textFor(argument, around));
+export async function entityEventIn(argument: string, around: Around): Promise<AnyEventObject> {
+  const event = await eventIn(argument, around);
   try {
     checkEvent(event);
     return event;
@@ -61,12 +93,8 @@ export async function entityEventIn(
   }
 }
 
-/**
- * `what` and `example` are for the error.
- *
- * @throws UsageError
- */
-export function readJson(given: string, what: string, example: string): unknown {
+/** @throws UsageError */
+function readJson(given: string, what: string, example: string, source?: string): unknown {
   const trimmed = given.trim();
   // Unescape `\"`. Windows PowerShell needs these backslashes, but later versions of PowerShell
   // pass them to the program.
@@ -79,6 +107,12 @@ export function readJson(given: string, what: string, example: string): unknown 
     // Lines and columns count the white space before the JSON, too.
     const indent = given.slice(0, given.indexOf(trimmed)).replace(/[^\n]/g, ' ');
     const position = positionOfMistake(indent + text);
+    if (source !== undefined) {
+      throw new UsageError(
+        `${what} in ${source} is not valid JSON. The error is at ${position}`,
+        `Valid JSON looks like ${example}, with double quotes around names and strings.`,
+      );
+    }
     throw new UsageError(
       `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The error is at ${position}`,
       "Windows shells remove the double quotes. On Windows, pass a file, such as '@event.json', or pass - and pipe the JSON to standard input.",

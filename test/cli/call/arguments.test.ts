@@ -30,7 +30,8 @@ test('an unknown command that resembles no command gets no suggestion', async ()
 });
 
 test('an event argument is parsed as JSON, and a bare word is taken as the event type', () => {
-  expect(['pay', 'order.paid', '{"type":"pay"}', '"text"', '5', 'null'].map(readEvent)).toEqual([
+  const texts = ['pay', 'order.paid', '{"type":"pay"}', '"text"', '5', 'null'];
+  expect(texts.map((text) => readEvent(text))).toEqual([
     ...[{ type: 'pay' }, { type: 'order.paid' }, { type: 'pay' }, 'text', 5, null],
   ]);
 });

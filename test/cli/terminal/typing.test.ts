@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readSeconds } from '../../../src/cli/call/arguments.ts';
 import { dueText, durationIn } from '../../../src/cli/terminal/durations.ts';
-import { readEvent, textFor } from '../../../src/cli/terminal/events.ts';
+import { eventIn, jsonIn, readEvent, textFor } from '../../../src/cli/terminal/events.ts';
 import { Printer } from '../../../src/cli/terminal/printer.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
@@ -57,9 +57,28 @@ test('the quotes and backslashes that Windows shells pass on are stripped', asyn
   );
 });
 
+test('invalid JSON in a file is reported with the file and the position, and without advice on shells', async () => {
+  const file = fileWith('{\n  type: "pay"\n}');
+  const { code, stderr } = await callProgram(['ask', 'orders/o-1', `@${file}`]);
+  expect(code).toBe(2);
+  expect(stderr).toContain(
+    `the event in the file "${file}" is not valid JSON. The error is at line 2, column 3`,
+  );
+  expect(stderr).not.toMatch(/Windows|single quotes/);
+});
+
+test('invalid JSON in standard input is reported with that source', async () => {
+  await expect(eventIn('-', { stdin: typed('{type}') })).rejects.toThrow(
+    'the event in standard input is not valid JSON',
+  );
+  await expect(jsonIn('-', { stdin: typed('{id}') }, 'the output', '{}')).rejects.toThrow(
+    'the output in standard input is not valid JSON',
+  );
+});
+
 test('a bare event type may contain colons, slashes and non-ASCII letters, but must not look like a JSON file name', () => {
   const types = ['order:paid', 'cart/add', 'prüfen'];
-  expect(types.map(readEvent)).toEqual(types.map((type) => ({ type })));
+  expect(types.map((type) => readEvent(type))).toEqual(types.map((type) => ({ type })));
   expect(() => readEvent('events/pay.json')).toThrow('is not valid JSON');
 });
 

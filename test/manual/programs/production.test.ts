@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { blockOf, everyBlockOf } from '../../../harness/manual/blocks.ts';
 import { freePort } from '../../support/free-port.ts';
+import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite } from '../../support/sqlite.ts';
 import { runFiles } from '../pages/run-program.ts';
@@ -44,6 +45,36 @@ test('checklist: two nodes without a database become ready, and stop on SIGTERM'
     node.child.kill('SIGTERM');
     expect(await node.exit(), node.log).toBe(0);
   }
+});
+
+test('checklist: a process is live while its node waits for another one, and is ready only after `serve`', async () => {
+  const [port, health] = [await freePort(), await freePort()];
+  const source = onLoopback(blockOf('docs/production/checklist.md', 'healthHandler'));
+  const waiting = replaced(source, 'seeds: SEEDS,', `$& port: ${port}, waitForNodes: 2,`);
+  const held = replaced(
+    waiting,
+    'await Cluster.actors.serve',
+    `await new Promise((resolve) => {
+      process.once('SIGUSR2', resolve);
+      console.log('started');
+    });
+    $&`,
+  );
+  const [seed, clusterSecret] = [`127.0.0.1:${port}`, 'x'.repeat(32)];
+  const variables = { SEEDS: seed, CHARTMESH_SECRET: clusterSecret, PORT: `${health}` };
+  const program = run(held, { ...variables, NODE_NAME: 'greeter' });
+  const statuses = () =>
+    Promise.all(['/livez', '/readyz'].map(async (path) => (await get(health, path)).status));
+  await expect.poll(async () => (await get(health, '/readyz')).text()).toContain('waiting for');
+  expect(await statuses()).toEqual([200, 503]);
+
+  const { cluster } = await LocalNode.start({ nodeName: 'b', seeds: [seed], clusterSecret });
+  await program.until(/started/);
+  expect(await statuses()).toEqual([200, 503]);
+
+  program.child.kill('SIGUSR2');
+  await expect.poll(statuses).toEqual([200, 200]);
+  expect(await cluster.actors.service('greeters').ask('greet', 'Ann')).toBe('Hello, Ann');
 });
 
 describeSqlite('monitoring', () => {

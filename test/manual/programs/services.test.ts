@@ -1,7 +1,11 @@
-import { expect, test } from 'vitest';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
 import { blockOf, filesOf } from '../../../harness/manual/blocks.ts';
+import { createCluster } from '../../../src/index.ts';
 import { freePort } from '../../support/free-port.ts';
+import { Program } from '../../support/program.ts';
 import { runFiles } from '../pages/run-program.ts';
+import { folderWith, replaced, sourceOf } from './load-source.ts';
 
 const users = blockOf('docs/recipes/services.md', '// users.ts');
 
@@ -10,6 +14,42 @@ test('the test of a method in the recipes passes', async () => {
   const program = runFiles(files, 'users.test.ts');
   expect(await program.exit(), program.log).toBe(0);
   expect(program.stdout).toContain('pass 1');
+});
+
+const VITEST = fileURLToPath(new URL('../../../node_modules/vitest/vitest.mjs', import.meta.url));
+
+/** Vitest loads the build as it would load an installed package. */
+const VITEST_CONFIG = 'export default { test: { server: { deps: { external: [/dist/] } } } };';
+
+/** Keeps the node of a file running until both workers have started one. */
+const OVERLAP = `
+  import { existsSync, writeFileSync } from 'node:fs';
+  test('both workers run a node', { timeout: 60_000 }, async () => {
+    writeFileSync('worker-' + process.env.VITEST_POOL_ID, '');
+    await expect.poll(() => ['worker-1', 'worker-2'].every(existsSync), { timeout: 60_000 }).toBe(true);
+  });`;
+
+test('the Vitest test of a method that calls another service passes in three files on two parallel workers', async () => {
+  const block = blockOf('docs/recipes/services.md', '// quotes.test.ts');
+  const ports = [await freePort(), await freePort()];
+  const copy = replaced(block, /14_000 \+ (.*);/, `[${ports}][$1 - 1];`) + OVERLAP;
+  const cwd = folderWith({
+    'vitest.config.mjs': VITEST_CONFIG,
+    'quotes.ts': blockOf('docs/recipes/services.md', '// quotes.ts'),
+    ...{ 'a.test.ts': copy, 'b.test.ts': copy, 'c.test.ts': copy },
+  });
+  const env = { ...process.env, NO_COLOR: '1' };
+  const vitest = new Program([VITEST, 'run', '--maxWorkers=2'], { cwd, env });
+  onTestFinished(() => vitest.dispose());
+  expect(await vitest.exit(), vitest.log).toBe(0);
+  expect(vitest.stdout).toMatch(/Tests +6 passed/);
+});
+
+test('the error for `port: 0` names a recipe that exists', async () => {
+  const config = { nodeName: 'a', host: '127.0.0.1', port: 0 };
+  const error = await createCluster().start(config).catch(String);
+  const [, title, page = ''] = /"([^"]+)" in (docs\/\S+)/.exec(`${error}`) ?? [];
+  expect(sourceOf(page)).toContain(`\n## ${title}\n`);
 });
 
 async function wrapping(methods: string) {

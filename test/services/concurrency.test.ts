@@ -33,6 +33,20 @@ async function serveWork(world: World, options: ReplicaOptions, ...nodes: number
 
 describe('`concurrency`', () => {
   test.each([
+    ['starves the users of the same method', 'get', { get: 4 }, 0],
+    ['does not delay users if it has its own method', 'list', { get: 3, list: 1 }, 20],
+  ])('a batch from another node %s', async (_, method, concurrency, answered) => {
+    const world = await simulated(3);
+    await serveWork(world, { concurrency }, 2);
+    const script = world.on(3).service('users', { timeoutMs: 600_000 });
+    const batch = Promise.all(Array.from({ length: 400 }, (_, id) => script.ask(method, id)));
+    await world.sim.advance(100);
+    const users = await world.tally(20, () => world.users.ask('get', 0, { timeoutMs: 1_000 }), 200);
+    expect(users.ok ?? 0).toBe(answered);
+    expect(await world.sim.settle(batch)).toHaveLength(400);
+  });
+
+  test.each([
     [{ concurrency: 0 }, 'concurrency must be a positive integer, or an object with one for each'],
     [{ concurrency: 1.5 }, 'got 1.5'],
     [{ concurrency: '4' }, 'got "4"'],

@@ -483,7 +483,7 @@ remedy of each misconfiguration or fault. If it finds one, it exits with 1. With
   same_name       two nodes have one id
   tls             different tls options, or bad certificates
 
-\`doctor\` also names lost nodes, and busy nodes that accept no new links at present. Neither
+\`doctor\` also names lost nodes, flapping nodes, and busy nodes that accept no new links. None
 changes the exit code. A lost node stays listed for \`limits.downRetentionMs\`, even if a node
 with another id has replaced it. Refused nodes and wrong addresses stay listed for two
 minutes after the last attempt.

@@ -1,5 +1,6 @@
 /** The report of a node to a program like `chartmesh doctor`. */
 import type { ClusterEvent } from './events.ts';
+import type { FlappingPeer } from './flapping.ts';
 import type { LongLease } from './long-lease.ts';
 import type { EmptyTarget, ReplicaReport } from './service-reports.ts';
 
@@ -94,6 +95,8 @@ export interface Diagnosis {
    * refused it. Releases up to 0.7.0 omit this field.
    */
   readonly unreachedSeeds?: readonly UnreachedSeed[];
+  /** The peers that this node keeps losing. Releases up to 1.2.0 omit this field. */
+  readonly flappingPeers?: readonly FlappingPeer[];
   /** Present only while the node's start is waiting for `waitForNodes`. */
   readonly waiting?: Waiting | undefined;
   /** The services that this node serves. Absent if there is none. */

@@ -61,8 +61,13 @@ export class Middleman {
     this.#targetPort = port;
   }
 
-  async close(): Promise<void> {
+  /** Closes the open connections, and keeps accepting new ones. */
+  closeConnections(): void {
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async close(): Promise<void> {
+    this.closeConnections();
     this.#server.close();
   }
 

@@ -5,6 +5,8 @@ import { ChildNode, type WhenOver } from './child-node.ts';
 import type { EventOf, Journal } from './journal.ts';
 import { waitForMesh } from './mesh.ts';
 
+const FLAPPING_LINE = /^chartmesh \[NODE_FLAPPING] (\S+) .*\n/gm;
+
 export const SECRET = 'a secret that only the three legitimate nodes know';
 
 const MESH_TIMEOUT_MS = 10_000;
@@ -134,7 +136,11 @@ export class WatchedMesh {
       expect(journal.events('observer.failed', from)).toEqual([]);
       // A member can falsely claim that a node is unreachable. That node then warns once per start.
       const printed = journal.all((entry) => (entry.type === 'stderr' ? entry.text : undefined));
-      expect(printed.filter((text) => !text.includes('[CHARTMESH_ADDRESS]'))).toEqual([]);
+      const unexpected = printed
+        .filter((text) => !text.includes('[CHARTMESH_ADDRESS]'))
+        // A hostile member whose link is closed again and again is rightly reported as flapping.
+        .map((text) => text.replace(FLAPPING_LINE, (line, peer) => (ids.has(peer) ? line : '')));
+      expect(unexpected.join('')).toBe('');
     }
   }
 }

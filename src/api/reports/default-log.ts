@@ -1,6 +1,6 @@
 /**
  * What a node without a `logger` prints: failures of entities that reach no caller, failed actors,
- * exceptions of actors and services, lost nodes, and the counts of expired data.
+ * exceptions of actors and services, lost and flapping nodes, and the counts of expired data.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { isBug, thrownLocationOf } from '../../inspect/bug-location.ts';
@@ -64,6 +64,11 @@ export class DefaultLog {
     const event = { type: 'letter.dead', suppressed: 0, ...letter } as const;
     const refused = LETTER_EVENTS.get(letter);
     this.#report(topic, event, () => new ErrorRedactor(event, this.#host.isSecret, refused));
+  }
+
+  /** Needs no rate limit, because `Flaps` reports each peer only once. */
+  flapping(text: string): void {
+    this.#host.print(`chartmesh [NODE_FLAPPING] ${text}`);
   }
 
   /** Prints the pending counts. Later reports set no timer, which would keep the process alive. */

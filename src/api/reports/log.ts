@@ -52,12 +52,16 @@ export function levelOf(event: ClusterEvent): Level {
   return isGracefulShutdown || isRoutine ? 'info' : (LEVELS[event.type] ?? 'warn');
 }
 
-/** Logs an event as structured fields plus a message. Errors of the logger itself are ignored. */
+/**
+ * Logs an event as structured fields plus a message, to which `remark` is appended. Errors of the
+ * logger itself are ignored.
+ */
 export const logEvent = guarded(
   (
     logger: Logger | undefined,
     given: ClusterEvent,
     redactor: ErrorRedactor = new ErrorRedactor(given, isSecretName),
+    remark?: string,
   ) => {
     if (!logger) return undefined;
     // Loggers rely on receiving the original errors of all other events.
@@ -66,7 +70,10 @@ export const logEvent = guarded(
       return logger[levelOf(event)](event, `chartmesh ${describe(given, redactor.text)}`);
     }
     const event = withoutRequest(given);
-    return logger[levelOf(event)](event, `chartmesh ${describe(event)}`);
+    return logger[levelOf(event)](
+      event,
+      `chartmesh ${describe(event)}${remark ? `. ${remark}` : ''}`,
+    );
   },
   () => {},
 );

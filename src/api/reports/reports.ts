@@ -23,6 +23,7 @@ import type { ResolvedConfig } from '../config/config.ts';
 import { Callbacks } from './callbacks.ts';
 import { DefaultLog } from './default-log.ts';
 import { ErrorRedactor } from './error-redactor.ts';
+import { Flaps } from './flaps.ts';
 import { InspectorBridge } from './inspector.ts';
 import { Alarms, logEvent, singleLine } from './log.ts';
 import { News } from './news.ts';
@@ -46,6 +47,7 @@ export class Reports implements CoreOwner {
   readonly sessionPrefix: string;
   readonly inspector: InspectorBridge;
   readonly troubles: Troubles;
+  readonly flaps: Flaps;
   readonly news: News;
   /** Schedules one `refresh` at the end of the tick, however often it is called. */
   readonly changed: () => void;
@@ -85,6 +87,7 @@ export class Reports implements CoreOwner {
       this.vitalsChanged();
     };
     this.troubles = new Troubles(ports.clock);
+    this.flaps = new Flaps(ports.clock);
     this.#alarms = new Alarms(ports.warn);
     this.news = new News(ports.clock);
     this.sessionPrefix = `${Buffer.from(ports.random.bytes(4)).toString('hex')}/`;
@@ -107,6 +110,7 @@ export class Reports implements CoreOwner {
     this.inspector.attach(chart, inspect, () => this.#lists()?.self.id ?? nodeName);
     this.#alarms = new Alarms(this.#ports.warn, hasStore);
     this.troubles.clear();
+    this.flaps.clear();
     this.#isMuted = false;
     this.#isHeld = true;
     this.#heldUps.clear();
@@ -172,8 +176,10 @@ export class Reports implements CoreOwner {
 
   #report(event: ClusterEvent, handled: unknown): void {
     const redactor = new ErrorRedactor(event, this.#isSecret, handled);
-    logEvent(this.#logger, event, redactor);
+    const flapping = this.flaps.note(event);
+    logEvent(this.#logger, event, redactor, flapping);
     this.#defaultLog?.event(event, redactor);
+    if (flapping) this.#defaultLog?.flapping(flapping);
     this.#alarms.check(event);
     this.troubles.note(event);
     if (event.type === 'entity.troubled')

@@ -4,6 +4,9 @@
  */
 import { ClusterError } from '../../errors.ts';
 import { waitingText } from '../../inspect/diagnosis.ts';
+import { flappingAdvice, lossesText } from '../../inspect/flapping.ts';
+import { flapFindingsIn } from '../../operations/diagnosis/node-findings.ts';
+import { someNames } from '../../operations/diagnosis/service-findings.ts';
 import type { Examined } from '../../operations/inventory/examined.ts';
 
 interface Note {
@@ -51,6 +54,17 @@ export function waitingNotes(nodes: readonly Examined[]): readonly Note[] {
       ? { lines: [`${id} ${waitingText(waiting)}`, advice], record: { node: id, waiting } }
       : [],
   );
+}
+
+export function flapNotes(examined: readonly Examined[]): readonly Note[] {
+  return flapFindingsIn(examined).map(({ flapping, nodes }) => ({
+    lines: [
+      `${flapping.peer} is flapping: it ${lossesText(flapping)}`,
+      `  reported by ${someNames(nodes)}`,
+      `  ${flappingAdvice(flapping)}.`,
+    ],
+    record: { flapping, reportedBy: nodes },
+  }));
 }
 
 class UnreachedSeedError extends ClusterError {

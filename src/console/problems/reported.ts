@@ -1,5 +1,6 @@
 /** The console's wording of what the nodes report about themselves. */
 import { FAILING_ROOMS_ADVICE, waitingText } from '../../inspect/diagnosis.ts';
+import { flappingAdvice, lossesText } from '../../inspect/flapping.ts';
 import { spanText } from '../../inventory/labels.ts';
 import { KEYED } from '../../inventory/machine-id.ts';
 import { type NodeFinding, UNENCRYPTED_ADVICE } from '../../operations/diagnosis/node-findings.ts';
@@ -59,6 +60,13 @@ function wordsOf(
       return [
         `A delayed transition keeps throwing in ${rooms}`,
         `${error}. ${FAILING_ROOMS_ADVICE}`,
+      ];
+    }
+    case 'flapping': {
+      const { flapping, nodes } = finding;
+      return [
+        `${nameOf(flapping.peer)} is flapping`,
+        `It ${lossesText(flapping)}. ${flappingAdvice(flapping)}. Reported by ${someNames(nodes.map(nameOf))}`,
       ];
     }
     case 'unencrypted':

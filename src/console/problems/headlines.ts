@@ -3,6 +3,7 @@
  */
 import type { Headline } from '../protocol/views.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
+import { several } from './sentences.ts';
 import type { ClusterNews } from './source.ts';
 
 /**
@@ -27,12 +28,13 @@ export function headlinesOf(
   names: ReadonlyMap<string, string>,
 ): readonly Headline[] {
   const found: Headline[] = [];
-  for (const { node, type, about, text, at, times } of news) {
+  for (const { node, type, about, text, at, times, outages } of withOutages(news)) {
     const reporter = names.get(node) ?? node;
     const refusal = refusedHandshakeIn(text, reporter);
-    const said = refusal
+    const sentence = refusal
       ? `${refusal.title}: ${refusal.why}`
       : (SENTENCES[type]?.(names.get(about ?? '') ?? about ?? '', text) ?? shortened(text, names));
+    const said = sentence + outagesText(type, outages);
     // An outage has one event for each entity, which would push out all other events.
     const isOfEntity = text.startsWith('entity ');
     const isSame = (other: Headline) => (isOfEntity ? other.type === type : other.text === said);
@@ -45,6 +47,46 @@ export function headlinesOf(
     }
   }
   return found.slice(0, MAX_HEADLINES);
+}
+
+const isLoss = ({ type, text }: ClusterNews) =>
+  type === 'node.down' && !text.includes('graceful_shutdown');
+
+/**
+ * Replaces each series of outages of a node by the reports of its latest state, with the number of
+ * outages. Otherwise the list would show the node as both down and connected. A series ends at a
+ * pause of `SAME_MS`.
+ */
+function withOutages(news: readonly ClusterNews[]): readonly (ClusterNews & { outages: number })[] {
+  const seriesOf = new Map<ClusterNews, ClusterNews[]>();
+  const open = new Map<string | null, ClusterNews[]>();
+  for (const item of news.filter(({ type }) => type in SENTENCES)) {
+    const later = open.get(item.about) ?? [];
+    const continues = (later.at(-1)?.at ?? Number.POSITIVE_INFINITY) - item.at < SAME_MS;
+    if (!continues && item.type !== 'node.up' && item.type !== 'node.down') continue;
+    const series = continues ? later : [];
+    series.push(item);
+    open.set(item.about, series);
+    seriesOf.set(item, series);
+  }
+  return news.flatMap((item) => {
+    const series = seriesOf.get(item) ?? [];
+    const losses = new Map<string, number>();
+    for (const { node, times } of series.filter(isLoss)) {
+      losses.set(node, (losses.get(node) ?? 0) + times);
+    }
+    // A node that has not lost the peer must not appear to report its outages.
+    if (!losses.has(item.node)) return [{ ...item, outages: 0 }];
+    const latest = series.find(({ node }) => losses.has(node)) ?? item;
+    const isSameState = item.type === latest.type && isLoss(item) === isLoss(latest);
+    if (!isSameState || latest.at - item.at >= SAME_MS) return [];
+    return [{ ...item, outages: Math.max(...losses.values()) }];
+  });
+}
+
+function outagesText(type: string, outages: number): string {
+  if (type === 'node.up' && outages > 0) return ` again, after ${several(outages, 'outage')}`;
+  return outages > 1 ? ` (${outages} outages)` : '';
 }
 
 /**

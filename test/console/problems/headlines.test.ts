@@ -61,3 +61,44 @@ test('several entities that halt together get one headline, with their number', 
     { text: 'entity c is halted', times: 3 },
   ]);
 });
+
+/** The reports of two nodes that lose c every six seconds, newest first. */
+function outages(count: number) {
+  const types = Array.from({ length: count }, () => [
+    'peer.suspect',
+    'node.down',
+    'node.up',
+  ]).flat();
+  return types
+    .flatMap((type, index) => [A, B].map((node) => ({ ...item, type, node, at: index * 2_000 })))
+    .reverse();
+}
+
+test('a series of outages gets one headline, with the latest state and the number of outages', () => {
+  expect(headlinesOf(outages(7), names)).toMatchObject([
+    { text: 'c is connected again, after 7 outages', at: 40_000, nodes: ['a', 'b'] },
+  ]);
+  const texts = (from: number, count: number) =>
+    headlinesOf(outages(count).slice(from), names).map(({ text }) => text);
+  expect(texts(0, 1)).toEqual(['c is connected again, after 1 outage']);
+  expect(texts(2, 7)).toEqual(['c is down (7 outages)']);
+  expect(texts(2, 1)).toEqual(['c is down']);
+});
+
+test('a node that leaves and returns has no outage in its headlines', () => {
+  const left = { ...item, node: A, at: 1, text: `node down: ${C} (graceful_shutdown)` };
+  const news = [{ ...item, type: 'node.up', node: A, at: 2 }, left];
+  expect(headlinesOf(news, names).map(({ text }) => text)).toEqual([
+    'c is connected',
+    'c has left',
+  ]);
+});
+
+test('a node that has not lost the peer is not listed as a reporter of its outages', () => {
+  const up = { ...item, type: 'node.up', node: B, at: 0 };
+  const news = [...outages(2).filter(({ node }) => node === A), up];
+  expect(headlinesOf(news, names)).toMatchObject([
+    { text: 'c is connected again, after 2 outages', nodes: ['a'] },
+    { text: 'c is connected', nodes: ['b'] },
+  ]);
+});

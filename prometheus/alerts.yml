@@ -1,4 +1,4 @@
-# Alerts for the entities and services of chartmesh. Name this file under `rule_files` of Prometheus.
+# Alerts for the entities, services and nodes of chartmesh. Name this file under `rule_files` of Prometheus.
 #
 # Each node that serves a kind reports the numbers of the whole store, so the rules take the maximum
 # of the nodes. Only the metrics of steps and services are each node's own, and are summed.
@@ -157,3 +157,21 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.rpc_method }} cannot start on {{ $labels.instance }}"
           description: "See `chartmesh doctor`. Add replicas, or check what the method waits for."
+
+      # A peer that stops gracefully goes to another state. The metric does not name the peer, so
+      # three peers that crash once each also count. A series begins at the first loss, and
+      # `increase` misses its first value, so the second half covers a series that is new.
+      - alert: ChartmeshPeerFlapping
+        expr: |
+          max by (job) (
+            increase(chartmesh_peer_transitions_total{from="connected", to="disconnected.waiting"}[5m]) >= 3
+            or (
+              chartmesh_peer_transitions_total{from="connected", to="disconnected.waiting"} >= 3
+              unless chartmesh_peer_transitions_total offset 5m
+              and on (job, instance) up offset 5m == 1
+            )
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: 'A node has lost a peer {{ $value | printf "%.0f" }} times within five minutes'
+          description: "See which peer flaps, and why, with `chartmesh doctor`."

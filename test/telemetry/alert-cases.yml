@@ -262,3 +262,35 @@ tests:
             exp_annotations:
               summary: 70% of the calls of users/get cannot start on a
               description: "See `chartmesh doctor`. Add replicas, or check what the method waits for."
+  # `shop` has had a loss before, and `fresh` has not. `deploy` stops its nodes gracefully, `twice`
+  # has too few losses, and `unseen` has old losses but was not scraped before.
+  - interval: 1m
+    input_series:
+      - series: 'chartmesh_peer_transitions_total{job="shop", instance="a", from="connected", to="disconnected.waiting"}'
+        values: 1x6 6x7
+      - series: 'chartmesh_peer_transitions_total{job="shop", instance="b", from="connected", to="disconnected.waiting"}'
+        values: 1x6 6x7
+      - series: 'chartmesh_peer_transitions_total{job="fresh", instance="a", from="connected", to="disconnected.waiting"}'
+        values: _x7 4x7
+      - series: 'up{job="fresh", instance="a"}'
+        values: 1x14
+      - series: 'chartmesh_peer_transitions_total{job="deploy", instance="a", from="connected", to="disconnected.left"}'
+        values: 1x6 6x7
+      - series: 'chartmesh_peer_transitions_total{job="twice", instance="a", from="connected", to="disconnected.waiting"}'
+        values: 1x6 3x7
+      - series: 'chartmesh_peer_transitions_total{job="unseen", instance="a", from="connected", to="disconnected.waiting"}'
+        values: _x7 9x7
+    alert_rule_test:
+      - { alertname: ChartmeshPeerFlapping, eval_time: 6m, exp_alerts: [] }
+      - alertname: ChartmeshPeerFlapping
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: A node has lost a peer 5 times within five minutes
+              description: "See which peer flaps, and why, with `chartmesh doctor`."
+          - exp_labels: { job: fresh, severity: warning }
+            exp_annotations:
+              summary: A node has lost a peer 4 times within five minutes
+              description: "See which peer flaps, and why, with `chartmesh doctor`."
+      - { alertname: ChartmeshPeerFlapping, eval_time: 13m, exp_alerts: [] }

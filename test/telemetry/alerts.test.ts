@@ -13,7 +13,9 @@ test('the Prometheus exporter provides each metric and label that the alert rule
   expect(lines).toContain('chartmesh_entity_stuck{entity="orders",state="packing"} 1');
   expect(lines).toContainEqual(expect.stringMatching(/^chartmesh_feed_waiting{.*"mail"} [1-9]/));
   const used = [...rules.matchAll(/expr: \w+ by \(job, (.*?)\) \((\w+)/g)];
-  expect(used).toHaveLength(alertsIn(rules).filter((name) => !/Steps|Service/.test(name)).length);
+  expect(used).toHaveLength(
+    alertsIn(rules).filter((name) => !/Steps|Service|Peer/.test(name)).length,
+  );
   for (const [, labels = '', name] of used) {
     const line = lines.find((each) => each.startsWith(`${name}{`));
     expect(line?.match(/\w+(?==")/g), name).toEqual(labels.split(', '));

@@ -50,6 +50,18 @@ describe('`chartmesh doctor` exits with code 3 and names the cause when', () => 
     ]);
   });
 
+  test('the node is frozen, so that it accepts the connection but does not answer', async () => {
+    const node = await ChildNode.start({ nodeName: 'a' });
+    node.freeze();
+    const { code, stdout } = await doctor('--json', '--seed', node.id, '--timeout', '2');
+    expect(JSON.parse(stdout)).toMatchObject({
+      mistake: 'port_shut',
+      says: 'the connection is accepted, but the process there is busy or frozen',
+    });
+    expect(stdout).not.toContain('firewall.');
+    expect(code).toBe(3);
+  });
+
   test('another program listens on the port', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void server.close());

@@ -3,7 +3,9 @@
  * reworded. Each pair has the old and the new wording, as it appears in the source of a test. Empty
  * this list after a release.
  */
-const REWORDED: readonly (readonly [string, string])[] = [];
+const REWORDED: readonly (readonly [string, string])[] = [
+  ['  connected for', '  connected, up for'],
+];
 
 /**
  * Makes the source of a released test expect today's wording. Unlike an exemption, this keeps all

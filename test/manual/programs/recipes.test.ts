@@ -71,7 +71,7 @@ test('each recipe sets `requireNames: true`, and has no type cast except in the 
   // The agent's page shows parts of examples/agent, which has its own tests.
   const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent)/.test(page)).flatMap(fencesOf);
   const programs = blocks.filter(({ language }) => language !== 'text');
-  expect(programs).toHaveLength(35);
+  expect(programs).toHaveLength(37);
   for (const { code } of programs) {
     expect(code.match(/requireNames: true/g)?.length, code).toBe(
       code.match(/defineKind\(/g)?.length,

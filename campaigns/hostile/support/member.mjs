@@ -7,6 +7,9 @@ const DEADLINE_MS = 20_000;
 
 export const SECRET = 'a secret that only the legitimate nodes know';
 
+/** An insider whose session is ended again and again is rightly reported as flapping. */
+const FLAPPING_INSIDER = /^chartmesh \[NODE_FLAPPING] evil\d+@.*\n/gm;
+
 export class Member {
   id = '';
   /** Output of the process, and an unexpected end. A healthy node has neither. */
@@ -23,7 +26,10 @@ export class Member {
       execArgv: ['--expose-gc'],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
-    this.#process.stderr.setEncoding('utf8').on('data', (text) => this.complaints.push(text));
+    this.#process.stderr.setEncoding('utf8').on('data', (text) => {
+      const unexpected = text.replace(FLAPPING_INSIDER, '');
+      if (unexpected !== '') this.complaints.push(unexpected);
+    });
     this.#process.once('exit', (code, signal) => {
       if (this.#isEnding) return;
       this.complaints.push(`${name} exited: ${code ?? signal}`);

@@ -2,9 +2,10 @@
  * The message of a call that may be sent later, or again to another node. The caller may refill its
  * object as soon as the call has returned, and the call must not get those values.
  *
- * A `Writer` encodes the value in place of this wrapper, and passes the bytes back. Keeping them
- * costs little whatever the value is, whereas a deep copy of many small objects would make the call
- * half as slow again. So the value is copied only if it has a few long strings, or must wait.
+ * A `Writer` encodes the value in place of this wrapper, and passes the bytes back. They are kept
+ * instead of a deep copy, because copying many small objects would make a call take 1.5 times as
+ * long. A deep copy is made only for a value that consists of a few long strings, or that is not
+ * encoded at the time of its call.
  */
 import type { Foreign } from './foreign.ts';
 import { copyOfMessage } from './message-copy.ts';

@@ -1,4 +1,4 @@
-/** Copies the message of a call that has to wait before it can be encoded. */
+/** Makes a deep copy of the message of a call, so that the caller may change the original. */
 import { fieldAt } from './field-at.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { MAX_PAYLOAD_DEPTH, REFUSED } from './refusal.ts';

@@ -29,7 +29,7 @@ export const SERVICES = {
   slicePerPause: 20,
   /** No heartbeat leaves during a slice, so it must be short beside the heartbeat timeout. */
   maxSliceMs: 500,
-  /** A slice ends at the latest when this share of a call's timeout has passed since its start. */
+  /** Once a call has started, its slice lasts for at most this share of that call's timeout. */
   maxSliceShare: 0.1,
   /** Calls that arrive within this share of their timeout are one burst, and not an overload. */
   burstShare: 0.1,

@@ -4,7 +4,7 @@
  * this list after a release.
  */
 const REWORDED: readonly (readonly [string, string])[] = [
-  ['  connected for', '  connected, up for'],
+  ['  connected for', '  connected  up for'],
 ];
 
 /**

@@ -200,7 +200,7 @@ async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<
   // The uptime and the actor count are known only for a connected node, which reports them itself.
   const { status = 'disconnected', uptimeMs = 0, processCount = 0 } = guest.getNode(id) ?? {};
   const { machines = null, problem } = nodes.find(({ node }) => node === id) ?? {};
-  const vitals = `, up for ${durationText(uptimeMs)}, ${processCount} actors`;
+  const vitals = `  up for ${durationText(uptimeMs)}, ${processCount} actors`;
   const lines = [`${id}  ${status}${status === 'connected' ? vitals : ''}`];
   if (problem !== undefined) lines.push(`no answer: ${problem}`);
   for (const { machine, running, states } of machines ?? []) {

@@ -3,7 +3,6 @@
  */
 import type { Headline } from '../protocol/views.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
-import { several } from './sentences.ts';
 import type { ClusterNews } from './source.ts';
 
 /**
@@ -84,9 +83,11 @@ function withOutages(news: readonly ClusterNews[]): readonly (ClusterNews & { ou
   });
 }
 
+/** A node keeps only its latest events, so a long series has more outages than are counted here. */
 function outagesText(type: string, outages: number): string {
-  if (type === 'node.up' && outages > 0) return ` again, after ${several(outages, 'outage')}`;
-  return outages > 1 ? ` (${outages} outages)` : '';
+  const count = outages > 1 ? `at least ${outages} outages` : '1 outage';
+  if (type === 'node.up' && outages > 0) return ` again, after ${count}`;
+  return outages > 1 ? ` (${count})` : '';
 }
 
 /**

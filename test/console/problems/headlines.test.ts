@@ -76,12 +76,12 @@ function outages(count: number) {
 
 test('a series of outages gets one headline, with the latest state and the number of outages', () => {
   expect(headlinesOf(outages(7), names)).toMatchObject([
-    { text: 'c is connected again, after 7 outages', at: 40_000, nodes: ['a', 'b'] },
+    { text: 'c is connected again, after at least 7 outages', at: 40_000, nodes: ['a', 'b'] },
   ]);
   const texts = (from: number, count: number) =>
     headlinesOf(outages(count).slice(from), names).map(({ text }) => text);
   expect(texts(0, 1)).toEqual(['c is connected again, after 1 outage']);
-  expect(texts(2, 7)).toEqual(['c is down (7 outages)']);
+  expect(texts(2, 7)).toEqual(['c is down (at least 7 outages)']);
   expect(texts(2, 1)).toEqual(['c is down']);
 });
 
@@ -98,7 +98,7 @@ test('a node that has not lost the peer is not listed as a reporter of its outag
   const up = { ...item, type: 'node.up', node: B, at: 0 };
   const news = [...outages(2).filter(({ node }) => node === A), up];
   expect(headlinesOf(news, names)).toMatchObject([
-    { text: 'c is connected again, after 2 outages', nodes: ['a'] },
+    { text: 'c is connected again, after at least 2 outages', nodes: ['a'] },
     { text: 'c is connected', nodes: ['b'] },
   ]);
 });

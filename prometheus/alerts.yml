@@ -173,5 +173,5 @@ groups:
           )
         labels: { severity: warning }
         annotations:
-          summary: 'A node has lost a peer {{ $value | printf "%.0f" }} times within five minutes'
-          description: "See which peer flaps, and why, with `chartmesh doctor`."
+          summary: 'A node has lost peers {{ $value | printf "%.0f" }} times within five minutes'
+          description: "See which peer flaps, and why, with `chartmesh doctor`. If it names none, several peers were lost once each."

@@ -27,9 +27,10 @@ export function lossesText({ count, spanMs, cause, hasRestarted }: FlappingPeer)
 }
 
 export function flappingAdvice({ cause, hasRestarted }: FlappingPeer): string {
-  if (hasRestarted) return 'Check its log and its supervisor for why it crashes or is killed';
   if (cause === 'silent' || cause === 'stalled')
     return 'Check whether its process is paused or blocks its event loop, and whether the network drops packets';
+  if (hasRestarted)
+    return 'Check its log and its supervisor for why it crashes or is killed. If it is restarted on purpose, start it with `stopOnSignals: true`';
   // A node that was frozen finds that its peers have closed their connections meanwhile.
   if (cause === 'closed')
     return 'Check the network and any proxy between the nodes, and whether the node that lost it was itself paused';

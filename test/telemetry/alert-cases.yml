@@ -287,10 +287,10 @@ tests:
         exp_alerts:
           - exp_labels: { job: shop, severity: warning }
             exp_annotations:
-              summary: A node has lost a peer 5 times within five minutes
-              description: "See which peer flaps, and why, with `chartmesh doctor`."
+              summary: A node has lost peers 5 times within five minutes
+              description: "See which peer flaps, and why, with `chartmesh doctor`. If it names none, several peers were lost once each."
           - exp_labels: { job: fresh, severity: warning }
             exp_annotations:
-              summary: A node has lost a peer 4 times within five minutes
-              description: "See which peer flaps, and why, with `chartmesh doctor`."
+              summary: A node has lost peers 4 times within five minutes
+              description: "See which peer flaps, and why, with `chartmesh doctor`. If it names none, several peers were lost once each."
       - { alertname: ChartmeshPeerFlapping, eval_time: 13m, exp_alerts: [] }

@@ -11,7 +11,7 @@ const PROBE_TIMEOUT_MS = 1_000;
 const SILENT_PROCESS = {
   says: 'the connection is accepted, but the process there is busy or frozen',
   remedy:
-    'Check its CPU load, and whether it is paused or blocks its event loop. If a proxy has that address, check the node behind it.',
+    'Check its CPU load, and whether it is paused or blocks its event loop. If a proxy has that address, check the node behind it. If another program has it, correct the port.',
 };
 
 /**

@@ -55,6 +55,18 @@ test('a cause without a wording of its own is logged by its name', () => {
   expect(text).toContain('with the cause too_large. Look up that cause');
 });
 
+test('a peer that keeps freezing gets the advice for a freeze, even if it was restarted meanwhile', () => {
+  const { lose } = counter();
+  const [, , text] = ['old', 'old', 'new'].map((uid, seconds) => lose(seconds, 'silent', uid));
+  expect(text).toContain('has restarted between the losses. Check whether its process is paused');
+});
+
+test('the advice for a peer that keeps restarting names `stopOnSignals`', () => {
+  const { lose } = counter();
+  const [, , text] = [0, 1, 2].map((seconds) => lose(seconds, 'closed', `run ${seconds}`));
+  expect(text).toContain('`stopOnSignals: true`');
+});
+
 const report = (peer: string, count = 3) => {
   return { peer, count, spanMs: 9_000, cause: 'closed', hasRestarted: false };
 };

@@ -59,6 +59,7 @@ describe('`chartmesh doctor` exits with code 3 and names the cause when', () => 
       says: 'the connection is accepted, but the process there is busy or frozen',
     });
     expect(stdout).not.toContain('firewall.');
+    expect(stdout).toContain('correct the port');
     expect(code).toBe(3);
   });
 

@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import { Cluster, ClusterError, ServiceError } from 'chartmesh';
-import { sendEvents } from './events.ts';
+import { sendEvents } from 'chartmesh/web';
 import { startNode } from './node.ts';
 import type { methods } from './pricing.ts';
 

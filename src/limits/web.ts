@@ -119,6 +119,11 @@ export const WEB = {
   derivedLength: 1_000,
   /** How far one such search looks for items that have shifted. */
   maxShift: 64,
+  /**
+   * How long an event stream waits for its first item before it sends its status. A refusal arrives
+   * sooner, and a client should not wait for the headers while a model thinks.
+   */
+  firstEventMs: 1_000,
   /** `toNode` closes the socket of a client that reads nothing for this long. */
   stalledMs: 30_000,
   /** Chunk size of `toNode`. A connection of 3 kB/s transfers one chunk within `stalledMs`. */

@@ -1,19 +1,13 @@
 /** The handler: it checks where a request comes from and who makes it, and then routes it. */
-import { inspect } from 'node:util';
-import { singleLine } from '../api/reports/log.ts';
 import type { FirstState } from '../client/protocol.ts';
 import type { Exposed } from '../client/shape.ts';
-import { shortened } from '../errors/short-text.ts';
-import { ClusterError } from '../errors.ts';
-import { withoutRequests } from '../redaction/http-requests.ts';
-import { redactedText } from '../redaction/redacted-text.ts';
-import { isSecretName } from '../redaction/redaction.ts';
 import { runContained } from '../system/no-context.ts';
 import { Answers } from './answers.ts';
 import { bodyOf } from './body.ts';
 import { type Caller, checkCaller, remainingMs } from './caller.ts';
 import { checkForm } from './cross-site.ts';
 import { cores, type Incoming, type Reply, responseOf } from './exchange.ts';
+import { warnOfFailure } from './failure-warning.ts';
 import { inTime } from './in-time.ts';
 import { settingsOf, type WebOptions } from './options.ts';
 import { Rate } from './rate.ts';
@@ -231,20 +225,4 @@ function refused({ failure, status }: Refusal): Reply {
   return { status, headers, body: JSON.stringify({ error: failure }) };
 }
 
-/** Warns on a single line, since the error may quote a key or an event from the caller. */
-function warn(error: unknown, id: string): void {
-  const text = singleLine(JSON.stringify(shortened(describe(error))));
-  process.emitWarning(`A web request failed (${id}): ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
-}
-
-/**
- * Formats an error for the log. The stack of a `ClusterError` is left out, because it shows no
- * application code, and would push the cause out of the shortened message.
- */
-function describe(error: unknown): string {
-  const inspected = (thrown: unknown) => inspect(withoutRequests(thrown, isSecretName));
-  if (!ClusterError.is(error)) return inspected(error);
-  const summary = `${error.code}: ${error.message}. ${error.hint}`;
-  if (error.cause === undefined) return summary;
-  return redactedText(`${summary} Cause: ${inspected(error.cause)}`, isSecretName);
-}
+const warn = (error: unknown, id: string) => warnOfFailure(`A web request failed (${id})`, error);

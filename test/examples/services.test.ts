@@ -52,13 +52,12 @@ async function startServices(env: Record<string, string> = {}) {
   return { child, closed, output, printed, get };
 }
 
-test('the code blocks of the guides to services and streams equal the files of examples/services', () => {
+test('the code blocks of the guide to services equal the files of examples/services', () => {
   const blocks = [
     blockOf('docs/cluster/services.md', '// node.ts'),
     blockOf('docs/cluster/services.md', '// inventory.ts'),
     blockOf('docs/cluster/services.md', '// pricing.ts'),
     blockOf('docs/cluster/services.md', '// gateway.ts'),
-    blockOf('docs/cluster/streams.md', '// events.ts'),
   ];
   for (const block of blocks) {
     const [line = ''] = block.split('\n');

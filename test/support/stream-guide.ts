@@ -46,7 +46,8 @@ export async function startGuide(files: Record<string, string> = {}, leaveTimeou
 
 /** The text of server-sent events with these items and this last event. */
 export function eventsOf(items: readonly string[], last: 'end' | 'failed'): string {
-  return `${items.map((item) => `data: "${item}"\n\n`).join('')}event: ${last}\ndata:\n\n`;
+  const data = last === 'end' ? ' [DONE]' : '';
+  return `${items.map((item) => `data: "${item}"\n\n`).join('')}event: ${last}\ndata:${data}\n\n`;
 }
 
 export function gate() {

@@ -15,7 +15,6 @@ const RULES = 'scripts/reference/rules';
 /** Modules of an example that its page imports without showing them. */
 const IMPORTED: Record<string, string> = {
   'docs/cluster/rooms.md': 'examples/rooms/parts.tsx',
-  'docs/cluster/services.md': 'examples/services/events.ts',
   'docs/cluster/streams.md': 'examples/services/node.ts',
   'docs/entities/workers.md': 'examples/workers/media.ts',
 };

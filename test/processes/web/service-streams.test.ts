@@ -205,9 +205,9 @@ test('a subscription through the gateway and a relay does not delay the stop of 
   await expect.poll(() => open).toBe(2);
   program.child.kill('SIGTERM');
   expect(await text(second)).toBe(eventsOf(['second'], 'failed'));
-  expect((await silent).statusCode).toBe(503);
+  expect(await text(await silent)).toBe(`:\n\n${eventsOf([], 'failed')}`);
   // A wait for the response would cause a warning, and one for the stream would last ten minutes.
   expect(await program.exit()).toBe(0);
-  expect(program.stderr).not.toContain('CHARTMESH_');
+  expect(program.stderr).not.toMatch(/CHARTMESH_(?!WEB_FAILED)/);
   await expect.poll(() => open).toBe(0);
 });

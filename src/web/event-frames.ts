@@ -1,0 +1,114 @@
+/** Turns the items of a stream into server-sent events, at the pace of the client. */
+import { doneWithin } from '../actors/association/planned.ts';
+import { emptiedByJson } from '../client/json.ts';
+import { preview } from '../errors.ts';
+import { WEB, WEB_LIMITS } from '../limits/web.ts';
+import type { Clock, Timer } from '../ports.ts';
+import type { ItemSource } from '../services/item-source.ts';
+import type { FrameSink, FrameSource } from './exchange.ts';
+
+/** The clients of language models skip `[DONE]`, and fail at any other data that is not JSON. */
+const END = 'event: end\ndata: [DONE]\n\n';
+const FAILED = 'event: failed\ndata:\n\n';
+const COMMENT = ':\n\n';
+
+export class EventFrames implements FrameSource {
+  readonly #source: ItemSource;
+  readonly #report: (error: unknown) => void;
+  readonly #clock: Clock;
+  /** Set while the client is ready for a frame. */
+  #sink: FrameSink | undefined;
+  #wake = () => {};
+  #timer: Timer;
+  #state: 'open' | 'unread' | 'over' = 'open';
+
+  constructor(source: ItemSource, report: (error: unknown) => void, clock: Clock) {
+    this.#source = source;
+    this.#report = report;
+    this.#clock = clock;
+  }
+
+  /** Resolves when the response should begin. Rejects at an earlier failure, if `mayReject`. */
+  async start(mayReject: boolean): Promise<void> {
+    const first = mayReject ? this.#read() : this.#read().catch(this.#failed);
+    const hasArrived = await doneWithin(WEB.firstEventMs, first, this.#clock).catch((error) => {
+      const hasLeft = this.#state === 'over';
+      this.cancel();
+      if (!hasLeft) throw error;
+    });
+    // A framework may drop a response without cancelling its body, as Hono does for HEAD.
+    this.#after(WEB.stalledMs, () => {
+      this.cancel();
+      this.#state = 'unread';
+    });
+    void this.#copy(first.catch(this.#failed), hasArrived);
+  }
+
+  resume(sink: FrameSink): void {
+    if (this.#state === 'unread') this.#end(sink, FAILED);
+    this.#sink = sink;
+    this.#after(WEB_LIMITS.pingMs, () => this.#write(sink, COMMENT));
+    this.#wake();
+  }
+
+  cancel(): void {
+    const close = async () => this.#source.close();
+    if (this.#state === 'open') close().catch(() => {});
+    this.#state = 'over';
+    this.#clock.clearTimeout(this.#timer);
+    this.#wake();
+  }
+
+  /** One loop reads all items, so that a generator keeps the async context of its request. */
+  async #copy(first: Promise<string>, hasArrived: unknown): Promise<void> {
+    // The comment makes the server send the headers.
+    let frame = hasArrived ? await first : COMMENT;
+    for (;;) {
+      while (!this.#sink && this.#state === 'open') {
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+      }
+      if (!this.#sink || this.#state !== 'open') return;
+      if (frame === END || frame === FAILED) return this.#end(this.#sink, frame);
+      this.#write(this.#sink, frame);
+      frame = await (frame === COMMENT ? first : this.#read().catch(this.#failed));
+    }
+  }
+
+  async #read(): Promise<string> {
+    const { done, value } = await this.#source.next();
+    return done ? END : `data: ${JSON.stringify(value, refuseLoss) ?? null}\n\n`;
+  }
+
+  readonly #failed = (error: unknown): string => {
+    if (this.#state === 'open') this.#report(error);
+    return FAILED;
+  };
+
+  #write(sink: FrameSink, frame: string): void {
+    this.#clock.clearTimeout(this.#timer);
+    this.#sink = undefined;
+    if (sink.write(frame)) this.resume(sink);
+  }
+
+  #end(sink: FrameSink, last: string): void {
+    this.cancel();
+    sink.write(last);
+    sink.close();
+  }
+
+  #after(delayMs: number, run: () => void): void {
+    this.#clock.clearTimeout(this.#timer);
+    if (this.#state !== 'open') return;
+    this.#timer = this.#clock.setTimeout(run, delayMs);
+    this.#clock.unref?.(this.#timer);
+  }
+}
+
+function refuseLoss(name: string, value: unknown): unknown {
+  const lost = emptiedByJson(value);
+  if (lost === undefined) return value;
+  const what = name === '' ? 'An item' : `The field ${preview(name)} of an item`;
+  throw new TypeError(`${what} is ${lost}, which JSON cannot hold. Convert it to plain data.`);
+}

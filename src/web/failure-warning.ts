@@ -1,0 +1,26 @@
+/** Reports a server's error if the application has passed no `onError`. */
+import { inspect } from 'node:util';
+import { singleLine } from '../api/reports/log.ts';
+import { shortened } from '../errors/short-text.ts';
+import { ClusterError } from '../errors.ts';
+import { withoutRequests } from '../redaction/http-requests.ts';
+import { redactedText } from '../redaction/redacted-text.ts';
+import { isSecretName } from '../redaction/redaction.ts';
+
+/** Warns on a single line, since the error may quote a key or an event from the caller. */
+export function warnOfFailure(what: string, error: unknown): void {
+  const text = singleLine(JSON.stringify(shortened(describe(error))));
+  process.emitWarning(`${what}: ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
+}
+
+/**
+ * Formats an error for the log. The stack of a `ClusterError` is left out, because it shows no
+ * application code, and would push the cause out of the shortened message.
+ */
+function describe(error: unknown): string {
+  const inspected = (thrown: unknown) => inspect(withoutRequests(thrown, isSecretName));
+  if (!ClusterError.is(error)) return inspected(error);
+  const summary = `${error.code}: ${error.message}. ${error.hint}`;
+  if (error.cause === undefined) return summary;
+  return redactedText(`${summary} Cause: ${inspected(error.cause)}`, isSecretName);
+}

@@ -13,7 +13,7 @@ import { FailureSecrets } from '../redaction/failure-secrets.ts';
 import { isSecretName, secretsIn } from '../redaction/redaction.ts';
 import { callArgument } from './call-argument.ts';
 import { isErrorOfThrow } from './call-errors.ts';
-import { discard } from './item-source.ts';
+import { discardAll } from './item-source.ts';
 import type { LoadReports } from './load-reports.ts';
 import { afterMiss, afterStart, isLate, type TimedCall } from './overload.ts';
 import { type CallRequest, isEndless, writeError, writeResult } from './protocol.ts';
@@ -222,7 +222,7 @@ export class IncomingCall implements TimedCall, StreamedCall {
   }
 
   #returned(result: unknown): void {
-    if (!this.#reply(writeResult(result))) discard(result);
+    if (!this.#reply(writeResult(result))) discardAll(result);
   }
 
   /** Returns whether the reply was sent. */

@@ -1,6 +1,7 @@
 /** Reads and closes the kinds of stream that a method may return. */
 import type { Readable } from 'node:stream';
-import { isStream } from '../codec/realm.ts';
+import { types } from 'node:util';
+import { isBytes, isStream } from '../codec/realm.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 
 /**
@@ -12,6 +13,8 @@ export interface ItemSource {
   next(): IteratorResult<unknown> | PromiseLike<IteratorResult<unknown>>;
   /** Ends the source, even while `next` is pending. */
   close(): unknown;
+  /** Makes `next` return the pieces of an item that is too large. False if it must stay whole. */
+  split?(item: unknown): boolean;
 }
 
 /** A result that is no stream is the only item. */
@@ -21,10 +24,16 @@ export function sourceOf(result: unknown): ItemSource {
     return { next: () => only.next(), close() {} };
   }
   if (isWebStream(result)) {
+    const hasBytes = isByteStream(result);
     // The iterator of a web stream, such as a body of `fetch`, cannot be ended while it waits.
     const reader = result.getReader();
-    const next = () => reader.read() as Promise<IteratorResult<unknown>>;
-    return { next, close: () => reader.cancel().catch(ignore) };
+    const next = async () => {
+      const read = (await reader.read()) as IteratorResult<unknown>;
+      // On Node.js 20, the web stream of a file has such chunks, which cannot be sent.
+      return types.isArrayBuffer(read.value) ? { value: new Uint8Array(read.value) } : read;
+    };
+    const source = { next, close: () => reader.cancel().catch(ignore) };
+    return hasBytes ? splittable(source) : source;
   }
   const iterator = result[Symbol.asyncIterator]();
   const next = () => iterator.next();
@@ -32,7 +41,7 @@ export function sourceOf(result: unknown): ItemSource {
   // An error without a listener would end the process, and the iterator listens only while it runs.
   result.on('error', ignore);
   const close = () => void result.destroy();
-  if (result.readableObjectMode !== false) return { next, close };
+  if (result.readableObjectMode !== false) return splittable({ next, close });
   let rest: unknown;
   const split = async (): Promise<IteratorResult<unknown>> => {
     const whole = rest === undefined ? await iterator.next() : { value: rest };
@@ -43,7 +52,37 @@ export function sourceOf(result: unknown): ItemSource {
         : undefined;
     return rest === undefined ? whole : { value: (value as Buffer).subarray(0, MAX_CHUNK_BYTES) };
   };
-  return { next: split, close };
+  return splittable({ next: split, close });
+}
+
+/** A piece that is still too large is split again, because the limit of a message may be low. */
+function splittable({ next, close }: ItemSource): ItemSource {
+  let pieces: unknown[] = [];
+  const split = (item: unknown) => {
+    if (typeof item !== 'string' && !isBytes(item)) return false;
+    pieces = [...piecesOf(item), ...pieces];
+    return true;
+  };
+  return { next: () => (pieces.length > 0 ? { value: pieces.shift() } : next()), close, split };
+}
+
+function* piecesOf(chunk: string | Uint8Array): Generator<string | Uint8Array> {
+  const size = Math.min(MAX_CHUNK_BYTES, Math.ceil(chunk.length / 2));
+  for (let start = 0, end = size; start < chunk.length; start = end, end += size) {
+    // The two halves of a surrogate pair stay together.
+    if (typeof chunk === 'string' && (chunk.codePointAt(end - 1) ?? 0) > 0xffff) end += 1;
+    yield typeof chunk === 'string' ? chunk.slice(start, end) : chunk.subarray(start, end);
+  }
+}
+
+/** In any other web stream, an array of bytes may be a frame that must stay whole. */
+function isByteStream(stream: ReadableStream<unknown>): boolean {
+  try {
+    stream.getReader({ mode: 'byob' }).releaseLock();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Closes a result that nobody will read, so that it frees its file or its connection. */
@@ -52,10 +91,16 @@ export function discard(result: unknown): void {
   if (isStream(result)) close().catch(ignore);
 }
 
-/** Closes an item that cannot be sent, or the streams in its fields, as in `{ type, body }`. */
-export function discardAll(item: unknown): void {
-  const fields = isPlain(item) ? Object.values(Object.getOwnPropertyDescriptors(item)) : [];
-  for (const part of [item, ...fields.map(({ value }) => value)]) discard(part);
+/** Closes a value that is not sent, or the streams in its fields, as in `{ type, body }`. */
+export function discardAll(unsent: unknown): void {
+  try {
+    discard(unsent);
+    if (!isPlain(unsent)) return;
+    for (const name of Object.keys(unsent))
+      discard(Object.getOwnPropertyDescriptor(unsent, name)?.value);
+  } catch {
+    // A revoked proxy cannot be examined.
+  }
 }
 
 function isWebStream(stream: object): stream is ReadableStream<unknown> {

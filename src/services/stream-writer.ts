@@ -1,6 +1,7 @@
 /** The replica's end of a stream. It reads the method's result only as fast as the caller reads. */
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { Association } from '../actors/association/association.ts';
+import { tooLarge } from '../actors/association/message-writing.ts';
 import type { ReplyTo } from '../actors/association/reply-to.ts';
 import type { ItemSender } from '../actors/streams/streams.ts';
 import type { Turns, TurnTaker } from '../actors/streams/turns.ts';
@@ -118,20 +119,22 @@ export class StreamWriter implements ItemSender, TurnTaker {
       this.#dueSince = null;
       while (!replyTo.isDone && !this.#turns.take(this)) await this.#sleep();
       if (replyTo.isDone) return;
-      this.#send(next.value);
+      if (!this.#send(next.value, source)) continue;
       if (this.#sent === 1) call.sentFirstItem();
       if (this.#bytesSinceMark >= SERVICES.streamWindowBytes / 2) await this.#mark();
       this.#dueSince = this.#node.ports.clock.now();
     }
   }
 
-  #send(item: unknown): void {
+  /** Returns false if the source has split the item instead. */
+  #send(item: unknown, source: ItemSource): boolean {
     let bytes = 0;
     try {
       const { token } = this.#request;
       const message = ['stream.item', token, this.#sent, item, Buffer.isBuffer(item)] as const;
       bytes = Math.max(this.#to.sendItem(message), SERVICES.minItemBytes);
     } catch (error) {
+      if (fieldsOf(error).reason === tooLarge().reason && source.split?.(item)) return false;
       discardAll(item);
       throw new UnsendableItem('', { cause: withItemName(error) });
     } finally {
@@ -139,6 +142,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
     }
     this.#sent += 1;
     this.#bytesSinceMark += bytes;
+    return true;
   }
 
   /** Ends one half of the window, and waits until the caller has read the half before it. */

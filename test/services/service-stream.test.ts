@@ -1,5 +1,6 @@
 import { EventEmitter, on as eventsOf } from 'node:events';
-import { createReadStream } from 'node:fs';
+import { createReadStream, readFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { PassThrough, Readable } from 'node:stream';
 import { defer, from, lastValueFrom, retry, toArray } from 'rxjs';
 import { describe, expect, test } from 'vitest';
@@ -89,6 +90,54 @@ describe('the items of a stream', () => {
     const { items, end } = await (await streaming({ get: () => source })).read('get');
     const whole = Buffer.concat(items as Buffer[]);
     expect([end, whole.length, whole[131_072], whole.at(-1)]).toEqual(['done', 2_000_000, 2, 39]);
+  });
+
+  describe.each([1_048_576, 4_096])('with a limit of %i bytes for a message', (maxMessageBytes) => {
+    const config = { limits: { maxMessageBytes } };
+    const bytes = Buffer.alloc(3 * maxMessageBytes, 'abcdefg');
+    const text = `a${'😀'.repeat(maxMessageBytes)}${'x'.repeat(maxMessageBytes)}`;
+
+    test.each([
+      ['`Readable.from`', () => Readable.from(bytes)],
+      ['a Readable of bytes', () => new PassThrough().end(bytes)],
+      ['a `Blob`', () => new Blob([bytes]).stream()],
+      ['a `Response`', () => new Response(bytes).body],
+    ])('are split if %s has a larger chunk', async (_, get) => {
+      const { items, end } = await (await streaming({ get }, config)).read('get');
+      expect([end, Buffer.concat(items as Buffer[]).equals(bytes)]).toEqual(['done', true]);
+    });
+
+    test.each([
+      ['`Readable.from`', () => Readable.from([text, 'z'])],
+      ['a Readable with an encoding', () => new PassThrough({ encoding: 'utf8' }).end(`${text}z`)],
+    ])('are split between characters if %s has a larger string', async (_, get) => {
+      const { items, end } = await (await streaming({ get }, config)).read('get');
+      expect([end, items.join('') === `${text}z`]).toEqual(['done', true]);
+      expect(items.some((item) => /\p{Surrogate}/u.test(`${item}`))).toBe(false);
+    });
+
+    test.each([
+      ['a frame of a web stream', () => new ReadableStream({ pull: (to) => to.enqueue(bytes) })],
+      ['an object of a Readable', () => Readable.from([{ bytes }])],
+    ])('are not split if they are %s', async (_, get) => {
+      const { items, end } = await (await streaming({ get }, config)).read('get');
+      expect([end, items]).toEqual(['not_serializable', []]);
+    });
+  });
+
+  test('are arrays of bytes if they come from the web stream of a file, or are an `ArrayBuffer`', async () => {
+    const { cluster } = await LocalNode.start({ nodeName: 'replica' });
+    const [url, buffer] = [new URL(import.meta.url), Uint8Array.of(1, 2).buffer];
+    const file = await open(url);
+    await cluster.actors.serve('files', {
+      file: () => file.readableWebStream(),
+      buffer: () => Readable.toWeb(Readable.from([buffer])),
+    });
+    const read = async (method: string) =>
+      (await drained(cluster.actors.service('files').stream(method))).items as Uint8Array[];
+    expect(Buffer.concat(await read('file')).equals(readFileSync(url))).toBe(true);
+    await file.close();
+    expect(await read('buffer')).toEqual([Uint8Array.of(1, 2)]);
   });
 
   test('may be lists of more than 65,000 values', async () => {
@@ -512,6 +561,19 @@ describe('`ask` of a method that streams', () => {
     await expect(files.ask('get')).rejects.toMatchObject({ reason: 'not_serializable' });
     expect((await drained(files.stream('get'))).error?.cause).toMatchObject({ code: 'ENOENT' });
     await expect.poll(() => streams.map(({ closed }) => closed)).toEqual([true, true]);
+  });
+
+  test('survives the read stream of a missing file in a field, and closes it', async () => {
+    const { cluster } = await LocalNode.start({ nodeName: 'replica' });
+    const streams: Readable[] = [];
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    const body = () => streams[streams.push(createReadStream('/no/such/file')) - 1];
+    await cluster.actors.serve('files', { get: async () => ({ body: body(), proxy }) });
+    const reply = cluster.actors.service('files').ask('get');
+    await expect(reply).rejects.toMatchObject({ reason: 'not_serializable' });
+    await expect.poll(() => streams[0]?.closed).toBe(true);
+    expect(streams[0]?.listenerCount('error')).toBeGreaterThan(0);
   });
 
   test('still gets a list that is also an async iterable', async () => {

@@ -318,7 +318,7 @@ export type ClusterEvent =
    * peer.
    */
   | { readonly type: 'timer.late'; readonly lagMs: number }
-  /** One of the application's callbacks or observers threw. */
+  /** A callback or an observer of the application threw, or a promise of `waitUntil` rejected. */
   | { readonly type: 'observer.failed'; readonly observer: string; readonly error: unknown }
   /** A warning about settings or about the cluster: see `code`. */
   | {

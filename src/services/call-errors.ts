@@ -10,10 +10,10 @@ import {
   isDialFailure,
   NotSerializableError,
 } from '../errors/actors.ts';
-import { ClusterError, preview } from '../errors.ts';
+import { ClusterError, ClusterNotStartedError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { withArgumentName } from './protocol.ts';
-import { suggestionFor } from './suggestions.ts';
+import { hasLimitedWait, withArgumentName } from './protocol.ts';
+import { hasMethods, suggestionFor } from './suggestions.ts';
 
 const NO_OTHER = 'and no other replica could take the call.';
 const MAY_HAVE_RUN = 'The method may have run, so repeat only an idempotent call.';
@@ -42,6 +42,18 @@ const STREAM_HINTS: typeof HINTS = {
   cancelled: "The caller's signal was aborted, or `return` was called.",
 };
 
+/** A call with the option `node` goes to no other replica. */
+const NODE_HINTS: typeof HINTS = {
+  no_actor: 'That node does not serve the method, or is stopping. The call has not run.',
+  stopping: 'That node is stopping. The call has not run.',
+  busy: 'The call has not run. That replica has too many waiting calls, running calls or unsent replies, so repeat the call later. `chartmesh doctor` shows the cause.',
+};
+
+const WAIT_FOR_WORK =
+  'To let work finish during a stop, pass its promise to `Cluster.waitUntil`, and set `leaveTimeoutMs` to its duration.';
+const OWN_STOP = `The calling node is stopping, and makes no more calls. ${WAIT_FOR_WORK} ${UNLESS_UNDELIVERED}`;
+const NO_SLOT =
+  'The call has not run, because it could not start within `maxWaitMs`. Repeat it later, or add replicas.';
 const CANNOT_STREAM = 'If that replica runs release 1.1.0, it cannot stream, so upgrade it.';
 const USE_STREAM = 'The method has returned a stream, so call it with `stream` instead of `ask`.';
 
@@ -52,14 +64,21 @@ export function isErrorOfThrow(error: unknown): boolean {
   return error instanceof AskError && errorsOfThrows.has(error);
 }
 
+interface CallForm {
+  readonly isStream: boolean;
+  readonly namesNode?: boolean;
+  /** Whether the calling node has stopped making calls. */
+  readonly isLeaving?: boolean;
+}
+
 /** Adds the name of the call and the caller's stack to an error that an ask has just created. */
-export function namedError(given: unknown, name: string, replica: Ref, isStream = false): unknown {
+export function namedError(given: unknown, name: string, replica: Ref, form: CallForm): unknown {
   const error = given instanceof NotSerializableError ? withArgumentName(given) : given;
   if (!(error instanceof ClusterError)) return error;
   const start = `The call of ${name} on ${replica.nodeId} failed`;
   if (error instanceof AskError) {
     if (error.reason === 'failed') errorsOfThrows.add(error);
-    const hint = hintOf(error, isStream);
+    const hint = hintOf(error, form);
     const reason = error.reason === 'failed' ? '' : ` (${error.reason})`;
     Object.assign(error, { hint, message: `${start}${reason}: ${hint.replace(/\.$/, '')}` });
   } else error.message = `${start}: ${error.message}`;
@@ -68,8 +87,12 @@ export function namedError(given: unknown, name: string, replica: Ref, isStream 
   return error;
 }
 
-function hintOf(error: AskError, isStream: boolean): string {
+function hintOf(error: AskError, { isLeaving, isStream, namesNode }: CallForm): string {
   if (isDialFailure(error)) return error.hint;
+  if (isLeaving && error.reason === 'node_down') return OWN_STOP;
+  if (error.reason === 'busy' && hasLimitedWait(error)) return NO_SLOT;
+  const nodeHint = namesNode && NODE_HINTS[error.reason];
+  if (nodeHint) return nodeHint;
   const { message } = error.reason === 'not_serializable' ? fieldsOf(error.cause) : {};
   if (isStream && typeof message === 'string') {
     // A replica that can stream gives each value a path that begins with `item`.
@@ -81,6 +104,32 @@ function hintOf(error: AskError, isStream: boolean): string {
   return HINTS[error.reason] ?? error.hint;
 }
 
+/** The error for a call on a node that does not run. `hasRun` means that it has stopped. */
+export function notRunningError(hasRun: boolean): ClusterNotStartedError {
+  const error = new ClusterNotStartedError();
+  if (!hasRun) return error;
+  const message = `Cluster is not running: this node has stopped. ${WAIT_FOR_WORK}`;
+  return Object.assign(error, { message, hint: `This node has stopped. ${WAIT_FOR_WORK}` });
+}
+
+/** The error for a call whose option `node` names no replica. */
+export function noReplicaOnNodeError(
+  groups: GroupTable,
+  service: string,
+  method: string,
+  node: unknown,
+): EmptyGroupError {
+  const replicas = groups.members(serviceGroup(service));
+  const meant = replicas.find(({ nodeId }) => nodeId.split('@')[0] === node)?.nodeId;
+  const hint = meant
+    ? `Pass the id of the node, such as ${preview(meant)}, instead of its name.`
+    : 'That node is gone, is stopping, or does not serve it. `replicas$` lists the nodes that can be called.';
+  const message = `The service ${preview(service)} has no replica on the node ${preview(node)}. ${hint}`;
+  const error = Object.assign(new EmptyGroupError(`${service}.${method}`), { message, hint });
+  Error.captureStackTrace(error, noReplicaOnNodeError);
+  return error;
+}
+
 /** The error for a method that no replica has. It suggests a similar name, if there is one. */
 export function noReplicaError(
   groups: GroupTable,
@@ -89,10 +138,9 @@ export function noReplicaError(
   waitedMs?: number,
 ): EmptyGroupError {
   const meant = suggestionFor(groups, service, method);
-  const problem =
-    groups.members(serviceGroup(service)).length > 0
-      ? `No replica of the service ${preview(service)} has the method ${preview(method)}`
-      : `The service ${preview(service)} has no replica for the method ${preview(method)}`;
+  const problem = hasMethods(groups, service)
+    ? `No replica of the service ${preview(service)} has the method ${preview(method)}`
+    : `The service ${preview(service)} has no replica for the method ${preview(method)}`;
   const waited = waitedMs === undefined ? '' : ` after ${waitedMs} ms`;
   const message = `${problem}${waited}${meant === null ? '' : `; did you mean ${preview(meant)}?`}`;
   const hint =

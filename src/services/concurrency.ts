@@ -1,4 +1,4 @@
-/** The option `concurrency` of `actors.serve`. */
+/** The options `concurrency` and `maxWaitMs` of `actors.serve`. */
 
 import { checkOptions } from '../actors/arguments.ts';
 import { InvalidArgumentError } from '../errors/actors.ts';
@@ -19,6 +19,15 @@ export interface ReplicaOptions<TMethod extends string = string> {
    * open or may hang, because those could otherwise hold all slots.
    */
   readonly concurrency?: number | { readonly [K in TMethod]?: number | undefined } | undefined;
+  /**
+   * How many milliseconds a call may wait for a slot of `concurrency`, on all replicas together. It
+   * then goes to another replica that has a free slot, or fails as `busy`. With 0, it never waits.
+   * By default only the call's timeout limits the wait.
+   *
+   * A number applies to all methods that have a `concurrency`. An object has a number for each
+   * method, and does not limit the methods that it omits.
+   */
+  readonly maxWaitMs?: number | { readonly [K in TMethod]?: number | undefined } | undefined;
 }
 
 /** A call needs one of these slots from before its start until its promise has settled. */
@@ -60,7 +69,7 @@ export function checkedSlots(
   options: ReplicaOptions,
   methods: readonly string[],
 ): ReadonlyMap<string, Slots> {
-  checkOptions('serve', options, ['concurrency']);
+  checkOptions('serve', options, ['concurrency', 'maxWaitMs']);
   const { concurrency = {} } = options;
   if (!isPlain(concurrency)) {
     const shared = slotsOf(concurrency, 'concurrency', ', or an object with one for each method');
@@ -74,6 +83,37 @@ export function checkedSlots(
   return new Map(
     limited.map(([name, size]) => [name, slotsOf(size, `the concurrency of ${preview(name)}`)]),
   );
+}
+
+/**
+ * Returns the `maxWaitMs` of each method that has one. `limited` are the methods with slots.
+ *
+ * @throws InvalidArgumentError
+ */
+export function checkedWaits(
+  { maxWaitMs = {} }: ReplicaOptions,
+  limited: readonly string[],
+): ReadonlyMap<string, number> {
+  if (!isPlain(maxWaitMs)) {
+    const shared = waitOf(maxWaitMs, 'maxWaitMs', limited.length > 0);
+    return new Map(limited.map((name) => [name, shared]));
+  }
+  const given = Object.entries(maxWaitMs).filter(([, waitMs]) => waitMs !== undefined);
+  return new Map(
+    given.map(([name, waitMs]) => [
+      name,
+      waitOf(waitMs, `the maxWaitMs of ${preview(name)}`, limited.includes(name)),
+    ]),
+  );
+}
+
+function waitOf(waitMs: unknown, subject: string, hasSlots: boolean): number {
+  const isValid = typeof waitMs === 'number' && waitMs >= 0;
+  if (isValid && hasSlots) return waitMs;
+  const problem = isValid
+    ? 'limits the wait for a slot, so it needs a method that has a `concurrency`'
+    : `must be a number of milliseconds that is 0 or more, got ${preview(waitMs)}`;
+  throw new InvalidArgumentError(`${subject} ${problem}`, 'maxWaitMs');
 }
 
 function slotsOf(size: unknown, subject: string, alternative = ''): Slots {

@@ -16,7 +16,7 @@ import { isErrorOfThrow } from './call-errors.ts';
 import { discardAll } from './item-source.ts';
 import type { LoadReports } from './load-reports.ts';
 import { afterMiss, afterStart, isLate, type TimedCall } from './overload.ts';
-import { type CallRequest, isEndless, writeError, writeResult } from './protocol.ts';
+import { type CallRequest, isEndless, LIMITED_WAIT, writeError, writeResult } from './protocol.ts';
 import type { ReplicaCounts } from './replica-counts.ts';
 import { sentError } from './sent-error.ts';
 import type { ServedMethod } from './served-method.ts';
@@ -92,6 +92,12 @@ export class IncomingCall implements TimedCall, StreamedCall {
     return this.#replyTo.bytes;
   }
 
+  /** What remains of `maxWaitMs`. */
+  waitLeftMs(now: number): number {
+    const { maxWaitMs = Number.POSITIVE_INFINITY } = this.method;
+    return maxWaitMs - this.request.waitedMs - (now - this.readAt);
+  }
+
   /**
    * Notes that the call cannot start yet. If its caller gives up before the start, `onAbandoned`
    * is called, and returns whether it has ended the call.
@@ -120,7 +126,9 @@ export class IncomingCall implements TimedCall, StreamedCall {
   /** Fails a call that has not started. That shows no fault of the method. */
   refuse(reason: AskReason): void {
     this.#end(this.isStream && reason === 'cancelled' ? undefined : reason, null);
-    this.#replyTo.fail(reason, 'no');
+    const mayMove =
+      this.method.maxWaitMs !== undefined && (reason === 'busy' || reason === 'no_actor');
+    this.#replyTo.fail(reason, 'no', mayMove ? LIMITED_WAIT : undefined);
     this.method.left(this.#host.node.ports.clock);
   }
 

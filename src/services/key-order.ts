@@ -5,7 +5,6 @@
  * when the order is at risk, because the replicas have changed or one of them has refused a call.
  */
 import type { ActorNode } from '../actors/actor-node.ts';
-import { serviceGroup } from '../actors/names/service-groups.ts';
 import type { Ref } from '../actors/refs/ref.ts';
 import { FIXED } from '../limits.ts';
 
@@ -22,6 +21,8 @@ export interface OrderedCall {
 /** The calls of a key that are pending on one replica. */
 export interface SentCalls {
   readonly replica: Ref;
+  /** The group of the oldest one's method, which the replica leaves when it begins to stop. */
+  readonly methodGroup: string;
   /** Oldest first. */
   readonly pending: Set<OrderedCall>;
   /** Whether the replica has returned one of them, as it does just before it withdraws. */
@@ -45,29 +46,30 @@ export class KeyOrder {
   readonly keys = new Map<string, KeyCalls>();
   lastPosition = 0;
   waitingCount = 0;
-  readonly #group: string;
-  #replicas: readonly Ref[] = [];
+  /** The members that the group of each method had at its last call. */
+  readonly #replicas = new Map<string, readonly Ref[]>();
   #ungrouped: OrderedCall[] = [];
   /** The open questions to stopping replicas, by the uid of their node. All keys share them. */
   readonly #questions = new Map<string, Promise<unknown>>();
 
-  private constructor(node: ActorNode, service: string) {
+  private constructor(node: ActorNode) {
     this.node = node;
-    this.#group = serviceGroup(service);
   }
 
   static of(node: ActorNode, service: string): KeyOrder {
     const known = orders.get(node)?.get(service);
     if (known) return known;
-    const order = new KeyOrder(node, service);
+    const order = new KeyOrder(node);
     orders.set(node, (orders.get(node) ?? new Map<string, KeyOrder>()).set(service, order));
     return order;
   }
 
-  add(call: OrderedCall, key: string): void {
-    const replicas = this.node.directory.groups.members(this.#group);
-    if (replicas !== this.#replicas) this.groupAll();
-    this.#replicas = replicas;
+  add(call: OrderedCall, key: string, methodGroup: string): void {
+    const replicas = this.node.directory.groups.members(methodGroup);
+    if (replicas !== this.#replicas.get(methodGroup)) {
+      this.groupAll();
+      this.#replicas.set(methodGroup, replicas);
+    }
     if (this.keys.size > 0 && this.keys.has(key)) call.group();
     else call.index = this.#ungrouped.push(call) - 1;
   }
@@ -86,8 +88,8 @@ export class KeyOrder {
     for (const call of calls) call.group();
   }
 
-  isReplica(ref: Ref): boolean {
-    return this.node.directory.groups.members(this.#group).some((member) => member.equals(ref));
+  hasWithdrawn({ methodGroup, replica }: SentCalls): boolean {
+    return !this.node.directory.groups.members(methodGroup).some((each) => each.equals(replica));
   }
 
   /** Resolves once our calls on that node have started. Earlier releases refuse the question. */

@@ -14,6 +14,7 @@ export class KeyedCall implements OrderedCall {
   index = 0;
   readonly #order: KeyOrder;
   readonly #key: string;
+  readonly #methodGroup: string;
   /** Undefined while the call is ungrouped, in which case it never waits. */
   #calls: KeyCalls | undefined;
   /** The replica of the last attempt, and the calls among which it counts while it is pending. */
@@ -22,12 +23,13 @@ export class KeyedCall implements OrderedCall {
   /** Set while the call is among the waiting ones. */
   #wake: (() => void) | undefined;
 
-  constructor(order: KeyOrder, key: string) {
+  constructor(order: KeyOrder, key: string, methodGroup: string) {
     order.lastPosition += 1;
     this.position = order.lastPosition;
     this.#order = order;
     this.#key = key;
-    order.add(this, key);
+    this.#methodGroup = methodGroup;
+    order.add(this, key, methodGroup);
   }
 
   group(): void {
@@ -51,10 +53,10 @@ export class KeyedCall implements OrderedCall {
   }
 
   /** Whether earlier calls may still wait on a replica that is leaving. */
-  #mayOvertake({ replica, pending, hasRefused, haveStarted }: SentCalls): boolean {
-    const [oldest] = pending;
-    if (!oldest || oldest.position > this.position || haveStarted) return false;
-    return hasRefused || !this.#order.isReplica(replica);
+  #mayOvertake(sent: SentCalls): boolean {
+    const [oldest] = sent.pending;
+    if (!oldest || oldest.position > this.position || sent.haveStarted) return false;
+    return sent.hasRefused || this.#order.hasWithdrawn(sent);
   }
 
   async #awaitStarts(sent: SentCalls): Promise<void> {
@@ -103,7 +105,13 @@ export class KeyedCall implements OrderedCall {
     this.#replica = replica;
     if (!calls) return;
     const open = [...calls.sent].find((each) => each.replica.equals(replica) && !each.haveStarted);
-    this.#sent = open ?? { replica, pending: new Set(), hasRefused: false, haveStarted: undefined };
+    this.#sent = open ?? {
+      replica,
+      methodGroup: this.#methodGroup,
+      pending: new Set(),
+      hasRefused: false,
+      haveStarted: undefined,
+    };
     this.#sent.pending.add(this);
     calls.sent.add(this.#sent);
     this.#stopWaiting(calls);

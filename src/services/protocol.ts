@@ -1,7 +1,8 @@
 /**
  * The messages of a call, which is an ordinary ask to a replica's actor. The request is the list
- * `[method, input, meta, stream]`, to which a later release may append. The reply is the method's
- * result itself, or else an envelope. Named fields would slow down each small call.
+ * `[method, input, meta, stream, namesNode, waitedMs]`, to which a later release may append. The
+ * reply is the method's result itself, or else an envelope. Named fields would slow down each small
+ * call.
  */
 import { InvalidArgumentError, NotSerializableError } from '../errors/actors.ts';
 import { ServiceError } from '../errors/service.ts';
@@ -21,6 +22,20 @@ export interface CallRequest {
   readonly input: unknown;
   readonly meta: object;
   readonly stream: StreamRequest | undefined;
+  /** Whether the call has the option `node`, so that no other replica can take it. */
+  readonly namesNode: boolean;
+  /** How long its earlier attempts have taken, if a replica with `maxWaitMs` has refused one. */
+  readonly waitedMs: number;
+}
+
+/**
+ * The cause of each refusal by a method with `maxWaitMs`. The caller then adds `waitedMs` to its
+ * next attempt. It does not always add that, because it has to decode its kept request to do so.
+ */
+export const LIMITED_WAIT = Object.freeze({ code: 'MAX_WAIT' });
+
+export function hasLimitedWait(error: unknown): boolean {
+  return fieldsOf(fieldsOf(error).cause).code === LIMITED_WAIT.code;
 }
 
 /** The field that marks a reply as an envelope, which has either an `error` or a `result`. */
@@ -36,18 +51,35 @@ export function writeRequest(method: string, input: unknown, meta: unknown): rea
   throw new InvalidArgumentError(`meta must be a plain object, got ${preview(meta)}`, 'meta');
 }
 
-export function writeStreamRequest(
+export function writeNodeRequest([method, input, meta]: readonly unknown[]): readonly unknown[] {
+  return [method, input, meta, undefined, true];
+}
+
+export function writeWaitedRequest(
   [method, input, meta]: readonly unknown[],
+  waitedMs: number,
+): readonly unknown[] {
+  return [method, input, meta, undefined, false, Math.ceil(waitedMs)];
+}
+
+export function writeStreamRequest(
+  [method, input, meta, , ...rest]: readonly unknown[],
   { token, timeoutMs }: StreamRequest,
 ): readonly unknown[] {
-  return [method, input, meta, [token, timeoutMs]];
+  return [method, input, meta, [token, timeoutMs], ...rest];
 }
 
 /** Returns null for a message that is not a call. */
 export function readRequest(message: unknown): CallRequest | null {
   if (!Array.isArray(message) || typeof message[0] !== 'string') return null;
-  const meta = isPlain(message[2]) ? message[2] : {};
-  return { method: message[0], input: message[1], meta, stream: readStreamRequest(message[3]) };
+  return {
+    method: message[0],
+    input: message[1],
+    meta: isPlain(message[2]) ? message[2] : {},
+    stream: readStreamRequest(message[3]),
+    namesNode: message[4] === true,
+    waitedMs: typeof message[5] === 'number' && message[5] > 0 ? message[5] : 0,
+  };
 }
 
 function readStreamRequest(field: unknown): StreamRequest | undefined {

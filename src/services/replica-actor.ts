@@ -45,9 +45,13 @@ export class ReplicaActor implements LocalActor, CallHost {
   }
 
   /** Running calls finish with their old method, but count towards the new `concurrency`. */
-  replace(methods: ReadonlyMap<string, ServiceMethod>, slots: ReadonlyMap<string, Slots>): void {
+  replace(
+    methods: ReadonlyMap<string, ServiceMethod>,
+    slots: ReadonlyMap<string, Slots>,
+    waits: ReadonlyMap<string, number>,
+  ): void {
     const served = (name: string, run: ServiceMethod) =>
-      new ServedMethod(`${this.service}.${name}`, run, slots.get(name));
+      new ServedMethod(`${this.service}.${name}`, run, slots.get(name), waits.get(name));
     this.methods = new Map([...methods].map(([name, run]) => [name, served(name, run)]));
     this.loadReports.clear();
     this.counts.forgetStreaks();

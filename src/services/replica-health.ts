@@ -194,8 +194,8 @@ export class ReplicaHealth implements RouteRules {
     state.replica.succeeded();
   }
 
-  /** A call with a key is not counted, because no other replica gets its bad requests. */
-  failed(attempt: Attempt, error: unknown, hasKey: boolean): void {
+  /** A call with a key or a node is not counted, because no other replica gets its bad requests. */
+  failed(attempt: Attempt, error: unknown, isPinned: boolean): void {
     const { state, beganAt, isProbe } = attempt;
     if (ServiceError.is(error)) {
       state.errors += 1;
@@ -203,7 +203,7 @@ export class ReplicaHealth implements RouteRules {
     }
     state.replica.pending -= 1;
     const streaks = [state, state.replica];
-    const isCounted = !hasKey && isFault(error) && !this.#isImpatience(attempt, error);
+    const isCounted = !isPinned && isFault(error) && !this.#isImpatience(attempt, error);
     const others = isCounted ? this.#othersThan(state) : [];
     if (isCounted || ServiceError.is(error)) {
       for (const streak of streaks) streak.hasLastCallFailed = isCounted;

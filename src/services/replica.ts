@@ -9,7 +9,7 @@ import { serviceGroup } from '../actors/names/service-groups.ts';
 import { ActorLimitError, InvalidArgumentError, NameError } from '../errors/actors.ts';
 import { ClusterNotStartedError, preview } from '../errors.ts';
 import { SERVICES } from '../limits/services.ts';
-import { checkedSlots, type ReplicaOptions } from './concurrency.ts';
+import { checkedSlots, checkedWaits, type ReplicaOptions } from './concurrency.ts';
 import { checkedMethods, checkServiceName } from './methods.ts';
 import { ReplicaActor } from './replica-actor.ts';
 
@@ -63,6 +63,7 @@ export async function serve(
   checkServiceName('service', name);
   const methods = checkedMethods(name, given);
   const slots = checkedSlots(options, [...methods.keys()]);
+  const waits = checkedWaits(options, [...slots.keys()]);
   await actors.whenStarted();
   if (actors.isGathering) throw new ClusterNotStartedError();
   const node = actors.running();
@@ -82,7 +83,7 @@ export async function serve(
     if (!present) actor.stop();
     throw new NameError(name, 'full');
   }
-  actor.replace(methods, slots);
+  actor.replace(methods, slots, waits);
   node.replicas.set(name, actor);
   const replica = new ServiceReplica(actor);
   // A deploy may stop the previous replica as soon as this one reports that it is ready.

@@ -10,6 +10,8 @@ export class ServedMethod {
   readonly run: ServiceMethod;
   /** Undefined if `concurrency` does not limit the method. */
   readonly slots: Slots | undefined;
+  /** Undefined if only its timeout limits a call's wait for a slot. */
+  readonly maxWaitMs: number | undefined;
   load: Load = NO_LOAD;
   /**
    * The longest time that an asynchronous call has needed to succeed. Undefined before the first.
@@ -22,10 +24,11 @@ export class ServedMethod {
   /** When the last of those ended. It is updated only if the method has been overloaded. */
   #idleAt = 0;
 
-  constructor(fullName: string, run: ServiceMethod, slots: Slots | undefined) {
+  constructor(fullName: string, run: ServiceMethod, slots: Slots | undefined, maxWaitMs?: number) {
     this.fullName = fullName;
     this.run = run;
     this.slots = slots;
+    this.maxWaitMs = maxWaitMs;
   }
 
   entered(now: number): void {

@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { Actors } from '../actors/actors.ts';
-import { checkOptions } from '../actors/arguments.ts';
+import { checkNodeId, checkOptions } from '../actors/arguments.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../actors/association/deadlines.ts';
 import { onAbort } from '../actors/association/on-abort.ts';
@@ -18,11 +18,22 @@ import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
 import { isExiting } from '../system/signals.ts';
 import { outerCallOf } from './call-argument.ts';
-import { namedError, noReplicaError } from './call-errors.ts';
+import {
+  namedError,
+  noReplicaError,
+  noReplicaOnNodeError,
+  notRunningError,
+} from './call-errors.ts';
 import { KeyOrder } from './key-order.ts';
 import { KeyedCall } from './keyed-call.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
-import { readReply, writeRequest } from './protocol.ts';
+import {
+  hasLimitedWait,
+  readReply,
+  writeNodeRequest,
+  writeRequest,
+  writeWaitedRequest,
+} from './protocol.ts';
 import { ReplicaHealth } from './replica-health.ts';
 import { ServiceStream, type StreamItem } from './service-stream.ts';
 import { StreamReader } from './stream-reader.ts';
@@ -36,6 +47,12 @@ export interface ServiceAskOptions extends AskOptions {
    * to the same replica for all methods that it has, even if that replica keeps failing.
    */
   readonly by?: MemberChoice | undefined;
+  /**
+   * The id of the node whose replica gets the call, as `replicas$` lists it. It overrides `by`, and
+   * the call never goes to another replica. If that node has none, the call fails with
+   * `EmptyGroupError`.
+   */
+  readonly node?: string | undefined;
 }
 
 /**
@@ -83,7 +100,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
 
   /**
    * Emits the ids of the nodes that serve this service, on subscription and at each change. The
-   * list is empty while this node does not run.
+   * list is empty while this node does not run. A stopping node stays in the list while it waits
+   * for `waitUntil`, because it can then still be called with the option `node`.
    */
   get replicas$(): Observable<readonly NodeId[]> {
     const group = serviceGroup(this.name);
@@ -164,29 +182,41 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     const group = this.#groupOf(method);
     const outer = reader ? undefined : outerCallOf(given);
     const options: ServiceAskOptions = outer?.withoutSignal() ?? given;
-    checkAskOptions(options, 'by', 'meta');
-    const { by = this.#by, meta, signal, timeoutMs: givenMs = this.#timeoutMs } = options;
+    checkAskOptions(options, 'by', 'meta', 'node');
+    const { by = this.#by, meta, node, signal, timeoutMs: givenMs = this.#timeoutMs } = options;
     checkChoice(by);
     const request = new KeptMessage(writeRequest(method, input, meta));
+    if (node !== undefined) {
+      checkNodeId(node, 'node');
+      request.value = writeNodeRequest(request.value);
+    }
     let timeoutMs = timeLimitMs(reader && givenMs === undefined ? SERVICES.itemTimeoutMs : givenMs);
     const run = this.#actors.openLife;
-    if (!run) throw new ClusterNotStartedError();
+    if (!run) throw notRunningError(this.#actors.directory !== undefined);
     const { clock, counters } = run.ports;
     const { groups } = run.node.directory;
     const health = new ReplicaHealth(groups, clock, this.name, group);
-    const route = new GroupRoute(run, group, by, health);
-    let replica = route.choose();
-    const measured = counters.probe?.calling?.(this.name, method, replica !== undefined);
+    const route = node === undefined ? new GroupRoute(run, group, by, health) : undefined;
+    let replica = route
+      ? route.choose()
+      : groups.members(serviceGroup(this.name)).find(({ nodeId }) => nodeId === node);
+    const isKnown = route ? replica !== undefined : groups.members(group).length > 0;
+    const measured = counters.probe?.calling?.(this.name, method, isKnown);
     if (!replica) {
-      run.node.emptyAsks.add(group);
-      const error = noReplicaError(groups, this.name, method);
+      if (route) run.node.emptyAsks.add(group);
+      const error = route
+        ? noReplicaError(groups, this.name, method)
+        : noReplicaOnNodeError(groups, this.name, method, node);
       measured?.end(error);
       throw error;
     }
-    const deadline = clock.now() + timeoutMs;
+    const calledAt = clock.now();
+    const deadline = calledAt + timeoutMs;
     if (reader) reader.timeoutMs = timeoutMs;
     const keyed =
-      typeof by === 'object' ? new KeyedCall(KeyOrder.of(run.node, this.name), by.key) : undefined;
+      route && typeof by === 'object'
+        ? new KeyedCall(KeyOrder.of(run.node, this.name), by.key, group)
+        : undefined;
     for (;;) {
       const asked: Ref = replica;
       const attempt = health.begin(asked, deadline - timeoutMs);
@@ -215,17 +245,20 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       } catch (error) {
         const fault = reader?.hasLeft ? undefined : error;
         if (reader?.hasLeft && reader.hasReceived) health.succeeded(attempt);
-        else health.failed(attempt, fault, typeof by === 'object');
+        else health.failed(attempt, fault, !route || typeof by === 'object');
         timeoutMs = deadline - clock.now();
-        replica = timeoutMs > 0 ? route.chooseAfter(asked, error) : undefined;
+        replica = timeoutMs > 0 ? route?.chooseAfter(asked, error) : undefined;
         if (replica) {
           keyed?.refused();
+          if (hasLimitedWait(error))
+            request.value = writeWaitedRequest(request.value, clock.now() - calledAt);
           continue;
         }
         request.release();
         keyed?.end();
         measured?.end(fault);
-        throw namedError(error, `${this.name}.${method}`, asked, reader !== undefined);
+        const form = { isStream: !!reader, namesNode: !route, isLeaving: run.node.drain.isClosed };
+        throw namedError(error, `${this.name}.${method}`, asked, form);
       }
     }
   }

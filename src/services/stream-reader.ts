@@ -130,7 +130,7 @@ export class StreamReader implements ItemReceiver {
     items.dropUnread();
     if (this.#open) return;
     const error = new AskError(this.#replica.id, 'cancelled', 'yes', { cause });
-    items.end({ error: namedError(error, this.#name(), this.#replica, true) });
+    items.end({ error: namedError(error, this.#name(), this.#replica, { isStream: true }) });
   }
 
   item(index: unknown, value: unknown): void {

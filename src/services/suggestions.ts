@@ -28,6 +28,11 @@ export function suggestionFor(groups: GroupTable, service: string, method: strin
   return meant;
 }
 
+/** False also if the only replicas are stopping, and take no balanced calls. */
+export function hasMethods(groups: GroupTable, service: string): boolean {
+  return (knownIn(groups).services.get(service)?.methods.size ?? 0) > 0;
+}
+
 function knownIn(groups: GroupTable): Known {
   const last = KNOWN.get(groups);
   if (last?.version === groups.servicesVersion) return last;

@@ -6,6 +6,7 @@ import type { ActorNode } from '../actors/actor-node.ts';
 import type { IncomingAsks } from '../actors/association/incoming-asks.ts';
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { SERVICES } from '../limits/services.ts';
+import { FIXED } from '../limits.ts';
 import type { Timer } from '../ports.ts';
 import { runWithoutContext } from '../system/no-context.ts';
 import { CallLine } from './call-line.ts';
@@ -56,17 +57,19 @@ export class WaitingCalls {
     const { slots } = call.method;
     if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
     // With a slot that has become free, this call would overtake those that were handed back.
-    const mustFollow =
-      this.#isStopping && this.#handedBack.has(asks) && this.#hasOtherReplica(call);
+    const mustFollow = this.#isStopping && this.#handedBack.has(asks) && this.#canMove(call);
     if (!slots || (!mustFollow && slots.take())) {
       if (this.line.admits(call, call.readAt)) return call.start(call.readAt);
       this.line.add(new WaitingCall(this, call, asks, true));
       this.line.makeRoom();
-    } else if (this.#isStopping && this.#hasOtherReplica(call)) {
+    } else if (this.#isStopping && this.#canMove(call)) {
       this.#handedBack.add(asks);
       call.refuse('no_actor');
     } else if (slots.queue.bytes >= this.#maxQueueBytes) {
       this.host.loadReports.refused(call.request.method, 'full');
+      call.refuse('busy');
+    } else if (call.waitLeftMs(call.readAt) <= 0) {
+      this.host.loadReports.refused(call.request.method, 'overloaded');
       call.refuse('busy');
     } else {
       slots.queue.add(new WaitingCall(this, call, asks, false));
@@ -106,7 +109,7 @@ export class WaitingCalls {
     this.#isStopping = true;
     for (const waiting of this.all) {
       const { call, asks } = waiting;
-      const isMovable = call.method.slots !== undefined && this.#hasOtherReplica(call);
+      const isMovable = call.method.slots !== undefined && this.#canMove(call);
       if (isMovable) this.#handedBack.add(asks);
       if (isMovable || call.isEndless) waiting.refuse('no_actor');
     }
@@ -117,7 +120,9 @@ export class WaitingCalls {
     for (const waiting of this.all) waiting.refuse('no_actor');
   }
 
-  #hasOtherReplica({ request }: IncomingCall): boolean {
+  /** Whether another replica can take the call. */
+  #canMove({ request }: IncomingCall): boolean {
+    if (request.namesNode) return false;
     const { node, service } = this.host;
     const members = node.directory.groups.members(serviceGroup(service, request.method));
     return members.some(({ uid }) => uid !== node.self.uid);
@@ -132,6 +137,8 @@ class WaitingCall extends QueuedCall {
   readonly bytes: number;
   readonly #owner: WaitingCalls;
   readonly #timer: Timer = null;
+  /** Ends the wait for a slot after `maxWaitMs`. */
+  readonly #slotTimer: Timer = null;
   /** False while it waits for a slot. */
   isInLine: boolean;
 
@@ -147,8 +154,12 @@ class WaitingCall extends QueuedCall {
     owner.all.add(this);
     asks.waitingCount += 1;
     call.wait((now) => this.#abandoned(now));
-    if (!isOverloaded(call.method.load, call, call.readAt)) return;
     const { clock } = owner.host.node.ports;
+    if (!isInLine && call.method.maxWaitMs !== undefined) {
+      const leftMs = Math.min(Math.max(0, call.waitLeftMs(clock.now())), FIXED.maxTimerMs);
+      this.#slotTimer = clock.setTimeout(() => this.isInLine || this.#turnAway(), leftMs);
+    }
+    if (!isOverloaded(call.method.load, call, call.readAt)) return;
     const shed = () => isOverloaded(call.method.load, call, clock.now()) && this.#shed(clock.now());
     this.#timer = clock.setTimeout(shed, patienceMs(call));
   }
@@ -192,9 +203,13 @@ class WaitingCall extends QueuedCall {
   }
 
   #shed(now: number): void {
-    const { method, request } = this.call;
+    const { method } = this.call;
     method.load = afterRefusal(method.load, now);
-    this.#owner.host.loadReports.refused(request.method, 'overloaded');
+    this.#turnAway();
+  }
+
+  #turnAway(): void {
+    this.#owner.host.loadReports.refused(this.call.request.method, 'overloaded');
     this.refuse('busy');
   }
 
@@ -206,6 +221,8 @@ class WaitingCall extends QueuedCall {
   leave(): void {
     this.queue?.remove(this);
     if (this.#owner.all.delete(this)) this.asks.waitingCount -= 1;
-    this.#owner.host.node.ports.clock.clearTimeout(this.#timer);
+    const { clock } = this.#owner.host.node.ports;
+    clock.clearTimeout(this.#timer);
+    if (this.#slotTimer !== null) clock.clearTimeout(this.#slotTimer);
   }
 }

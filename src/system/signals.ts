@@ -11,6 +11,9 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const NPM_ADVICE =
   'npm may have repeated the first one. To avoid that, start the program with `node`, ' +
   'and not through `npm` or `npx`.';
+const LONGER_ADVICE =
+  'To wait longer, pass the promise of the handler to `Cluster.waitUntil`, and raise ' +
+  '`leaveTimeoutMs`.';
 /**
  * The key of the shared listener. It is global, because with two copies of the package, each would
  * see the other's listener and leave it to that one to exit the process.
@@ -30,6 +33,8 @@ type Work = {
   stayWhile(isNeeded: () => boolean): void;
   /** How long the node's stop waits for streams, or 0 if it has never read one. */
   streamsMs?(): number;
+  /** How long the node's stop waits for the promises of `waitUntil`, or 0 if none is pending. */
+  promisesMs?(): number;
 };
 type Hooks = Work & { readonly announce: Announce | undefined };
 
@@ -90,14 +95,14 @@ class Shutdown {
     );
     if (endsProcess) await this.#awaitPeers(announced);
     const late = await this.#requests.drain({ closesServers: endsProcess });
-    const streamsMs = endsProcess ? this.#streamsMs() : 0;
-    const streamsEndAt = systemClock.now() + streamsMs;
-    if (streamsMs === 0) await this.#warnOfLate(late, endsProcess);
+    const responsesMs = this.#responsesMs();
+    const responsesEndAt = systemClock.now() + responsesMs;
+    if (responsesMs === 0) await this.#warnOfLate(late, endsProcess);
     let isDrained = late === 0;
     if (endsProcess && isDrained && this.#requests.hasHttp2Servers && this.#haveWork())
       isDrained = await this.#stopAndCloseHttp2();
     else await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
-    if (streamsMs > 0) isDrained = await this.#sendStreams(streamsEndAt);
+    if (responsesMs > 0) isDrained = await this.#sendResponses(responsesEndAt);
     // A server is known only from its first connection, which may have arrived during the stop.
     if (endsProcess && isDrained) await this.#drainRequests(true);
     if (endsProcess) await this.#exit();
@@ -105,20 +110,24 @@ class Shutdown {
     await warnIfAlive(signal);
   }
 
-  #streamsMs(): number {
-    return Math.max(0, ...[...this.#stops.values()].map(({ streamsMs }) => streamsMs?.() ?? 0));
+  /** How long HTTP responses may continue while the nodes stop. */
+  #responsesMs(): number {
+    const limits = [...this.#stops.values()].flatMap(({ promisesMs, streamsMs }) => [
+      promisesMs?.() ?? 0,
+      this.endsProcess ? (streamsMs?.() ?? 0) : 0,
+    ]);
+    return Math.max(0, ...limits);
   }
 
   /**
-   * The call of a stream ends when its last item has arrived, but a slow client may still hold back
-   * the response that carries it. Resolves to whether all responses were sent in time.
+   * A slow client may hold back a response whose stream or handler has ended. Resolves to whether
+   * all responses were sent in time.
    */
-  async #sendStreams(deadline: number): Promise<boolean> {
+  async #sendResponses(deadline: number): Promise<boolean> {
     const count = await this.#requests.awaitUnsent(deadline);
     if (count === 0) return true;
     await warnOfCutOff(
-      `${httpRequests(count)} did not finish in time, and will be cut off. If a slow client was ` +
-        'reading a stream, raise `leaveTimeoutMs`.',
+      `${httpRequests(count)} did not finish in time, and will be cut off. ${LONGER_ADVICE}`,
     );
     return false;
   }
@@ -208,7 +217,7 @@ class Shutdown {
     const message = this.#requests.isHurried
       ? `${httpRequests(count)} ${outcome}, because of a second signal. ${NPM_ADVICE}`
       : `${httpRequests(count)} did not finish within ${FIXED.httpDrainMs} ms of the signal, and ${outcome}. ` +
-        'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
+        LONGER_ADVICE;
     await warnOfCutOff(message);
   }
 

@@ -67,6 +67,11 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
   /** Resolves once the caller knows that the replica has withdrawn. */
   const stop = async (subject: string) => {
     await arrived();
+    if (subject === 'node with a promise') {
+      first.cluster.waitUntil(once(gate, 'open'));
+      void first.cluster.stop();
+      return arrived();
+    }
     void (subject === 'node' ? first.cluster.stop() : replica.stop({ timeoutMs }));
     await firstValueFrom(shop.replicas$.pipe(filter(({ length }) => length === 1)));
   };
@@ -85,7 +90,7 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
   };
 }
 
-describe.each(['replica', 'node'])('while a %s stops', (subject) => {
+describe.each(['replica', 'node', 'node with a promise'])('while a %s stops', (subject) => {
   test('a newer call waits until the backlog of its key has started, but other keys do not', async () => {
     const { ask, otherKey, resume, started, stop } = await withBacklog();
     await ask('block');

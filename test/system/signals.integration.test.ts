@@ -234,6 +234,30 @@ test.for(Object.entries(ACCEPTED_REQUESTS))(
   },
 );
 
+test.for([
+  ['ends the process', ''],
+  ['has another listener', "process.on('SIGTERM', () => {});"],
+])(
+  'if the signal %s, a handler in `waitUntil` outlasts the wait for requests without a warning',
+  async ([, listener]) => {
+    const source = stoppingServer(
+      `${listener}
+      const client = dial().resume();
+      const response = await request(client);
+      const draining = new Promise((resolve) => cluster.actor.subscribe((snapshot) =>
+        snapshot.matches({ stopping: 'draining' }) && resolve()));
+      cluster.waitUntil(draining.then(() => new Promise((resolve) => setTimeout(resolve, 50))).then(() => {
+        result.push(cluster.getStatus());
+        response.end('late', () => (result.push('sent'), server.close(), client.destroy()));
+      }));
+      signal();`,
+      'http',
+      'leaveTimeoutMs: 600_000',
+    );
+    expect((await outcomeOf(source)).result).toEqual(['running', 'sent', 'stopped', 0]);
+  },
+);
+
 test('a node that only serves a service lets its HTTP/2 server close while a request runs', async () => {
   const code = `await cluster.actors.serve('stock', { count: () => 7 });
     http.connect(url).request().resume();

@@ -7,8 +7,10 @@
  * nodeUp and nodeDown wait until `start` has resolved. Each announcement ends before the next
  * begins, so all observers see the same order, even when a callback causes the next change.
  */
+
 import type { AnyActorRef } from 'xstate';
 import { oncePerTurn } from '../../actors/association/planned.ts';
+import { textOf } from '../../errors/short-text.ts';
 import type { DeadLetter } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -201,13 +203,10 @@ export class Reports implements CoreOwner {
   }
 
   /** Returns a function that reports an error or rejection of the named application callback. */
-  failureOf(observer: string): (error: unknown) => void {
+  failureOf(observer: string, problem = `${observer} callback threw`): (error: unknown) => void {
     return (error) => {
       this.event({ type: 'observer.failed', observer, error });
-      this.#warnProcess(
-        `${observer} callback threw: ${String(error)}`,
-        'CHARTMESH_OBSERVER_FAILED',
-      );
+      this.#warnProcess(`${problem}: ${textOf(error)}`, 'CHARTMESH_OBSERVER_FAILED');
     };
   }
 

@@ -76,6 +76,25 @@ test('`call.timeoutMs` includes the wait, and a call that expires in the line ne
   expect(outcomes.slice(4)).toEqual(['timeout', 'timeout']);
 });
 
+test('`maxWaitMs` does not refuse a call that has its slot, and waits for the thread', async () => {
+  const gate = new EventEmitter();
+  const { block, cluster } = await blocking({ work() {} });
+  const methods = {
+    work: async (waits: boolean) => (waits ? void (await once(gate, 'open')) : 'ran'),
+    stall() {
+      gate.emit('open');
+      block(MINUTE);
+    },
+  };
+  await cluster.actors.serve('shop', methods, {
+    concurrency: { work: 1 },
+    maxWaitMs: STOP_LIMIT_MS,
+  });
+  const shop = cluster.actors.service('shop', { timeoutMs: 10 * MINUTE });
+  const calls = [shop.ask('work', true), shop.ask('work', false), shop.ask('stall')];
+  expect(await Promise.all(calls)).toEqual([undefined, 'ran', undefined]);
+});
+
 test('a full line refuses nothing, but runs its oldest calls without a pause', async () => {
   const order: unknown[] = [];
   const { block, burst } = await blocking(

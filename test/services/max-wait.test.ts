@@ -45,9 +45,11 @@ describe('a call that finds no free slot', () => {
   });
 
   test('never waits with 0', async () => {
-    const { ask, occupy, outcome } = await world(1, 0);
-    await occupy(2);
-    expect(await outcome(ask(0))).toEqual(['busy', 0]);
+    const { ask, outcome } = await world(1, 0);
+    expect(await outcome(Promise.all([ask(0), ask(0)]))).toEqual([
+      ['n2', 0],
+      ['busy', 0],
+    ]);
   });
 
   test('runs to its end if it gets a slot in time', async () => {

@@ -134,13 +134,15 @@ describe('while a stop waits for a promise', () => {
   });
 
   test('its replica is listed and answers calls that name it, until the promise has settled', async () => {
-    const { node, outcome, stopped, users } = await held();
+    const { cluster, node, outcome, sim, users } = await held();
     const state = async () => [
       (await firstValueFrom(users.replicas$)).includes(node),
       await outcome(users.ask('who', 0, { node }).catch(({ name }) => name)),
     ];
     expect(await state()).toEqual([true, 'n2']);
-    await outcome(stopped);
+    users.ask('pause', 9_000, { node, timeoutMs: 60_000 }).catch(() => {});
+    await sim.advance(5_000);
+    expect(cluster.getStatus()).toBe('running');
     expect(await state()).toEqual([false, 'EmptyGroupError']);
   });
 

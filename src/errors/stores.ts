@@ -8,7 +8,7 @@ export type StoreOutcome = 'undone' | 'unknown';
 const STORE_ADVICE = {
   hints: {
     timeout:
-      'The store is slow, a chartmesh_* table is locked, or a synchronous standby is unavailable.',
+      "The store is slow, the node's own event loop is too busy to read its answers, a chartmesh_* table is locked, or a synchronous standby is unavailable.",
     unreachable: 'Start the store, or fix its connection settings.',
     connection_lost:
       'The store has restarted or the network failed: chartmesh retries automatically.',
@@ -52,7 +52,8 @@ const TEXTS: Record<StoreErrorReason, string> = {
  *   settings do not fit. If the cause is the number of connections or TLS, the error message names
  *   the setting to change.
  * - `connection_lost`: the server has crashed or restarted.
- * - `timeout`: a table is locked, or the synchronous standby is unavailable.
+ * - `timeout`: a table is locked, the synchronous standby is unavailable, or the node's own event
+ *   loop is too busy to read the answer.
  * - `read_only`: the database address points to a read-only standby server.
  * - `full`: the disk is full. Writes resume when there is space.
  * - `permission`: a privilege is missing, or row level security has no policy.

@@ -87,7 +87,7 @@ describe('a node without a `logger` prints one line with the cause and the remed
     await sim.advance(15_000);
     expect(lines).toEqual([
       expect.stringMatching(
-        /^chartmesh \[STORE_FAILED_TIMEOUT] entities wait for the memory store: .*The store is slow/,
+        /^chartmesh \[STORE_FAILED_TIMEOUT] entities wait for the memory store: .*The store is slow, the node's own event loop is too busy/,
       ),
       'chartmesh [STORE_RECOVERED] the memory store is available again: its entities resume',
     ]);

@@ -1,7 +1,7 @@
 // A replica and a caller of chartmesh, for the benchmark of overload.
 import { createCluster } from '../../dist/index.js';
 
-async function start(name, ports, seeds) {
+export async function start(name, ports, seeds, config = {}) {
   const cluster = createCluster();
   await cluster.start({
     nodeName: name,
@@ -9,6 +9,7 @@ async function start(name, ports, seeds) {
     port: ports[name],
     seeds: seeds.map((seed) => `127.0.0.1:${ports[seed]}`),
     clusterSecret: 'the secret of the benchmark of overload',
+    ...config,
   });
   return cluster;
 }

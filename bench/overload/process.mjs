@@ -5,6 +5,7 @@ import { METHODS, UNEQUAL_METHODS } from './methods.mjs';
 
 const SYSTEMS = {
   chartmesh: () => import('./chartmesh.mjs'),
+  machines: () => import('./machines.mjs'),
   moleculer: () => import('../peers/moleculer-overload.mjs'),
 };
 
@@ -26,6 +27,8 @@ runCommands({
       names.map((name) => system.startCaller({ ...trial, name }, timeoutMs)),
     );
   },
+
+  longestWait: () => system.longestWait(),
 
   /** Sends calls at fixed rates, whatever becomes of the earlier ones, and returns their outcomes. */
   async offer(phases) {

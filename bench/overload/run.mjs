@@ -1,19 +1,28 @@
-// Services above their capacity, and with one slow or frozen replica, beside Moleculer:
-//   npm run bench -- overload [--seconds 20] [--timeout 1000]
+// Services above their capacity, and with one slow or frozen replica, beside Moleculer. The
+// part `machines` overloads an actor, a room and entities, without and with a service in front:
+//   npm run bench -- overload [--seconds 20] [--timeout 1000] [--only machines]
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { withProcesses } from '../../harness/fleet.mjs';
-import { readOptions, whole } from '../../harness/options.mjs';
+import { readOptions, text, whole } from '../../harness/options.mjs';
 import { Packages } from '../../harness/packages.mjs';
+import { onServer } from '../durable/server.mjs';
 import { machine } from '../support/machine.mjs';
 import { CAPACITY, METHODS } from './methods.mjs';
 
-const { seconds, timeout: timeoutMs } = readOptions({
+const PARTS = { services: measureServices, machines: measureMachines };
+
+const {
+  seconds,
+  timeout: timeoutMs,
+  only,
+} = readOptions({
   seconds: whole(20, { max: 60 }),
   timeout: whole(1_000, { min: 100, max: 10_000 }),
+  only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
 });
 
 const PROGRAM = new URL('process.mjs', import.meta.url);
@@ -50,10 +59,13 @@ const AT_FAULT = [
   { label: 'moleculer', system: 'moleculer', options: {} },
 ];
 
-const packages = new Packages(fileURLToPath(new URL('../peers/', import.meta.url)));
-const problem = packages.install() ?? packages.problemOf('moleculer');
-if (problem !== null) console.log(`moleculer: skipped: ${problem}`);
-const isPresent = ({ system }) => system === 'chartmesh' || problem === null;
+const TARGETS = ['actor', 'room', 'one entity', '200 entities'];
+/** Where the service in front runs, and how many processes that takes beside the caller's. */
+const FRONTS = [
+  { label: 'none', front: false, processes: 1 },
+  { label: 'same process', front: true, processes: 1 },
+  { label: 'another process', front: true, processes: 2 },
+];
 
 const percent = (share) => Number((100 * share).toFixed(1));
 const countOf = (calls, outcome) => calls.filter((call) => call.outcome === outcome).length;
@@ -94,63 +106,114 @@ function runTogether(trials, callerCount, phases) {
       const connected = caller.ask('connect', trial, callers, timeoutMs);
       // Its failure is thrown below, once the other trials have started.
       connected.catch(() => {});
-      started.push({ caller, connected, last: servers.at(-1) });
+      started.push({ caller, connected, first: servers[0], last: servers.at(-1) });
     }
     await Promise.all(started.map(({ connected }) => connected));
     await sleep(SETTLE_MS);
     return await Promise.all(
-      started.map(async ({ caller, last }, index) => {
+      started.map(async ({ caller, first, last }, index) => {
         const trial = trials[index];
         if (trial.fault === 'frozen') setTimeout(() => last.kill('SIGSTOP'), FREEZE_AFTER_MS);
-        return { ...trial, calls: await caller.ask('offer', phases) };
+        const calls = await caller.ask('offer', phases);
+        const waitedMs = trial.system === 'machines' ? await first.ask('longestWait') : null;
+        return { ...trial, calls, waitedMs };
       }),
     );
   });
 }
 
-const missed = [];
-
-for (const { load, callers } of PEAKS) {
-  const trials = Object.keys(METHODS).flatMap((method) =>
-    AT_PEAK.filter(isPresent).map((contestant) => ({ ...contestant, methods: [method] })),
-  );
+/** Runs the trials through a peak of this load. Adds the measured shares to each. */
+async function runPeak(trials, { load, callers }, atOnce) {
   const phases = [{ rate: load * CAPACITY, ms: PEAK_MS }, AFTER_PEAK];
-  const title = `${percent(load)} % of the capacity for ${seconds} s, callers: ${callers}`;
   const results = [];
-  for (let first = 0; first < trials.length; first += TRIALS_AT_ONCE) {
-    const some = trials.slice(first, first + TRIALS_AT_ONCE);
-    results.push(...(await runTogether(some, callers, phases)));
+  for (let first = 0; first < trials.length; first += atOnce) {
+    results.push(...(await runTogether(trials.slice(first, first + atOnce), callers, phases)));
   }
-  const rows = results.map(({ label, methods, calls }) => {
+  return results.map(({ calls, ...trial }) => {
     const inPeak = calls.filter(({ endedAt }) => endedAt < PEAK_MS);
     const usedShare = inPeak.reduce((sum, { usedMs }) => sum + usedMs, 0) / PEAK_MS;
     const later = failedShare(calls.filter(({ sentAt }) => sentAt >= PEAK_MS + RECOVERY_MS));
-    if (label === 'chartmesh' && (usedShare < GOALS.usedShare || later > 0))
-      missed.push(`${methods[0]}, ${title}`);
-    return {
-      method: methods[0],
-      system: label,
+    const columns = {
       'capacity in successes, %': percent(usedShare),
       refused: countOf(calls, 'refused'),
       'other failures': countOf(calls, 'failed'),
       'failed after the peak, %': percent(later),
     };
+    return { ...trial, columns, hasKeptUp: usedShare >= GOALS.usedShare && later === 0 };
   });
-  console.log(title);
-  console.table(rows);
 }
 
-const faults = { slow: ['quick', 'quick', 'slow'], frozen: ['quick', 'quick', 'quick'] };
-const rows = [];
-for (const [fault, methods] of Object.entries(faults)) {
-  const trials = AT_FAULT.filter(isPresent).map((each) => ({ ...each, fault, methods }));
-  for (const { label, options, calls } of await runTogether(trials, 1, [WITH_FAULT])) {
-    if (options.by === 'leastPending' && failedShare(calls) >= GOALS.failedWithFault)
-      missed.push(`one ${fault} replica`);
-    rows.push({ 'one of three': fault, system: label, 'failed, %': percent(failedShare(calls)) });
+function titleOf({ load, callers }) {
+  return `${percent(load)} % of the capacity for ${seconds} s, callers: ${callers}`;
+}
+
+/** Like `measureMachines`, prints its tables and returns the missed goals. */
+async function measureServices() {
+  const packages = new Packages(fileURLToPath(new URL('../peers/', import.meta.url)));
+  const problem = packages.install() ?? packages.problemOf('moleculer');
+  if (problem !== null) console.log(`moleculer: skipped: ${problem}`);
+  const isPresent = ({ system }) => system === 'chartmesh' || problem === null;
+
+  const missed = [];
+  for (const peak of PEAKS) {
+    const trials = Object.keys(METHODS).flatMap((method) =>
+      AT_PEAK.filter(isPresent).map((contestant) => ({ ...contestant, methods: [method] })),
+    );
+    const results = await runPeak(trials, peak, TRIALS_AT_ONCE);
+    const rows = results.map(({ label, methods, columns, hasKeptUp }) => {
+      if (label === 'chartmesh' && !hasKeptUp) missed.push(`${methods[0]}, ${titleOf(peak)}`);
+      return { method: methods[0], system: label, ...columns };
+    });
+    console.log(titleOf(peak));
+    console.table(rows);
   }
-}
-console.table(rows);
 
+  const faults = { slow: ['quick', 'quick', 'slow'], frozen: ['quick', 'quick', 'quick'] };
+  const rows = [];
+  for (const [fault, methods] of Object.entries(faults)) {
+    const trials = AT_FAULT.filter(isPresent).map((each) => ({ ...each, fault, methods }));
+    for (const { label, options, calls } of await runTogether(trials, 1, [WITH_FAULT])) {
+      if (options.by === 'leastPending' && failedShare(calls) >= GOALS.failedWithFault)
+        missed.push(`one ${fault} replica`);
+      rows.push({ 'one of three': fault, system: label, 'failed, %': percent(failedShare(calls)) });
+    }
+  }
+  console.table(rows);
+  return missed;
+}
+
+async function measureMachines() {
+  const [peak] = PEAKS;
+  const results = await onServer((server) => {
+    const trials = TARGETS.flatMap((target, row) =>
+      FRONTS.map(({ label, front, processes }, column) => {
+        const store = { postgres: server.options, schema: `trial_${row}_${column}` };
+        const options = { target, front, ...(target.includes('entit') ? store : {}) };
+        return {
+          label,
+          system: 'machines',
+          options,
+          methods: Array(processes).fill('synchronous'),
+        };
+      }),
+    );
+    return runPeak(trials, peak, 2 * FRONTS.length);
+  });
+  console.log(titleOf(peak));
+  console.table(
+    results.map(({ label, options, columns, waitedMs }) => ({
+      asked: options.target,
+      'service in front': label,
+      ...columns,
+      'latest start, s': Number((waitedMs / 1_000).toFixed(1)),
+    })),
+  );
+  return results
+    .filter(({ options, hasKeptUp }) => options.front && !hasKeptUp)
+    .map(({ label, options }) => `${options.target} behind a service, ${label}`);
+}
+
+const missed = [];
+for (const part of only ? [only] : Object.keys(PARTS)) missed.push(...(await PARTS[part]()));
 for (const goal of missed) console.log(`missed goal: ${goal}`);
 console.log(JSON.stringify({ ...machine(), loadAverage: loadavg()[1] }));

@@ -122,8 +122,8 @@ describe('secrets and TLS', () => {
     await expect.poll(() => node.cluster.getConnectedNodes().map((each) => each.id)).toEqual([id]);
   });
 
-  test('the page says how long the previous secret stays valid', () => {
-    expect(sourceOf('docs/cluster/tls.md').replace(/\s+/g, ' ')).toContain(
+  test('docs/production/secrets.md says how long the previous secret stays valid', () => {
+    expect(sourceOf('docs/production/secrets.md').replace(/\s+/g, ' ')).toContain(
       `\`limits.secretGraceMs\` (${LIMITS.secretGraceMs / 60_000} minutes)`,
     );
   });

@@ -137,7 +137,7 @@ test.each([
   [
     'an inspecting function',
     expect.stringMatching(/^start -> .*"binding".*"running".*"stopping".*"stopped"\n$/s),
-    blockOf('docs/cluster/inspector.md', '// states.ts'),
+    blockOf('docs/cluster/inspection-events.md', '// states.ts'),
   ],
 ])('the program for %s prints its result and ends', async (_, printed, block) => {
   const counter = blockOf('docs/cluster/actors.md', '// counter.ts');

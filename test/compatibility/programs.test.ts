@@ -61,8 +61,8 @@ const SHOP = 'examples/shop';
 const NEXT = 'examples/next';
 /** Since 0.7.0, this example has web pages, and compiler options of its own. */
 const ROOMS = 'examples/rooms';
-/** This example compiles only with the AI SDK. */
-const AGENT = 'examples/agent';
+/** These examples compile only with the AI SDK. */
+const WITH_AI = ['examples/agent', 'examples/answers'];
 
 /**
  * The expected output of the example `orders`. The releases' own tests run it without SQLite, so
@@ -141,7 +141,7 @@ describeReleases('programs written for release', (release) => {
       // The `paths` of the release would lead the name of the package to its own sources.
       compilerOptions: { noErrorTruncation: true, paths: {}, types: ['node'] },
       include: [file],
-      exclude: [SHOP, NEXT, AGENT, ...(hasPages ? [ROOMS] : [])].filter(
+      exclude: [SHOP, NEXT, ...WITH_AI, ...(hasPages ? [ROOMS] : [])].filter(
         (each) => !file.startsWith(each),
       ),
     };

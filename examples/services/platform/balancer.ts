@@ -32,25 +32,23 @@ export class Balancer {
     if (previous.running > 0) await once(previous, 'drained');
   }
 
-  #forward({ method, url: path }: IncomingMessage, response: ServerResponse): void {
+  #forward(incoming: IncomingMessage, response: ServerResponse): void {
+    const { method, url: path, headers } = incoming;
     const target = this.#target;
     target.running += 1;
     response.once('close', () => {
       target.running -= 1;
       if (target.running === 0) target.emit('drained');
     });
-    const options = { host: '127.0.0.1', port: target.port, method, path, agent: false };
-    request(options, (answer) => {
-      response.writeHead(answer.statusCode ?? 502, {
-        'content-type': answer.headers['content-type'],
-      });
+    const options = { host: '127.0.0.1', port: target.port, method, path, headers, agent: false };
+    const outgoing = request(options, (answer) => {
+      response.writeHead(answer.statusCode ?? 502, answer.headers);
       finished(response, () => answer.destroy());
       answer.on('error', () => response.destroy()).pipe(response);
-    })
-      .on('error', ({ message }) => {
-        if (response.headersSent) response.destroy();
-        else response.writeHead(502).end(`${JSON.stringify({ error: message })}\n`);
-      })
-      .end();
+    });
+    incoming.pipe(outgoing).on('error', ({ message }) => {
+      if (response.headersSent) response.destroy();
+      else response.writeHead(502).end(`${JSON.stringify({ error: message })}\n`);
+    });
   }
 }

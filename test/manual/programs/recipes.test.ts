@@ -68,8 +68,10 @@ test.each(Object.entries(RECIPES))(
 );
 
 test('each recipe sets `requireNames: true`, and has no type cast except in the `types` of XState', () => {
-  // The agent's page shows parts of examples/agent, which has its own tests.
-  const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent)/.test(page)).flatMap(fencesOf);
+  // Two pages show parts of examples that have their own tests.
+  const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent|answers)/.test(page)).flatMap(
+    fencesOf,
+  );
   const programs = blocks.filter(({ language }) => language !== 'text');
   expect(programs).toHaveLength(37);
   for (const { code } of programs) {

@@ -6,8 +6,13 @@ import { PAGES } from '../../../harness/manual/blocks.ts';
 import { examplesOfPage, examplesOfSource, typeErrors } from './compile-examples.ts';
 import { sourceOf } from './load-source.ts';
 
-/** These pages need their framework's packages, so test/package compiles them in real projects. */
-const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md', 'docs/recipes/agent.md'];
+/** These pages need their framework's packages, so other tests compile them in real projects. */
+const IN_FRAMEWORKS = [
+  'docs/guides/nestjs.md',
+  'docs/guides/next.md',
+  'docs/recipes/agent.md',
+  'docs/recipes/answers.md',
+];
 
 /** The hand-written parts of the reference. */
 const RULES = 'scripts/reference/rules';

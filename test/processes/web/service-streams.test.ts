@@ -111,6 +111,7 @@ test('a rolling deploy of a relay and of the gateway cuts none of their open str
 test('a stopping gateway sends a whole download to a client that has held it back until the signal', async () => {
   const guide = await startGuide();
   await guide.cluster.actors.serve('ai', {
+    answer() {},
     async *download() {
       for (let index = 0; index < 200; index++) yield Buffer.alloc(50_000, 'x');
     },

@@ -1,0 +1,12 @@
+import { Cluster } from 'chartmesh';
+
+export const startNode = () =>
+  Cluster.start({
+    nodeName: String(process.env.NODE_NAME),
+    host: '127.0.0.1',
+    port: Number(process.env.NODE_PORT),
+    seeds: process.env.SEEDS,
+    clusterSecret: process.env.CHARTMESH_SECRET,
+    stopOnSignals: true,
+    leaveTimeoutMs: 120_000,
+  });

@@ -183,6 +183,12 @@ export class AskError extends ReasonError<AskReason> {
   }
 }
 
+export const WAIT_FOR_WORK =
+  'To let work finish during a stop, pass its promise to `Cluster.waitUntil`, and set `leaveTimeoutMs` to its duration.';
+
+/** The hint for `node_down` if the asking node is the one that leaves. */
+export const OWN_STOP = `The calling node is stopping, and makes no more calls. ${WAIT_FOR_WORK} Unless \`delivered\` is \`no\`, the call may have run.`;
+
 const DIAL_REMEDY =
   'A guest connects to each node that it calls, at the address in its id, so check that this host can reach that address, or set `advertiseHost` and `advertisePort` on that node.';
 

@@ -9,10 +9,12 @@ import {
   EmptyGroupError,
   isDialFailure,
   NotSerializableError,
+  OWN_STOP,
+  WAIT_FOR_WORK,
 } from '../errors/actors.ts';
 import { ClusterError, ClusterNotStartedError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { hasLimitedWait, withArgumentName } from './protocol.ts';
+import { withArgumentName } from './protocol.ts';
 import { hasMethods, suggestionFor } from './suggestions.ts';
 
 const NO_OTHER = 'and no other replica could take the call.';
@@ -49,11 +51,6 @@ const NODE_HINTS: typeof HINTS = {
   busy: 'The call has not run. That replica has too many waiting calls, running calls or unsent replies, so repeat the call later. `chartmesh doctor` shows the cause.',
 };
 
-const WAIT_FOR_WORK =
-  'To let work finish during a stop, pass its promise to `Cluster.waitUntil`, and set `leaveTimeoutMs` to its duration.';
-const OWN_STOP = `The calling node is stopping, and makes no more calls. ${WAIT_FOR_WORK} ${UNLESS_UNDELIVERED}`;
-const NO_SLOT =
-  'The call has not run, because it could not start within `maxWaitMs`. Repeat it later, or add replicas.';
 const CANNOT_STREAM = 'If that replica runs release 1.1.0, it cannot stream, so upgrade it.';
 const USE_STREAM = 'The method has returned a stream, so call it with `stream` instead of `ask`.';
 
@@ -90,7 +87,6 @@ export function namedError(given: unknown, name: string, replica: Ref, form: Cal
 function hintOf(error: AskError, { isLeaving, isStream, namesNode }: CallForm): string {
   if (isDialFailure(error)) return error.hint;
   if (isLeaving && error.reason === 'node_down') return OWN_STOP;
-  if (error.reason === 'busy' && hasLimitedWait(error)) return NO_SLOT;
   const nodeHint = namesNode && NODE_HINTS[error.reason];
   if (nodeHint) return nodeHint;
   const { message } = error.reason === 'not_serializable' ? fieldsOf(error.cause) : {};

@@ -9,6 +9,9 @@ import { fieldsOf, isPlain } from '../fields.ts';
  */
 const MAX_CHUNK_BYTES = 131_072;
 
+/** How many values of an unsent reply are searched for streams, since it may be large or cyclic. */
+const MAX_DISCARDED = 200;
+
 export interface ItemSource {
   next(): IteratorResult<unknown> | PromiseLike<IteratorResult<unknown>>;
   /** Ends the source, even while `next` is pending. */
@@ -91,15 +94,21 @@ export function discard(result: unknown): void {
   if (isStream(result)) close().catch(ignore);
 }
 
-/** Closes a value that is not sent, or the streams in its fields, as in `{ type, body }`. */
+/** Closes a value that is not sent, or the streams inside it, as in `{ files: [{ body }] }`. */
 export function discardAll(unsent: unknown): void {
-  try {
-    discard(unsent);
-    if (!isPlain(unsent)) return;
-    for (const name of Object.keys(unsent))
-      discard(Object.getOwnPropertyDescriptor(unsent, name)?.value);
-  } catch {
-    // A revoked proxy cannot be examined.
+  const parts = [unsent];
+  for (const part of parts) {
+    try {
+      discard(part);
+      const room = MAX_DISCARDED - parts.length;
+      if (room <= 0) continue;
+      if (Array.isArray(part)) parts.push(...part.slice(0, room));
+      if (!isPlain(part)) continue;
+      for (const name of Object.keys(part).slice(0, room))
+        parts.push(Object.getOwnPropertyDescriptor(part, name)?.value);
+    } catch {
+      // A revoked proxy cannot be examined.
+    }
   }
 }
 

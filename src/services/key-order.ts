@@ -21,8 +21,8 @@ export interface OrderedCall {
 /** The calls of a key that are pending on one replica. */
 export interface SentCalls {
   readonly replica: Ref;
-  /** The group of the oldest one's method, which the replica leaves when it begins to stop. */
-  readonly methodGroup: string;
+  /** The groups of their methods. A stopping replica leaves those that another one can serve. */
+  readonly methodGroups: Set<string>;
   /** Oldest first. */
   readonly pending: Set<OrderedCall>;
   /** Whether the replica has returned one of them, as it does just before it withdraws. */
@@ -88,8 +88,11 @@ export class KeyOrder {
     for (const call of calls) call.group();
   }
 
-  hasWithdrawn({ methodGroup, replica }: SentCalls): boolean {
-    return !this.node.directory.groups.members(methodGroup).some((each) => each.equals(replica));
+  hasWithdrawn({ methodGroups, replica }: SentCalls): boolean {
+    const { groups } = this.node.directory;
+    return [...methodGroups].some(
+      (name) => !groups.members(name).some((ref) => ref.equals(replica)),
+    );
   }
 
   /** Resolves once our calls on that node have started. Earlier releases refuse the question. */

@@ -107,12 +107,13 @@ export class KeyedCall implements OrderedCall {
     const open = [...calls.sent].find((each) => each.replica.equals(replica) && !each.haveStarted);
     this.#sent = open ?? {
       replica,
-      methodGroup: this.#methodGroup,
+      methodGroups: new Set(),
       pending: new Set(),
       hasRefused: false,
       haveStarted: undefined,
     };
     this.#sent.pending.add(this);
+    this.#sent.methodGroups.add(this.#methodGroup);
     calls.sent.add(this.#sent);
     this.#stopWaiting(calls);
   }

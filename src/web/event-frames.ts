@@ -22,6 +22,9 @@ export class EventFrames implements FrameSource {
   #timer: Timer;
   #state: 'open' | 'unread' | 'over' = 'open';
 
+  /** Set if the sink has no limit of its own for a client that stops reading. */
+  limitsStalls = false;
+
   constructor(source: ItemSource, report: (error: unknown) => void, clock: Clock) {
     this.#source = source;
     this.#report = report;
@@ -37,10 +40,7 @@ export class EventFrames implements FrameSource {
       if (!hasLeft) throw error;
     });
     // A framework may drop a response without cancelling its body, as Hono does for HEAD.
-    this.#after(WEB.stalledMs, () => {
-      this.cancel();
-      this.#state = 'unread';
-    });
+    this.#endUnlessRead();
     void this.#copy(first.catch(this.#failed), hasArrived);
   }
 
@@ -90,6 +90,14 @@ export class EventFrames implements FrameSource {
     this.#clock.clearTimeout(this.#timer);
     this.#sink = undefined;
     if (sink.write(frame)) this.resume(sink);
+    else if (this.limitsStalls && !this.#sink) this.#endUnlessRead();
+  }
+
+  #endUnlessRead(): void {
+    this.#after(WEB.stalledMs, () => {
+      this.cancel();
+      this.#state = 'unread';
+    });
   }
 
   #end(sink: FrameSink, last: string): void {

@@ -74,7 +74,7 @@ export async function sendEvents(
 /**
  * Like `sendEvents`, but resolves to a `Response`, which a handler of Fastify, Hono
  * or Next.js can return. It cannot see the request, so it also reads the stream for HEAD. If
- * nobody begins to read the body within 30 s, it ends the stream.
+ * nobody reads the body for 30 s, it ends the stream.
  *
  * @throws InvalidArgumentError
  */
@@ -83,6 +83,7 @@ export async function eventResponse(
   options: EventOptions = {},
 ): Promise<Response> {
   const frames = framesOf(items, options);
+  frames.limitsStalls = true;
   await frames.start(true);
   return responseOf({ status: 200, headers: HEADERS, body: frames });
 }

@@ -2,6 +2,8 @@
 import { EventEmitter, once } from 'node:events';
 import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import type { ClusterConfig, ServiceAskOptions } from '../../src/index.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { LocalNode } from '../support/local-node.ts';
@@ -43,6 +45,15 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
     const { note: _, ...rest } = methodsOf('first');
     return first.cluster.actors.serve('shop', rest);
   };
+  /** A node with entities stays in the group of a method that no other replica has. */
+  const addEntitiesAndOwnMethod = async () => {
+    const kind = defineKind({ name: 'carts', machine: createMachine({}) });
+    await entities(first.cluster, kind, { store: memoryStore() }).create('c');
+    await first.cluster.actors.serve('shop', {
+      ...methodsOf('first'),
+      own: () => once(gate, 'open'),
+    });
+  };
   const otherReplica = await serveOther();
   const shop = caller.cluster.actors.service('shop', { timeoutMs });
   const keys: string[] = [];
@@ -76,6 +87,7 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
     await firstValueFrom(shop.replicas$.pipe(filter(({ length }) => length === 1)));
   };
   return {
+    addEntitiesAndOwnMethod,
     ask,
     arrived,
     dropNote,
@@ -124,6 +136,20 @@ describe.each(['replica', 'node', 'node with a promise'])('while a %s stops', (s
     resume();
     expect([await foreign, await running]).toEqual(['first', []]);
   });
+});
+
+test('a newer call also waits if the oldest pending call has a method that only the stopping replica has', async () => {
+  const { addEntitiesAndOwnMethod, ask, otherKey, resume, started, stop } = await withBacklog();
+  await addEntitiesAndOwnMethod();
+  const own = ask('own');
+  await ask('block');
+  const earlier = ask('note', 1);
+  await stop('node');
+  const newer = ask('note', 2);
+  await ask('note', 'another key', { by: { key: otherKey } });
+  resume();
+  await Promise.all([own, earlier, newer]);
+  expect(started).toEqual(['another key on other', '1 on first', '2 on other']);
 });
 
 test('a call that comes back from a replica which is still listed waits for the earlier calls there', async () => {

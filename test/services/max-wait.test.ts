@@ -31,7 +31,7 @@ async function world(replicas: number, maxWaitMs: ReplicaOptions['maxWaitMs']) {
 }
 
 describe('a call that finds no free slot', () => {
-  test('fails as `busy` after `maxWaitMs`, with a hint and a warning', async () => {
+  test('fails as `busy` after `maxWaitMs`, with a cause and a warning', async () => {
     const { eventsOn, occupy, outcome, timed, users } = await world(1, 500);
     const warnings = eventsOn(2, 'warning');
     await occupy(2);
@@ -39,7 +39,7 @@ describe('a call that finds no free slot', () => {
     expect(await outcome(timed(call))).toEqual(['busy', 5]);
     expect(await outcome(call)).toMatchObject({
       delivered: 'no',
-      hint: 'The call has not run, because it could not start within `maxWaitMs`. Repeat it later, or add replicas.',
+      cause: { code: 'MAX_WAIT' },
     });
     expect(warnings).toMatchObject([{ code: 'CHARTMESH_SERVICE_OVERLOADED' }]);
   });

@@ -563,13 +563,15 @@ describe('`ask` of a method that streams', () => {
     await expect.poll(() => streams.map(({ closed }) => closed)).toEqual([true, true]);
   });
 
-  test('survives the read stream of a missing file in a field, and closes it', async () => {
+  test('survives the read stream of a missing file inside a reply, and closes it', async () => {
     const { cluster } = await LocalNode.start({ nodeName: 'replica' });
     const streams: Readable[] = [];
     const { proxy, revoke } = Proxy.revocable({}, {});
     revoke();
     const body = () => streams[streams.push(createReadStream('/no/such/file')) - 1];
-    await cluster.actors.serve('files', { get: async () => ({ body: body(), proxy }) });
+    await cluster.actors.serve('files', {
+      get: async () => ({ proxy, files: [{ body: body() }] }),
+    });
     const reply = cluster.actors.service('files').ask('get');
     await expect(reply).rejects.toMatchObject({ reason: 'not_serializable' });
     await expect.poll(() => streams[0]?.closed).toBe(true);

@@ -1,7 +1,10 @@
 /** `Cluster.waitUntil`: work that a stop waits for. */
+import { EventEmitter, once } from 'node:events';
 import { firstValueFrom } from 'rxjs';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
+import { askNode } from '../../src/cli/call/nodes.ts';
+import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { type ClusterEvent, InvalidArgumentError } from '../../src/index.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { hang, simulated } from './simulated.ts';
@@ -81,6 +84,14 @@ describe('a stop', () => {
     await outcome(on(2).spawn('saver'));
     cluster.waitUntil(pause(9_500).then(() => order.push('promise')));
     expect([await outcome(stop()), order, warnings()]).toEqual([11, ['promise', 'terminate'], []]);
+  });
+
+  test('does not wait again for a late promise after a `terminate`', async () => {
+    const { cluster, on, outcome, stop } = await world();
+    on(2).behaviors.register('saver', { ...SERVER, terminate() {} });
+    await outcome(on(2).spawn('saver'));
+    cluster.waitUntil(hang());
+    expect(await outcome(stop())).toBe(10);
   });
 
   test('moves a singleton only after the promise', async () => {
@@ -168,6 +179,47 @@ describe('while a stop waits for a promise', () => {
   });
 });
 
+describe('a node with entities', () => {
+  async function withEntities() {
+    const store = memoryStore();
+    const replica = await LocalNode.start({
+      nodeName: 'a',
+      store,
+      guestsMayManage: true,
+      leaveTimeoutMs: 600_000,
+    });
+    const { cluster } = await LocalNode.start({ nodeName: 'b', seeds: [replica.id] });
+    const chats = entities(
+      replica.cluster,
+      defineKind({ name: 'chats', machine: createMachine({}) }),
+    );
+    await chats.create('c');
+    await replica.cluster.actors.serve('users', { who: () => 'a' });
+    const users = cluster.actors.service('users');
+    const gate = new EventEmitter();
+    replica.cluster.waitUntil(once(gate, 'open'));
+    onTestFinished(() => void gate.emit('open'));
+    const hasWithdrawn = () =>
+      expect.poll(() => users.ask('who').catch(({ name }) => name)).toBe('EmptyGroupError');
+    return { chats, cluster, hasWithdrawn, replica, users };
+  }
+
+  test('gets no balanced calls while it waits for a promise, even as the last replica', async () => {
+    const { hasWithdrawn, replica, users } = await withEntities();
+    void replica.cluster.stop();
+    await hasWithdrawn();
+    expect(await users.ask('who', 0, { node: replica.id })).toBe('a');
+  });
+
+  test('keeps its entities during that wait after a remote drain', async () => {
+    const { chats, cluster, hasWithdrawn, replica } = await withEntities();
+    await askNode(cluster, replica.cluster.getLocalNodeId(), ['drain'], {});
+    await hasWithdrawn();
+    await chats.create('d', undefined, { timeoutMs: 5_000 });
+    expect((await chats.get('d').snapshot())?.status).toBe('active');
+  });
+});
+
 describe('the runs of a node', () => {
   test('a promise that is given before the start delays the stop, but not that of the next run', async () => {
     const { cluster, outcome, sim, stop } = await world();
@@ -217,12 +269,20 @@ describe('a call that fails because its own node stops', () => {
       expect(text).toContain(`The calling node is stopping, and makes no more calls. ${ADVICE}`);
   });
 
-  test('also blames it if the call belongs to a promise that has outlasted the limit', async () => {
-    const { cluster, on, outcome, stop } = await world();
-    await outcome(on(3).serve('slow', { hang }));
-    const call = on(2).service('slow').ask('hang', 0, { timeoutMs: 60_000 });
-    cluster.waitUntil(hang());
-    void stop();
+  test('also blames it in an ask to an actor, and if a late promise has outlasted the limit', async () => {
+    const { cluster, on, outcome, sim, stop } = await world();
+    on(3).behaviors.register('slow', hang);
+    const slow = await outcome(
+      on(2).spawn('slow', { on: sim.node('n3').cluster.getLocalNodeId() }),
+    );
+    let call: Promise<unknown> = Promise.resolve();
+    const terminate = () => {
+      cluster.waitUntil(hang());
+      call = slow.ask(0, { timeoutMs: 60_000 }).catch((error: unknown) => error);
+    };
+    on(2).behaviors.register('saver', { ...SERVER, terminate });
+    await outcome(on(2).spawn('saver'));
+    await outcome(stop());
     expect((await outcome(call)).hint).toContain('The calling node is stopping');
   });
 

@@ -84,3 +84,16 @@ test('a stream whose response nobody begins to read is ended after 30 s, and the
   await advance(60_000);
   expect([written, seen.isClosed]).toEqual([[FAILED], true]);
 });
+
+test('with `limitsStalls`, a stream whose client stops reading is ended after 30 s', async () => {
+  const { advance, seen, items, frames, started, sink } = streamOf();
+  frames.limitsStalls = true;
+  seen.isReady = false;
+  items?.enqueue(1);
+  await started;
+  frames.resume(sink);
+  await advance(29_999);
+  expect(seen.isCancelled).toBe(false);
+  await advance(1);
+  expect(seen.isCancelled).toBe(true);
+});

@@ -11,7 +11,8 @@ import { askNode, findNode } from '../call/nodes.ts';
 
 class NotLeftError extends ClusterError {
   readonly code = 'NOT_LEFT';
-  readonly hint = 'Run `chartmesh members`. If the node is still listed, end its process.';
+  readonly hint =
+    'Run `chartmesh members`. A node may wait for calls and for `waitUntil` as long as its `leaveTimeoutMs`. If it is still listed after that, end its process.';
 }
 
 class LastNodeError extends ClusterError {

@@ -164,12 +164,13 @@ function overloadedIn({ name: service, replicas }: SurveyedService): readonly Ov
   });
 }
 
-function missingIn({ name, replicas, methods }: SurveyedService): readonly MissingReplica[] {
+function missingIn({ name, methods }: SurveyedService): readonly MissingReplica[] {
   const called = methods.filter(({ missed }) => missed);
   if (called.length === 0) return [];
   return [
     {
-      trouble: replicas.length === 0 ? 'no_replica' : 'no_method',
+      // A replica that waits for `waitUntil` is listed, but has no methods.
+      trouble: methods.some(({ nodes }) => nodes.length > 0) ? 'no_method' : 'no_replica',
       service: name,
       methods: called.map((method) => method.name),
       ...sumOfMissed(called.flatMap(({ missed }) => missed ?? [])),

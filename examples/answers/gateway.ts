@@ -6,7 +6,7 @@ import { firstValueFrom } from 'rxjs';
 import type { methods } from './chat.ts';
 import { startNode } from './node.ts';
 
-const chat = Cluster.actors.service<typeof methods>('chat');
+const chat = Cluster.actors.service<typeof methods>('chat', { by: 'leastPending' });
 
 async function locate(id: string) {
   const nodes = await firstValueFrom(chat.replicas$);

@@ -91,7 +91,7 @@ export async function eventResponse(
 function framesOf(items: unknown, options: unknown): EventFrames {
   const { onError = warn, ...others } = fieldsOf(options);
   const [other] = Object.keys(others);
-  if (!isStream(items)) throw wrong('items', 'an async iterable, such as a stream', items);
+  if (!isStream(items)) throw wrong('items', 'a stream or an async iterable, not a promise', items);
   if (typeof options !== 'object') throw wrong('options', 'an object', options);
   if (typeof onError !== 'function') throw wrong('onError', 'a function', onError);
   if (other !== undefined) throw wrong(other, 'omitted: the only option is onError', others[other]);

@@ -20,7 +20,9 @@ export function warnOfFailure(what: string, error: unknown): void {
 function describe(error: unknown): string {
   const inspected = (thrown: unknown) => inspect(withoutRequests(thrown, isSecretName));
   if (!ClusterError.is(error)) return inspected(error);
-  const summary = `${error.code}: ${error.message}. ${error.hint}`;
+  // The message of a failed call already ends with its hint.
+  const hint = `${error.message}.`.endsWith(error.hint) ? '' : ` ${error.hint}`;
+  const summary = `${error.code}: ${error.message}.${hint}`;
   if (error.cause === undefined) return summary;
   return redactedText(`${summary} Cause: ${inspected(error.cause)}`, isSecretName);
 }

@@ -9,6 +9,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import Fastify from 'fastify';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ClusterNotStartedError } from '../../src/index.ts';
 import { type EventOptions, eventResponse, sendEvents, toNode } from '../../src/web/index.ts';
 import { serve } from './to-node.fixtures.ts';
 
@@ -120,6 +121,21 @@ test.each([
   await expect
     .poll(() => warn.mock.calls)
     .toEqual([[expect.stringContaining(message), { code: 'CHARTMESH_WEB_FAILED' }]]);
+});
+
+test.each([
+  ['It failed: Try again', ': It failed: Try again."'],
+  ['It failed', ': It failed. Try again."'],
+])('the warning about an error with the message "%s" gives its hint once', async (message, end) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const error = Object.assign(new ClusterNotStartedError(), { message, hint: 'Try again.' });
+  async function* items() {
+    yield 1;
+    throw error;
+  }
+  await (await eventResponse(items())).text();
+  await expect.poll(() => warn.mock.calls[0]?.[0]).toContain(end);
 });
 
 test('a first item that JSON would empty rejects, and ends the source', async () => {

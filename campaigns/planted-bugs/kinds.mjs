@@ -128,7 +128,7 @@ export const KIND_MUTANTS = [
     edits: [
       edit(
         'src/durable/scheduler/inbox-poll.ts',
-        'else if (!waking.add(key, true)) this.#mustPollAgain = true;',
+        "else if (!waking.add(key, 'creation')) this.#mustPollAgain = true;",
         '',
       ),
     ],
@@ -175,11 +175,11 @@ export const KIND_MUTANTS = [
       ),
       edit(
         'src/durable/scheduler/entity-table.ts',
-        'if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();',
+        'if (!this.#wakers.get(kind)?.waking.add(key, cause)) this.poll.soon();',
         `const row = globalThis.copies.get(kind + '/' + key);
          if (row) this.entity(kind, key)?.add({ type: 'row', row }, null);
          globalThis.copies.delete(kind + '/' + key);
-         if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();`,
+         if (!this.#wakers.get(kind)?.waking.add(key, cause)) this.poll.soon();`,
       ),
       edit(
         QUEUE,

@@ -28,7 +28,7 @@ export interface ScanHost {
   readonly store: Pick<StoreSession, 'due'>;
   readonly clock: Clock;
   /** The kind's queue of entities to load. */
-  readonly waking: { add(key: string, hasRows: boolean): boolean; room(): Promise<void> };
+  readonly waking: { add(key: string, cause: 'due'): boolean; room(cause: 'due'): Promise<void> };
   /**
    * Whether the scan must wake this entity, which is stored as waiting for a concurrency permit.
    * True if the entity is not loaded, and none of its steps is in this node's queues for permits.
@@ -100,9 +100,9 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
     do {
       const page = await this.#page(shards, last);
       for await (const entity of this.#leftToWake(page)) {
-        await waking.room();
+        await waking.room('due');
         if (this.#isStopped) return;
-        waking.add(entity.key, false);
+        waking.add(entity.key, 'due');
         woken += 1;
         if (woken < roundEnd) continue;
         roundEnd += 2 * woken;

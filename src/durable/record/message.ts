@@ -88,6 +88,8 @@ export interface Outgoing {
   readonly key: string;
   readonly once: string | null;
   readonly body: Uint8Array;
+  /** True if the message asks for the creation of the entity. This is not stored. */
+  readonly isCreation?: boolean;
 }
 
 const codec = new RecordCodec(NOTHING_FOREIGN);

@@ -39,10 +39,17 @@ const KEYS_PER_NOTIFICATION = 50;
  */
 const CONGESTED_BYTES = 1_048_576;
 
+/** A row that has been inserted into the inbox of an entity. */
+export interface NewRow {
+  readonly key: string;
+  /** True for a `create` and for the request of a child, which wait behind other creations. */
+  readonly isCreation?: boolean | undefined;
+}
+
 export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
   /** Called when the inbox has new rows for these entities. */
-  notified(kind: string, keys: readonly string[]): void;
+  notified(kind: string, rows: readonly NewRow[]): void;
   /** Called when another node reports that the `limit()` with this name has free permits. */
   offered(limit: string): void;
   /**
@@ -228,12 +235,15 @@ export class EntityMesh implements EndpointHandler {
 
   /**
    * Notifies a node of new inbox rows for these keys. If the notification is lost, that node finds
-   * the rows with its next poll of the inbox.
+   * the rows with its next poll of the inbox. The frame ends with a list that says which rows are
+   * not creations. Releases up to 1.2.0 neither send nor read that list.
    */
-  notifyKeys(node: string, kind: string, keys: readonly string[]): void {
+  notifyKeys(node: string, kind: string, rows: readonly NewRow[]): void {
     const endpoint = this.routes.endpointOf(node);
-    for (let at = 0; endpoint && at < keys.length; at += KEYS_PER_NOTIFICATION) {
-      trySend(endpoint, [FRAME.notification, 0, kind, keys.slice(at, at + KEYS_PER_NOTIFICATION)]);
+    for (let at = 0; endpoint && at < rows.length; at += KEYS_PER_NOTIFICATION) {
+      const part = rows.slice(at, at + KEYS_PER_NOTIFICATION);
+      const [keys, areEvents] = [part.map(({ key }) => key), part.map((row) => !row.isCreation)];
+      trySend(endpoint, [FRAME.notification, 0, kind, keys, areEvents]);
     }
   }
 
@@ -277,7 +287,7 @@ export class EntityMesh implements EndpointHandler {
 
   received(message: unknown, association: Association): void {
     if (!Array.isArray(message)) return;
-    const [frame, number, third, fourth] = message;
+    const [frame, number, third, fourth, fifth] = message;
     if (typeof number !== 'number') return;
     if (frame === FRAME.answer) return this.#done(number, readAnswer(message));
     if (frame === FRAME.ownership) {
@@ -293,9 +303,10 @@ export class EntityMesh implements EndpointHandler {
       return this.#host.offered(third);
     }
     if (frame === FRAME.notification && isString(third) && Array.isArray(fourth)) {
+      const rows = fourth.map((key, index) => ({ key, isCreation: fifth?.[index] !== true }));
       return this.#host.notified(
         third,
-        fourth.filter((key) => keyFault(key) === null),
+        rows.filter(({ key }) => keyFault(key) === null),
       );
     }
     if (frame !== FRAME.request || typeof third !== 'number') return;

@@ -102,7 +102,7 @@ export class Alarms {
   }
 
   #wake(key: string): void {
-    if (!this.#waking.add(key, false)) this.#nextPoll.setWithin(RETRY_MS);
+    if (!this.#waking.add(key, 'due')) this.#nextPoll.setWithin(RETRY_MS);
   }
 
   /**
@@ -135,7 +135,7 @@ export class Alarms {
     let last: DueEntity | undefined;
     let timers = 0;
     for (let isComplete = false; !isComplete && !this.#isStopped; ) {
-      await this.#waking.room();
+      await this.#waking.room('due');
       const found = await this.#store.due([...shards.values()], before, PAGE, last);
       const now = this.#clock.wallNow();
       for (const { kind, key, shard, due, isUnreadable } of this.#isStopped ? [] : found) {

@@ -8,6 +8,7 @@ import type { Clock } from '../../ports.ts';
 import type { Entity } from '../entity/entity.ts';
 import { Alarm } from '../support/timers.ts';
 import type { LoadWindow } from './load-window.ts';
+import { type Cause, WakeQueue, type WakeQueueHost } from './wake-queue.ts';
 
 /**
  * Maximum number of entities that were woken through this queue and are working at once, including
@@ -19,11 +20,6 @@ const MAX_ACTIVE = 1_000;
  * deadlock, because it may be waiting for an entity that is still in this queue.
  */
 const SLOT_TIMEOUT_MS = 1_000;
-/**
- * Maximum number of queued keys, at about 200 bytes each. Further keys are dropped, and the next
- * poll of the store finds those entities again.
- */
-const MAX_WAITING = 20_000;
 
 /** Wakes the entity with this key, and returns it. Returns null if this node does not serve it. */
 type Wake = (key: string, hasRows: boolean) => Entity | null;
@@ -32,8 +28,7 @@ export class Waking {
   readonly #clock: Clock;
   readonly #wake: Wake;
   readonly #awake: (key: string) => Entity | undefined;
-  /** The queued keys in arrival order, each with whether the inbox has rows for it. */
-  readonly #waiting = new Map<string, boolean>();
+  readonly #waiting: WakeQueue;
   /**
    * The woken entities that count against `MAX_ACTIVE`, each with the time at which it was woken,
    * oldest first.
@@ -41,7 +36,7 @@ export class Waking {
   readonly #woken = new Map<Entity, number>();
   readonly #loading: LoadWindow<Entity>;
   readonly #alarm: Alarm;
-  #whenRoom: (() => void)[] = [];
+  readonly #whenRoom = new Map<() => void, Cause>();
   #isWaking = false;
 
   constructor(
@@ -49,7 +44,9 @@ export class Waking {
     loading: LoadWindow<Entity>,
     wake: Wake,
     awake: (key: string) => Entity | undefined,
+    isActive: WakeQueueHost['isActive'],
   ) {
+    this.#waiting = new WakeQueue({ isActive, grown: () => this.#wakeNext() });
     this.#clock = clock;
     this.#loading = loading;
     this.#wake = wake;
@@ -71,14 +68,11 @@ export class Waking {
   }
 
   /** Wakes the entity, or queues its key. Returns false if the queue is full. */
-  add(key: string, hasRows: boolean): boolean {
+  add(key: string, cause: Cause): boolean {
     const awake = this.#awake(key);
-    if (awake) awake.wakeForStoredWork(hasRows);
-    else if (this.#waiting.size >= MAX_WAITING && !this.#waiting.has(key)) return false;
-    else {
-      this.#waiting.set(key, hasRows || this.#waiting.get(key) === true);
-      this.#wakeNext();
-    }
+    if (awake) awake.wakeForStoredWork(cause !== 'due');
+    else if (this.#waiting.add(key, cause)) this.#wakeNext();
+    else return false;
     return true;
   }
 
@@ -87,15 +81,16 @@ export class Waking {
 
   /**
    * True if the queue is short enough that a poll of the store may read its next page of entities.
+   * Due keys are counted separately, so that a long inbox does not pause the poll for timers.
    */
-  get hasRoom(): boolean {
-    return this.#waiting.size <= MAX_ACTIVE;
+  hasRoom(cause: Cause): boolean {
+    return this.#waiting.sizeOf(cause) <= MAX_ACTIVE;
   }
 
   /** Resolves when the queue is short enough for a poll to read more entities (`hasRoom`). */
-  room(): Promise<void> {
-    if (this.hasRoom) return Promise.resolve();
-    return new Promise((resolve) => this.#whenRoom.push(resolve));
+  room(cause: Cause): Promise<void> {
+    if (this.hasRoom(cause)) return Promise.resolve();
+    return new Promise((resolve) => this.#whenRoom.set(resolve, cause));
   }
 
   /**
@@ -118,9 +113,8 @@ export class Waking {
     // Guard against reentry: waking an entity may unload another, which calls `rested`.
     if (this.#isWaking) return;
     this.#isWaking = true;
-    for (const [key, hasRows] of this.#waiting) {
-      if (this.isAtCapacity || !this.#loading.hasRoom) break;
-      this.#waiting.delete(key);
+    while (this.#waiting.size > 0 && !this.isAtCapacity && this.#loading.hasRoom) {
+      const { key, hasRows } = this.#waiting.take();
       const isAsleep = this.#awake(key) === undefined;
       const entity = this.#wake(key, hasRows);
       if (entity && isAsleep) this.#loading.enter(entity);
@@ -129,7 +123,9 @@ export class Waking {
     this.#isWaking = false;
     if (this.#waiting.size > 0) this.#alarm.setWithin(SLOT_TIMEOUT_MS / 10);
     else this.#alarm.stop();
-    if (this.hasRoom) for (const resolve of this.#whenRoom.splice(0)) resolve();
+    for (const [resolve, cause] of this.#whenRoom) {
+      if (this.hasRoom(cause) && this.#whenRoom.delete(resolve)) resolve();
+    }
   }
 
   /**

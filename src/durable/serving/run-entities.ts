@@ -117,9 +117,11 @@ export class RunEntities {
         else if (server) server.answer(frame, response);
         else response.answer(ELSEWHERE);
       },
-      notified: (kind, keys) => {
-        if (keys.length === 0) this.#serving.get(kind)?.table.poll.soon();
-        for (const key of keys) this.#serving.get(kind)?.table.notify(kind, key);
+      notified: (kind, rows) => {
+        if (rows.length === 0) this.#serving.get(kind)?.table.poll.soon();
+        for (const { key, isCreation } of rows) {
+          this.#serving.get(kind)?.table.notify(kind, key, isCreation ? 'creation' : 'event');
+        }
       },
       offered: (limit) => this.#each(({ permits }) => permits.notified(limit)),
       pauseRequested: (limit, ms) => this.#each(({ permits }) => permits.pauseWrites(limit, ms)),

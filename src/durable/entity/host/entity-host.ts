@@ -1,4 +1,5 @@
 /** The services of the node that an `Entity` uses. */
+
 import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import type { Inspect } from '../../../actors/running/launch.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
@@ -9,7 +10,8 @@ import type { MachineObserver } from '../../executor/logic/effects.ts';
 import type { RecordForm } from '../../executor/record-form.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { EnvelopeCodec } from '../../record/envelope.ts';
-import type { LeaseId, SentRow, SimulationHooks, StoreSession } from '../../store/entity-store.ts';
+import type { Outgoing } from '../../record/message.ts';
+import type { LeaseId, SimulationHooks, StoreSession } from '../../store/entity-store.ts';
 import type { EntityKind } from '../kind/kind.ts';
 import type { AdminCommand } from '../requests/admin-command.ts';
 import type { Refusals } from '../requests/refusal-cache.ts';
@@ -62,7 +64,7 @@ export interface EntityHost extends ExpiryHost {
    * Called after a write has inserted messages into the inbox, to notify their receivers. It is
    * also called if the write's outcome is unknown, since the messages may have been stored.
    */
-  posted(rows: readonly SentRow[]): void;
+  posted(rows: readonly Outgoing[]): void;
   /** Called when a read or write finds that this node no longer owns the entity's shard. */
   refused(assignment: EntityAssignment): void;
   /**

@@ -468,7 +468,7 @@ export class StoredEntity {
       if (!(error instanceof StoreError) || error.outcome === 'undone') throw error;
       this.isInDoubt = true;
       this.failure = error;
-      const isStored = await this.#resolveInDoubt(tag).finally(() => this.#host.posted(sent));
+      const isStored = await this.#resolveInDoubt(tag).finally(() => this.#host.posted(messages));
       this.isInDoubt = false;
       if (!isStored) throw error;
     }
@@ -478,7 +478,7 @@ export class StoredEntity {
         this.id,
         waiting.map(({ callId }) => callId),
       );
-    if (sent.length > 0) this.#host.posted(sent);
+    if (sent.length > 0) this.#host.posted(messages);
     this.#adopt(tag, row, envelope);
     for (const answer of once) {
       if (this.#answers?.has(answer.id)) this.#answers.set(answer.id, answer);

@@ -6,7 +6,7 @@ import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
 import { deadline, pause } from './deadline.ts';
 import { CLIENT } from './limits.ts';
-import type { Frame, Progress, Reason, State, Visible } from './protocol.ts';
+import type { Failure, Frame, Progress, Reason, State, Visible } from './protocol.ts';
 import type { Server } from './server.ts';
 
 /**
@@ -22,7 +22,8 @@ import type { Server } from './server.ts';
  *
  * It is `offline` after a failed request, which is retried with a backoff that starts at up to 250
  * ms, and doubles up to 1 s for events and 5 s for streams. A request to a process that hangs takes
- * 15 s to fail, so let your proxy skip dead processes, as nginx does by default.
+ * 15 s to fail, so let your proxy skip dead processes, as nginx does by default. If the handler
+ * reports a backlog of `caller`, the page also waits once to twice as long as that will take.
  *
  * The stream restarts whenever the page begins or stops watching an entity. It also restarts if the
  * response to an event has shown a state that the stream has not delivered 2 s later. A client that
@@ -141,6 +142,10 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
     return [...[...queue].filter((watcher) => !excess.has(watcher)), ...excess];
   }
 
+  function markAllStale(): void {
+    for (const watcher of [...watchers.keys()]) watcher.markStale();
+  }
+
   const pollsRarely = () => whenHidden === 'poll' && page?.isHidden();
 
   function restart(firstPauseMs: number = CLIENT.gatherMs): void {
@@ -183,11 +188,13 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
       } catch (error) {
         if (signal.aborted) return;
         isUpToDate = false;
-        const reason = error instanceof AskError ? error.reason : undefined;
+        const { reason, retryAfterMs }: Partial<Failure> = error instanceof AskError ? error : {};
         if (reason === 'unauthenticated') server.logOut();
-        for (const watcher of [...watchers.keys()]) watcher.markStale();
+        markAllStale();
         if (!signal.aborted) report('offline', reason, reason ? fieldsOf(error).cause : error);
         pauseMs = server.pauseAfter(failures++, CLIENT.maxPauseMs);
+        // Return once the backlog is gone, and spread out so that the pages form no new one.
+        if (retryAfterMs) pauseMs += retryAfterMs * (1 + server.random.float());
       }
     }
   }
@@ -206,11 +213,28 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
     const allowSilence = (ms: number) => renew(isImpatient ? CLIENT.hiddenSilenceMs : ms);
     /** The entities whose initial state this request has not delivered yet. */
     let awaited: Set<Watcher> | undefined;
+    let response: Response | undefined;
+    let isProbing = false;
+    /**
+     * A stream without a response is buffered or lost only if a later request overtakes it. If the
+     * server is slow instead, polls would multiply its load, so the page keeps waiting.
+     */
+    async function probe(): Promise<void> {
+      isProbing = true;
+      renew(CLIENT.attemptMs);
+      markAllStale();
+      const hasBacklog = await server.hasBacklog(signal);
+      if (signal.aborted || quietMs) return;
+      isProbing = false;
+      if (hasBacklog) renew(CLIENT.attemptMs - CLIENT.helloMs);
+      else end();
+    }
     try {
       if (!pollsRarely() && clock.wallNow() >= pollUntil) {
         poll = page !== undefined && !(await page.takeSlot(signal));
       }
-      allowSilence(poll ? CLIENT.attemptMs : CLIENT.helloMs);
+      if (poll) allowSilence(CLIENT.attemptMs);
+      else renew(CLIENT.helloMs, () => (response ? end() : void probe()));
       const asked = inOrder();
       awaited = new Set(asked);
       unfinished += 1;
@@ -221,7 +245,7 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
       const entities = asked.slice(0, limit + 1).map(({ kind, key }) => ({ kind, key }));
       client ??= server.random.bytes(8).join('-');
       const body = { entities, poll, client, patches: true, changes: true, partial: true };
-      const response = await server.post('watch', () => body, signal);
+      response = await server.post('watch', () => body, signal);
       for await (const frame of framesOf(response)) {
         signal.throwIfAborted();
         if (!frame) {
@@ -289,10 +313,11 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
         arePollsQuick = false;
         return 0;
       }
-      const isHeldBack = !poll && awaited?.size && isTimeout;
+      // If the probe has got no response either, the server is unreachable.
+      const isHeldBack = !poll && awaited?.size && isTimeout && (response || !isProbing);
       if (!isHeldBack) throw error;
       pollUntil = clock.wallNow() + CLIENT.pollInsteadMs;
-      for (const watcher of [...watchers.keys()]) watcher.markStale();
+      markAllStale();
       return 0;
     } finally {
       if (!outer.aborted) unfinished = 0;

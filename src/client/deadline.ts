@@ -5,8 +5,8 @@ import { aborted, type ClientClock } from './platform.ts';
  */
 export interface Deadline {
   readonly signal: AbortSignal;
-  /** Restarts the timeout with a new duration. */
-  renew(ms: number): void;
+  /** Restarts the timeout with a new duration. `onTimeout` then runs instead of the abort. */
+  renew(ms: number, onTimeout?: () => void): void;
   end(): void;
 }
 
@@ -24,9 +24,9 @@ export function deadline(clock: ClientClock, ms: number, outer?: AbortSignal): D
   return {
     signal,
     end,
-    renew(nextMs) {
+    renew(nextMs, onTimeout = end) {
       clock.clearTimeout(timer);
-      if (!signal.aborted) timer = clock.setTimeout(end, nextMs);
+      if (!signal.aborted) timer = clock.setTimeout(onTimeout, nextMs);
     },
   };
 }

@@ -23,7 +23,7 @@ export const CLIENT = {
   visibleSlots: 2,
   /**
    * A stream that stalls this long before or during its first frames is assumed to be buffered by a
-   * proxy.
+   * proxy. If not even its headers have arrived, a probe first rules out a slow server.
    */
   helloMs: 4_000,
   /** How long the client falls back to polling before it tries a stream again. */

@@ -59,6 +59,8 @@ export interface Failure {
   readonly issues?: readonly Issue[];
   /** The id under which the server has logged the error. */
   readonly id?: string;
+  /** If `caller` has timed out for `/watch`: how long its backlog will take, if that is known. */
+  readonly retryAfterMs?: number;
 }
 
 /** An entity as one caller sees it. */

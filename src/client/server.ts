@@ -58,13 +58,21 @@ export interface Server {
     action: 'watch' | 'ask' | 'create',
     body: () => object,
     signal: AbortSignal,
+    query?: string,
   ): Promise<Response>;
+  /**
+   * Sends a probe, which the handler answers at once if `caller` has a backlog. Otherwise the probe
+   * takes the same way as any request. Resolves to false if it fails.
+   */
+  hasBacklog(signal: AbortSignal): Promise<boolean>;
   /** Sends a probe without effects, and resolves on any response. @throws AskError */
   reach(signal: AbortSignal): Promise<void>;
   pauseAfter(failures: number, maxMs: number): number;
 }
 
 type Send = (action: string, body: string, more?: RequestInit) => Promise<Response>;
+
+const EMPTY_POLL = { entities: [], poll: true };
 
 export function serverAt(url: string, options: ConnectOptions, dropStates: () => void): Server {
   const { clock = realClock, random = realRandom, timeoutMs = CLIENT.timeoutMs } = options;
@@ -99,9 +107,9 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
       if ((server.login.id ?? id) !== id) server.logOut();
       server.login.id = id;
     },
-    async post(action, body, signal) {
+    async post(action, body, signal, query = '') {
       const send = await sender(signal);
-      const response = await send(action, JSON.stringify(body())).catch(async (error) => {
+      const response = await send(action + query, JSON.stringify(body())).catch(async (error) => {
         // In a browser, a redirect to another origin, such as a login service, fails with the same
         // error as a network outage. A probe that follows no redirects distinguishes the two.
         const mayBeLogin = server.page && !isHandlerMoved && !signal.aborted;
@@ -119,6 +127,16 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
       const { error } = fieldsOf(await response.json().catch(() => {}));
       throw new AskError(fieldsOf(error).delivered ? (error as Failure) : foreign(response.status));
     },
+    async hasBacklog(signal) {
+      try {
+        const response = await server.post('watch', () => EMPTY_POLL, signal, '?probe');
+        await response.text();
+        return response.status === 202;
+      } catch {
+        // The poll that follows meets the same failure, and reports it.
+        return false;
+      }
+    },
     async reach(signal) {
       try {
         await probe(await sender(signal));
@@ -134,7 +152,7 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
 
 /** A request without effects: it polls no entities, and follows no redirect. */
 function probe(send: Send): Promise<Response> {
-  return send('watch', '{"entities":[],"poll":true}', { redirect: 'manual' });
+  return send('watch', JSON.stringify(EMPTY_POLL), { redirect: 'manual' });
 }
 
 /** Accepts a redirect that has brought the POST to the handler. @throws AskError */

@@ -56,6 +56,16 @@ export const WEB = {
    * the event is processed.
    */
   maxChecks: 3,
+  /**
+   * A call of `caller` that takes this long shows a backlog, for as long again. It is less than the
+   * 4 s after which a page sends its probe.
+   */
+  slowLookUpMs: 3_000,
+  /**
+   * The longest backlog that is reported to a page, and the longest that a call counts toward one.
+   * A store that needs longer for all pages could not even keep up with the renewals of streams.
+   */
+  maxBacklogMs: 60_000,
   /** Validation issues of an event that are returned to its sender. */
   maxIssues: 20,
   /**

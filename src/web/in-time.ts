@@ -9,9 +9,16 @@ import type { Clock, Timer } from '../ports.ts';
 export class LateError extends ClusterError {
   readonly code = 'WEB_LATE';
   readonly hint = 'Check what it waits for, such as a session store, or raise limits.askMs.';
+  readonly #backlogMs: number;
 
-  constructor(what: string, limitMs: number) {
+  constructor(what: string, limitMs: number, backlogMs = 0) {
     super(`${what} did not return within ${limitMs} ms`);
+    this.#backlogMs = backlogMs;
+  }
+
+  /** How long the function's unfinished calls will take, or 0 if that is unknown. */
+  get backlogMs(): number {
+    return this.#backlogMs;
   }
 }
 
@@ -25,11 +32,12 @@ export async function inTime<T>(
   result: T | PromiseLike<T>,
   what: string,
   { limits: { askMs }, live: { clock } }: Timing,
+  backlogMs?: () => number,
 ): Promise<T> {
   if (!isThenable(result)) return result;
   let timer: Timer;
   const late = new Promise<never>((_, reject) => {
-    timer = clock.setTimeout(() => reject(new LateError(what, askMs)), askMs);
+    timer = clock.setTimeout(() => reject(new LateError(what, askMs, backlogMs?.())), askMs);
   });
   return Promise.race([result, late]).finally(() => clock.clearTimeout(timer));
 }

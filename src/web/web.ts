@@ -8,7 +8,8 @@ import { type Caller, checkCaller, remainingMs } from './caller.ts';
 import { checkForm } from './cross-site.ts';
 import { cores, type Incoming, type Reply, responseOf } from './exchange.ts';
 import { warnOfFailure } from './failure-warning.ts';
-import { inTime } from './in-time.ts';
+import { LateError } from './in-time.ts';
+import { LookUps } from './look-ups.ts';
 import { settingsOf, type WebOptions } from './options.ts';
 import { Rate } from './rate.ts';
 import { Refusal, type Report, refusalOf } from './refusal.ts';
@@ -106,10 +107,11 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
   const streams = new Streams(settings, kinds, report);
   const answers = new Answers(settings);
   const rate = new Rate(limits);
+  const lookUps = new LookUps(settings);
   let isClosed = false;
 
   async function callerOf(request: Request, extra: unknown): Promise<Caller | undefined> {
-    const caller = await inTime(options.caller(request, extra), '`caller`', settings);
+    const caller = await lookUps.wait(options.caller(request, extra));
     if (!caller) return undefined;
     checkCaller(caller);
     return remainingMs(caller, live.clock) > 0 ? caller : undefined;
@@ -117,11 +119,20 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
 
   async function route(incoming: Incoming, extra: unknown): Promise<Reply> {
     const { request } = incoming;
+    const url = new URL(request.url);
     // Some frameworks redirect each path to one with a trailing slash.
-    const action = new URL(request.url).pathname.replace(/\/$/, '').split('/').pop();
+    const action = url.pathname.replace(/\/$/, '').split('/').pop();
     if (action !== 'watch' && action !== 'ask' && action !== 'create') throw new Refusal('missing');
     if (isClosed) throw new Refusal('unavailable');
-    const caller = await callerOf(request, extra);
+    // A probe asks why a stream is silent, and must not lengthen the backlog that is the cause. The
+    // stream cannot say so itself, since its status and cookies may depend on `caller`.
+    if (action === 'watch' && url.searchParams.has('probe') && lookUps.hasBacklog()) {
+      return { status: 202, headers: JSON_HEADERS, body: '{}' };
+    }
+    const caller = await callerOf(request, extra).catch((error) => {
+      if (action !== 'watch' || !(error instanceof LateError) || !error.backlogMs) throw error;
+      throw new Refusal('unavailable', { id: report(error), retryAfterMs: error.backlogMs });
+    });
     if (!caller) throw new Refusal('unauthenticated');
     if (!rate.admits(caller.id, live.clock.now())) throw new Refusal('too_many_requests');
     const body = await incoming.body();

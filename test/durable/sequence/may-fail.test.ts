@@ -77,3 +77,20 @@ test("`explore` finds no halt in a job with `mayFail: 'always'`", async () => {
   );
   expect(halts).toEqual([]);
 });
+
+const unreachable = new AggregateError([new Error('connect ECONNREFUSED ::1:25')]);
+
+test.for([
+  ['an `AggregateError`', unreachable, 'connect ECONNREFUSED ::1:25'],
+  ['an error without a message', new SyntaxError(), 'SyntaxError'],
+  ['an object with a status', { status: 409, body: 'private' }, 'an object with the status 409'],
+  ['a `Response`', new Response(null, { status: 502 }), 'an object with the status 502'],
+  ['an object with a cause', { cause: new Error('disk full') }, 'disk full'],
+  ['any other object', { body: 'private' }, 'an object without a message'],
+  ['an error with a message and a cause', new Error('no mail', { cause: unreachable }), 'no mail'],
+  ['an array', ['private'], 'an array'],
+  ['a number', 7, '7'],
+] as const)('the `error` of a job whose step has thrown %s describes it', async (row) => {
+  const { state } = await ran(jobOf(() => Promise.reject(row[1])));
+  expect((await state()).output).toEqual({ outcome: 'failed', step: 'resize', error: row[2] });
+});

@@ -41,10 +41,15 @@ export class FailingSteps {
   /** The failures by the name of their step. The step that failed last comes last. */
   readonly #listed = new Map<string, Listed>();
 
-  add(failure: Pick<FailingStep, 'step' | 'at' | 'key' | 'error'>, retryAt: number): void {
+  /**
+   * `retryAt` is null for the last attempt of a call. That attempt counts only while its step is
+   * listed, and does not keep it listed, because `doctor --strict` fails for each listed step.
+   */
+  add(failure: Pick<FailingStep, 'step' | 'at' | 'key' | 'error'>, retryAt: number | null): void {
     const { step, at, key } = failure;
     const last = this.#listed.get(step);
     const earlier = last && last.until > at ? last : undefined;
+    if (retryAt === null && !earlier) return;
     this.#listed.delete(step);
     const [oldest] = this.#listed.keys();
     if (this.#listed.size >= MAX_STEPS && oldest !== undefined) this.#listed.delete(oldest);
@@ -55,7 +60,7 @@ export class FailingSteps {
     this.#listed.set(step, {
       attemptsByKey,
       failing: { ...earlier?.failing, ...failure, attempts: attempts + 1, since },
-      until: Math.max(earlier?.until ?? 0, retryAt + LISTED_MS),
+      until: Math.max(earlier?.until ?? 0, retryAt === null ? 0 : retryAt + LISTED_MS),
     });
   }
 

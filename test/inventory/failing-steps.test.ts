@@ -42,3 +42,13 @@ test("the console adds up a step's failed attempts from all nodes, and links to 
     },
   ]);
 });
+
+test('a last attempt is counted while its step is listed, but neither lists the step nor keeps it listed', () => {
+  const steps = new FailingSteps();
+  steps.add(failure(500), null);
+  expect(steps.list(500)).toEqual([]);
+  steps.add(failure(1_000), 2_000);
+  steps.add(failure(60_000), null);
+  expect(steps.list(121_999)).toEqual([{ ...failure(60_000), attempts: 2, since: 1_000 }]);
+  expect(steps.list(122_000)).toEqual([]);
+});

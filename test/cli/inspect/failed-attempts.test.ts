@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { step } from '../../../src/machine.ts';
+import { sequence, step } from '../../../src/machine.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
@@ -40,4 +40,20 @@ test('`doctor` names a step with failed attempts and its latest error, and exits
 test('a last attempt whose error the machine handles is not reported as a problem', async () => {
   const doctor = await doctorAfterTwoFailures(0);
   expect(await doctor('--strict')).toMatchObject({ code: 0 });
+});
+
+test('`doctor` counts the last attempt of a retried call, but not a call that was never retried', async () => {
+  const { cluster, id } = await LocalNode.start({ store: memoryStore() });
+  const machine = sequence<{ retryable: boolean }>()
+    .step(
+      'send',
+      ({ input, attempt }) => Promise.reject(Object.assign(new Error(`no ${attempt}`), input)),
+      { retries: 2, minDelayMs: 1, maxDelayMs: 1, mayFail: 'always' },
+    )
+    .done();
+  const mails = entities(cluster, defineKind({ name: 'mails', machine }));
+  await (await mails.create('retried', { retryable: true })).result();
+  await (await mails.create('refused', { retryable: false })).result();
+  const { stdout } = await callProgram(['doctor'], { CHARTMESH_SEEDS: id });
+  expect(stdout).toMatch(/3 failed attempts of the step send .* no 3 \(mails\/retried\)/);
 });

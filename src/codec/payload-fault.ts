@@ -24,8 +24,12 @@ export function payloadFault(
   maxValues: number = FIXED.maxPayloadValues,
 ): PayloadFault {
   const fault = new Search(foreign, takesBrokenText, maxValues).find(value, '', []);
-  const reason = `holds more than ${maxValues} values`;
-  return fault ?? { path: '', reason };
+  return fault ?? { path: '', reason: tooManyValues(maxValues) };
+}
+
+/** The reason of the fault of a value that is too large. */
+export function tooManyValues(maxValues: number = FIXED.maxPayloadValues): string {
+  return `holds more than ${maxValues} values`;
 }
 
 type Plain = Readonly<Record<string, unknown>>;

@@ -71,9 +71,9 @@ const SENDABLE_HINT =
  * fit the default. Because decoding them is costly, it also has at most 22,000 errors and
  * references, a depth of 64, and 65,000 objects and arrays plus one for each 8 bytes.
  *
- * Topics, the input of a spawn, snapshots of actors, events of rooms, `post`, and messages to a
- * node of release 1.1.0 or earlier allow only 65,000 values. Field names count, so that is about
- * 1,500 rows of 20 fields. Send longer lists in pages.
+ * Topics, the input of a spawn, snapshots of actors, events of rooms, `post`, `create` with
+ * `wait: false` or `tx`, and messages to a node of release 1.1.0 or earlier allow only 65,000
+ * values. Field names count, so that is about 1,500 rows of 20 fields. Send longer lists in pages.
  */
 export class NotSerializableError extends ClusterError {
   readonly code = 'NOT_SERIALIZABLE';

@@ -1,6 +1,7 @@
 /** Follows both remedies that the error of a job names after a rollback has removed its step. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import type { AnyStateMachine } from 'xstate';
 import { check, defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { sequence } from '../../../src/machine.ts';
 import { callProgram } from '../../support/call-program.ts';
@@ -16,7 +17,7 @@ async function rolledBack() {
     ({ input }) => (input.to === 'nobody' ? Promise.reject(new Error('550')) : sent.push(input.to)),
     { retries: 0 },
   );
-  const deploy = async (parts: Pick<typeof first, 'done'>) => {
+  const deploy = async (parts: { done(): AnyStateMachine }) => {
     const kind = defineKind({ name: 'mails', machine: parts.done() });
     const served = entities(cluster, kind, { ifServed: 'replace' });
     await served.started;

@@ -4,5 +4,7 @@ export interface LastHour {
   readonly from: number;
   /** The number of earliest minutes whose counts may be too low, and why. */
   readonly unknown: { readonly minutes: number; readonly cause: 'retention' | 'bound' } | null;
+  /** The states whose counts may be too low because of `forgetSoonerMs`. Absent if none is. */
+  readonly forgottenSooner?: readonly string[];
   readonly states: readonly { readonly state: string; readonly counts: readonly number[] }[];
 }

@@ -25,7 +25,13 @@ const machine = sequence<Photo>()
   .done();
 
 export async function openPhotoQueue(cluster: Parameters<typeof entities>[0]) {
-  const kind = defineKind({ name: 'photos', machine, handOverMs: 200, forgetAfterMs: 1_800_000 });
+  const kind = defineKind({
+    name: 'photos',
+    machine,
+    handOverMs: 200,
+    forgetAfterMs: 1_800_000,
+    forgetSoonerMs: { done: 900_000 },
+  });
   const photos = entities(cluster, kind);
   for (const how of ['done', 'failed', 'delayed', 'running', 'queued'] as const) {
     const job = await photos.create(how, { how, token: 'tok-12345678' });

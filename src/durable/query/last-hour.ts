@@ -12,7 +12,7 @@ import { valueIn } from './stored-states.ts';
 const MINUTES = 60;
 
 interface HourHost {
-  readonly kind: Pick<EntityKind, 'name' | 'forgetAfterMs'>;
+  readonly kind: Pick<EntityKind, 'name' | 'forgetAfterMs' | 'forgetSoonerMs'>;
   readonly store: Pick<StoreSession, 'finalStates' | 'find'>;
   readonly clock: Pick<Clock, 'wallNow'>;
 }
@@ -42,5 +42,9 @@ export async function lastHourOf(host: HourHost, limit = MAX_COUNTED): Promise<L
       unknown = { minutes: oldest + 1, cause: 'bound' };
     if (total > 0) states.push({ state: positionText(valueIn(state)), counts });
   }
-  return { from, unknown, states: states.sort((a, b) => (a.state < b.state ? -1 : 1)) };
+  states.sort((a, b) => (a.state < b.state ? -1 : 1));
+  const forgottenSooner = [...kind.forgetSoonerMs].flatMap(([state, ms]) =>
+    now - ms > from ? state : [],
+  );
+  return { from, unknown, states, ...(forgottenSooner.length > 0 && { forgottenSooner }) };
 }

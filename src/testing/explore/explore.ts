@@ -1,5 +1,5 @@
 /** Searches all runs of a scenario up to a number of faults, those with fewer faults first. */
-import type { AnyKind } from '../../durable/kind.ts';
+import { type AnyKind, definitionOf } from '../../durable/kind.ts';
 import { EXPLORE } from '../../limits/explore.ts';
 import { checkArguments } from './core/arguments.ts';
 import { NO_FAULTS, planOf } from './core/choices.ts';
@@ -64,7 +64,7 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   const plan = replay === undefined ? NO_FAULTS : planOf(replay);
   const first = await full.run({ plan, scope: ONE_RUN, isSeen: () => false });
   if (replay !== undefined) {
-    warnOfExpired(full.findings);
+    warnOfExpired(full.findings, scenario.kinds);
     return { runs: 1, ...full.findings.lists, refused: [], fallback: null };
   }
   for (const name of first.refused) refused.add(name);
@@ -77,7 +77,7 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   }
   const searched = typeof quick === 'string' ? await search(full, scope, options, quick) : quick;
   assertTested(searched, only);
-  warnOfExpired(searched.findings);
+  warnOfExpired(searched.findings, scenario.kinds);
   return { runs: searched.runs, ...searched.findings.lists, refused: [...refused], fallback };
 }
 
@@ -85,12 +85,16 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
  * Warns if an invariant has read an expired entity. An invariant such as
  * `!state(orders, key)?.matches('lost')` is then true without having tested anything.
  */
-function warnOfExpired({ expiredReads }: Findings): void {
+function warnOfExpired({ expiredReads }: Findings, kinds: readonly AnyKind[]): void {
   for (const [kind, invariant] of expiredReads) {
+    const isSooner = kinds.some(
+      (each) => each.name === kind && definitionOf(each).forgetSoonerMs.size > 0,
+    );
+    const option = isSooner ? 'forgetSoonerMs or forgetAfterMs' : 'forgetAfterMs';
     const message =
       `explore has passed, but the invariant "${invariant}" saw no state of an entity of '${kind}', ` +
-      'because forgetAfterMs had deleted it. Unless the invariant tests that deletion, give the ' +
-      'scenario a forMs below forgetAfterMs';
+      `because ${option} had deleted it. Unless the invariant tests that deletion, give the ` +
+      `scenario a forMs below ${isSooner ? 'both' : option}`;
     process.emitWarning(message, { code: 'CHARTMESH_EXPIRED_STATE' });
   }
 }

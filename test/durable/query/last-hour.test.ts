@@ -5,10 +5,14 @@ import { minutesOf } from '../../../src/durable/store/minute-counts.ts';
 const MINUTE = 60_000;
 const FINISHED: Record<string, number[]> = { failed: [99], done: [40, 41, 90, 90.5, 100, 102] };
 
-const hourOf = (forgetAfterMs: number | null, limit?: number) =>
+const hourOf = (
+  forgetAfterMs: number | null,
+  limit?: number,
+  soonerMs: Record<string, number> = {},
+) =>
   lastHourOf(
     {
-      kind: { name: 'jobs', forgetAfterMs },
+      kind: { name: 'jobs', forgetAfterMs, forgetSoonerMs: new Map(Object.entries(soonerMs)) },
       clock: { wallNow: () => 100.5 * MINUTE },
       store: {
         finalStates: async () => Object.keys(FINISHED).map((state) => ({ state, versions: [1] })),
@@ -46,3 +50,8 @@ test.for([
     expect((await hourOf(row[0] * MINUTE, row[1])).unknown).toEqual(row[2]);
   },
 );
+
+test('`lastHourOf` names the states that `forgetSoonerMs` deletes within the hour, and still counts the others for the whole hour', async () => {
+  const hour = await hourOf(null, 9, { done: 59 * MINUTE, failed: 60 * MINUTE });
+  expect(hour).toEqual({ ...(await hourOf(null)), unknown: null, forgottenSooner: ['done'] });
+});

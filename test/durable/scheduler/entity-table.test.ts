@@ -42,6 +42,7 @@ const kind: EntityKind = {
   sorts: new Map(),
   idleMs: 60_000,
   forgetAfterMs: null,
+  forgetSoonerMs: new Map(),
   onceForMs: 60_000,
   handOverMs: 1_000,
   maxDeferred: null,

@@ -138,6 +138,19 @@ test('jobs page: a run of the sweep job is skipped only while another run is act
   return expectComments([sweeps, main], 'overlap.ts');
 });
 
+test('jobs page: a sent ping is deleted after a minute, and a failed one stays', async () => {
+  const { pingKind } = await load(
+    filesOf(['// pings.ts', '// mails.ts'].map((name) => blockOf('docs/entities/jobs.md', name))),
+  );
+  const send = ({ input }: { input: { to: string } }) => {
+    if (input.to === 'nobody') throw Object.assign(new Error('550'), { retryable: false });
+  };
+  const { of, skip } = await started({ kinds: [pingKind], steps: { send } });
+  for (const to of ['ada', 'nobody']) await (await of(pingKind).create(to, { to })).result();
+  await skip(61_000);
+  expect(await of(pingKind).list()).toMatchObject([{ key: 'nobody', value: 'failed' }]);
+});
+
 test('terms page: the welcome sequence is still waiting after six days, and then finishes', async () => {
   const { welcomeKind } = await loadBlock(blockOf('docs/start/terms.md', '// welcome.ts'));
   const { of, skip } = await started({ kinds: [welcomeKind], steps: { welcome() {}, tips() {} } });

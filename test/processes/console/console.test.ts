@@ -469,6 +469,7 @@ describeBrowser('the console in a browser', () => {
         .poll(() => textsOf(page, '.rows .badge + time'))
         .toEqual([expect.stringMatching(/in \d/)]);
       await page.getByText('forgetAfterMs has deleted them').waitFor();
+      await page.getByText('Not all counted: done, which forgetSoonerMs deletes').waitFor();
       await isDrawn(page);
       expect(await accessibilityFindings(page)).toEqual([]);
       await page.getByRole('link', { name: '1 running' }).click();

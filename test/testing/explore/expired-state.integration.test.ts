@@ -13,12 +13,12 @@ const machine = createMachine({
     closed: { type: 'final' },
   },
 });
-const orders = defineKind({ name: 'orders', machine, forgetAfterMs: 7 * DAY_MS });
+const weekly = defineKind({ name: 'orders', machine, forgetAfterMs: 7 * DAY_MS });
 
 /** The outcome of a search in which an order gets the event, and the warnings about expiry. */
 async function search(
   type: 'lose' | 'close' | 'forget',
-  { key = 'o-1', forMs = 0, prune = true } = {},
+  { key = 'o-1', forMs = 0, prune = true, orders = weekly } = {},
 ) {
   const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => emitWarning.mockRestore());
@@ -66,3 +66,14 @@ test('`explore` does not warn of expiry for an entity that was explicitly forgot
   expect(await search('forget', { prune: false })).toEqual(['passes']);
   expect(await search('close', { key: 'o-2' })).toEqual(['passes']);
 });
+
+test.for([true, false])(
+  'the warning of `explore` names `forgetSoonerMs` if the kind has that option, with prune: %s',
+  async (prune) => {
+    const orders = defineKind({ name: 'orders', machine, forgetSoonerMs: { lost: 1_000 } });
+    expect(await search('lose', { orders, prune, forMs: DAY_MS })).toEqual([
+      'passes',
+      [expect.stringContaining('because forgetSoonerMs or forgetAfterMs had'), expect.anything()],
+    ]);
+  },
+);

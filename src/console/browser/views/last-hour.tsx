@@ -23,7 +23,7 @@ export function LastHourCard({ hour }: { hour: LastHour | null }) {
   );
 }
 
-function Plot({ from, unknown, states }: LastHour) {
+function Plot({ from, unknown, forgottenSooner, states }: LastHour) {
   const hasOutcomes = states.every(({ state }) => OUTCOMES.includes(state));
   const series = states.map((each, index) => {
     const tone = TONES[hasOutcomes ? OUTCOMES.indexOf(each.state) : index % TONES.length];
@@ -58,14 +58,17 @@ function Plot({ from, unknown, states }: LastHour) {
       <figcaption>
         <span>{timeAt(0)}</span>
         <span class="series">
-          {series.length === 0 && !unknown && 'None'}
+          {series.length === 0 && !unknown && !forgottenSooner && 'None'}
           {series.map(({ state, counts, tone }) => (
             <span key={state} class={tone}>
-              {`${number(sumOf(counts))}${unknown ? '+' : ''} ${state}`}
+              {`${number(sumOf(counts))}${unknown || forgottenSooner?.includes(state) ? '+' : ''} ${state}`}
             </span>
           ))}
           {unknown && (
             <span class="unknown">{`Unknown before ${timeAt(unknown.minutes)}: ${CAUSES[unknown.cause]}`}</span>
+          )}
+          {forgottenSooner && (
+            <span class="unknown">{`Not all counted: ${forgottenSooner.join(', ')}, which forgetSoonerMs deletes`}</span>
           )}
           {peak > 0 && `Peak: ${number(peak)} a minute`}
         </span>

@@ -41,8 +41,8 @@ export interface RowChange {
   readonly kept: Kept | undefined;
   /** The time of the write, in milliseconds since 1970. */
   readonly now: number;
-  /** When an entity that finished at `since` expires. Null means never. */
-  expiryOf(since: number): number | null;
+  /** When an entity that finished in `state` at `since` expires. Null means never. */
+  expiryOf(end: Pick<Envelope, 'state' | 'since'>): number | null;
   readonly inputHash: string | null;
   /** All notes for the history, or undefined to keep the stored ones. */
   readonly notes: readonly StoredNote[] | undefined;
@@ -78,7 +78,7 @@ export function nextRow(
   // Do not let a finished entity expire while it still has deferred events (events kept for a
   // later state). They become dead letters by passing through its inbox. If the entity were
   // deleted first, such an inbox row would create it again.
-  const wanted = isOver && !written.hasDeferred ? change.expiryOf(since) : null;
+  const wanted = isOver && !written.hasDeferred ? change.expiryOf({ state, since }) : null;
   const expiry = kept?.minExpiry === undefined ? wanted : longer(wanted, kept.minExpiry);
   const forgetAt = expiry === null ? null : Math.max(expiry, awaitedUntil);
   const feeds = feedsOf(entity.kind, stored?.feeds);

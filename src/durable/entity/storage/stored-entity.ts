@@ -297,7 +297,7 @@ export class StoredEntity {
       attempts,
       kept,
       now: this.#host.clock.wallNow(),
-      expiryOf: (since) => deadlineOf(kind, this.#host, since),
+      expiryOf: (end) => deadlineOf(kind, this.#host, end),
       inputHash: parts.inputHash ?? null,
       notes: this.#notesWith(parts),
       fields: this.#fieldsFrom(snapshot.context, before ? columns?.fields : undefined),

@@ -60,7 +60,8 @@ function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
   const { root, delays, deferred, asks, ...others } = kept;
   const replyBytes = asks.reduce((sum, { answer }) => sum + (answer?.length ?? 0), 0);
   // A stored reply matters only by its expiry, which may cause a write or postpone a deletion.
-  const keepsReplies = replyBytes > SMALL_REPLIES_BYTES || kind.forgetAfterMs !== null;
+  const mayExpire = kind.forgetAfterMs !== null || kind.forgetSoonerMs.size > 0;
+  const keepsReplies = replyBytes > SMALL_REPLIES_BYTES || mayExpire;
   const open = asks.filter(({ answer }) => answer === null || keepsReplies);
   const shape = [
     [others, withoutTimes(root), delays.map(({ due: _, ...delay }) => delay)],

@@ -149,4 +149,9 @@ export const SWARM_MUTANTS = [
     rule: 'a lower minorVersion runs a job',
     edits: [edit('src/durable/kind.ts', 'options.minorVersion ?? 0', '0')],
   },
+  {
+    name: 'a finished job is kept for half of its retention',
+    rule: 'a job is deleted before its time',
+    edits: [edit('src/durable/kind.ts', 'kept(forgetAfterMs)', 'kept(forgetAfterMs / 2)')],
+  },
 ];

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { SINCE_0_7, SINCE_1_0, SINCE_1_1, SINCE_1_2 } from './plan/features.mjs';
+import { SINCE_0_7, SINCE_1_0, SINCE_1_1, SINCE_1_2, SINCE_1_3 } from './plan/features.mjs';
 
 const ENTRIES = ['client', 'console', 'web', 'sharding', 'testing', 'durable', 'machine'];
 
@@ -16,11 +16,13 @@ export async function loadPackage(folder) {
     );
   if (!chartmesh.rooms) throw new Error('--package needs chartmesh 0.6.0 or later');
   // Most features of 0.7.0 have no export of their own.
+  const { version } = require('./package.json');
   const lacks = [
     ...(chartmesh.nextCronTime ? [] : SINCE_0_7),
     ...(chartmesh.sequence().ifFailed ? [] : SINCE_1_0),
     ...(chartmesh.debounced ? [] : SINCE_1_1),
-    ...(/^(0|1\.[01])\./.test(require('./package.json').version) ? SINCE_1_2 : []),
+    ...(/^(0|1\.[01])\./.test(version) ? SINCE_1_2 : []),
+    ...(/^(0|1\.[012])\./.test(version) ? SINCE_1_3 : []),
   ];
   return { ...chartmesh, lacks };
 }

@@ -2,7 +2,8 @@
 
 const QUIET_MS = 10_000;
 
-export function countStoreCalls({ sim: { store }, nodes }) {
+/** Also shows each write to `onWrite`, before the store gets it. */
+export function countStoreCalls({ sim: { store }, nodes }, onWrite) {
   const open = store.open.bind(store);
   store.open = async (cluster, clock) =>
     new Proxy(await open(cluster, clock), {
@@ -11,6 +12,7 @@ export function countStoreCalls({ sim: { store }, nodes }) {
         return (...args) => {
           const load = nodes.get(clock.name)?.load;
           if (load) load.storeCalls += 1;
+          if (name === 'write') onWrite(args[0]);
           return session[name](...args);
         };
       },

@@ -5,6 +5,7 @@ import { serveKinds } from './app/kinds.mjs';
 import { listen, recordEvent } from './app/listeners.mjs';
 import { serveRooms } from './app/rooms.mjs';
 import { serveServices } from './app/services.mjs';
+import { deletionJudge } from './oracles/retention.mjs';
 import { idOf } from './plan/jobs.mjs';
 import { countStoreCalls, releaseClearedTimers } from './probes.mjs';
 
@@ -60,7 +61,7 @@ export class World {
       onStart: (simulated) => this.#launch(simulated),
     });
     this.sim.store.onCommit(({ values }) => this.diary.feed.push(values));
-    countStoreCalls(this);
+    countStoreCalls(this, deletionJudge(this));
   }
 
   get api() {

@@ -35,3 +35,24 @@ test('the rule for steady services allows for a slow store, but still finds its 
   expect(await program.exit(100_000), program.log).toBe(0);
   expect(program.stdout).toContain('a steady service falls behind a backlog');
 });
+
+test('a seed with `forgetSoonerMs` passes, and finds a planted bug that deletes the failed jobs instead', async () => {
+  const script = `
+    import { pathToFileURL } from 'node:url';
+    import { withBundle } from './campaigns/planted-bugs/search.mjs';
+    import { planFor } from './campaigns/swarm/plan/plan.mjs';
+    import { play } from './campaigns/swarm/play.mjs';
+    import { edit } from './harness/bundle.mjs';
+    const bug = edit('src/durable/kind.ts', '[state, kept(ms)]', "['failed', kept(ms)]");
+    for (const edits of [[], [bug]]) {
+      const { findings } = await withBundle('campaigns/swarm/from-sources.mjs', edits, async (file) => {
+        const chartmesh = await import(pathToFileURL(file));
+        return play(chartmesh, planFor(chartmesh, 1006));
+      });
+      console.log(JSON.stringify(findings.map(([rule]) => rule)));
+    }`;
+  const program = new Program(['--expose-gc', '--input-type=module', '--eval', script]);
+  onTestFinished(() => program.dispose());
+  expect(await program.exit(100_000), program.log).toBe(0);
+  expect(program.stdout).toBe('[]\n["a job is deleted before its time"]\n');
+});

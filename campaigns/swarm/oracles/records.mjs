@@ -2,6 +2,7 @@
 import { groupBy } from '../lists.mjs';
 import { isAlive, isTouched, REPLACEMENTS } from './excuses.mjs';
 import { judgeNotices } from './notices.mjs';
+import { retentionOf } from './retention.mjs';
 import { judgeRuns } from './runs.mjs';
 import { judgeTraces } from './traces.mjs';
 
@@ -10,9 +11,9 @@ const SECOND_ENDINGS = [...REPLACEMENTS, 'retryFailed'];
 export async function judgeRecords(world) {
   const jobs = await world.list({});
   const byName = new Map(jobs.map((job) => [job.name, job]));
-  for (const { kind, name, status } of jobs) {
+  for (const { kind, name, status, value } of jobs) {
     if (status !== 'done') world.find('work appears after the drain', name);
-    else if (kind.options.forgetAfterMs) world.find('retention leaves a job', name);
+    else if (retentionOf(kind, value) < Infinity) world.find('retention leaves a job', name);
   }
   await judgeRuns(world, jobs);
   judgeNotices(world, jobs);

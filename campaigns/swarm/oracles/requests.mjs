@@ -3,6 +3,7 @@ import { kindOf } from '../plan/jobs.mjs';
 import { UNKNOWN_LIMIT } from '../users/cluster.mjs';
 import { endOf, isDisturbed, isHarsh, isTouched, REPLACEMENTS } from './excuses.mjs';
 import { nameOf, timeOf } from './names.mjs';
+import { retentionOf } from './retention.mjs';
 import { judgeRunNow } from './run-now.mjs';
 
 const NO_ACTIVE_JOB = /finished|halted|not_found|forgotten/;
@@ -93,7 +94,7 @@ function judgeRetryOfFailed(world, request) {
     if (!isRetriable || !hasRun) world.find('a failed job is continued wrongly', describe(request));
   } else if (isRetriable && rivals.length === 1) {
     const isRefused = reason === 'unexpected' && !(id.includes('/') && /parent/.test(message));
-    if (isRefused || (value === false && !kind.options.forgetAfterMs))
+    if (isRefused || (value === false && retentionOf(kind, 'failed') === Infinity))
       world.find('a failed job is not continued', describe(request));
   }
 }

@@ -2,6 +2,7 @@
 import { groupBy } from '../lists.mjs';
 import { idOf, innerId, itemsOf, kindOf, SCHEDULES } from '../plan/jobs.mjs';
 import { isDisturbed, isTouched, mayFail, REPLACEMENTS } from './excuses.mjs';
+import { retentionOf } from './retention.mjs';
 
 const MINUTE_MS = 60_000;
 
@@ -47,7 +48,9 @@ function judgeRun(world, facts, kind, id) {
   const records = facts.records.get(id) ?? [];
   const [record] = records;
   const isHealthy = !mayFail(world, id);
-  if (records.length !== 1 && !kind.options.forgetAfterMs)
+  const endings = isHealthy ? ['done'] : ['done', 'failed', 'cancelled'];
+  const mayBeDeleted = endings.some((state) => retentionOf(kind, state) < Infinity);
+  if (records.length !== 1 && !mayBeDeleted)
     world.find('a job is not stored once', `${id}: ${records.length}`);
   if (isHealthy && !world.diary.done.has(id))
     world.find('a healthy job is not done', `${id}: ${JSON.stringify(record?.output)}`);

@@ -33,6 +33,9 @@ export const SINCE_1_1 = ['debounced', 'minorVersion'];
 /** The feature that plan/changes.mjs adds, and that 1.1.0 lacks. */
 export const SINCE_1_2 = ['rerun'];
 
+/** The feature that plan/retention.mjs adds, and that 1.2.0 lacks. */
+export const SINCE_1_3 = ['forgetSoonerMs'];
+
 /** The features that `createDraw` enables. */
 export const DRAWN = [
   ...FATES,
@@ -49,7 +52,7 @@ export const DRAWN = [
   ...['publish', 'setMetadata'],
 ];
 
-export const FEATURES = [...DRAWN, ...SINCE_1_0, ...SINCE_1_1, ...SINCE_1_2];
+export const FEATURES = [...DRAWN, ...SINCE_1_0, ...SINCE_1_1, ...SINCE_1_2, ...SINCE_1_3];
 
 /** The features that 0.6.0 lacks. Without `visit`, its options are gone too. */
 export const SINCE_0_7 = [

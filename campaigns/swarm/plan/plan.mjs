@@ -7,6 +7,7 @@ import { createDraw } from './draw.mjs';
 import { GENTLE, HARSH, without } from './features.mjs';
 import { drawKind, drawLimit } from './kinds.mjs';
 import { drawOperations } from './operations.mjs';
+import { withSoonerTimes } from './retention.mjs';
 
 export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1 } = {}) {
   const draw = createDraw(seededRandom(seed).fork('plan'));
@@ -26,7 +27,8 @@ export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1
   const plan = { seed, workers, options, limits, kinds, operations, faults };
   const further = createDraw(seededRandom(seed).fork('additions'));
   const added = lacks.includes('ifFailed') ? plan : withAdditions(further, plan);
-  const whole = withChanges(createDraw(seededRandom(seed).fork('changes')), added);
+  const changed = withChanges(createDraw(seededRandom(seed).fork('changes')), added);
+  const whole = withSoonerTimes(createDraw(seededRandom(seed).fork('retention')), changed);
   return without(whole, [...lacks, ...omitted]);
 }
 

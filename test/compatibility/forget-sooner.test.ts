@@ -56,7 +56,7 @@ describeRelease(OLD, '`forgetSoonerMs`, in a cluster with release', () => {
         (await site.list('orders'))
           .map(({ key, state, due, since }) => `${key} ${state} ${Number(due) - Number(since)}`)
           .sort();
-      const expectKept = () => expect.poll(stored, { timeout: 45_000 }).toEqual(kept.toSorted());
+      const expectKept = () => expect.poll(stored).toEqual(kept.toSorted());
       /** Runs a failing and a successful job on each node, and notes those that must stay. */
       const work = async (...keepsSuccess: boolean[]) => {
         const keyOn = await site.keysOf('orders', nodes);
@@ -100,7 +100,7 @@ describeRelease(OLD, '`forgetSoonerMs`, in a cluster with release', () => {
         (await site.list('orders')).map(({ due, since }) => Number(due) - Number(since));
       expect(await retentions()).toEqual([5_000]);
       await site.startApp(OLD, 'a', program, { config, replaces: today });
-      await expect.poll(retentions, { timeout: 30_000 }).toEqual([HOUR_MS]);
+      await expect.poll(retentions).toEqual([HOUR_MS]);
       await expect(site.startApp(OLD, 'b', program, { config, input: 5_000 })).rejects.toThrow(
         /unknown option.*forgetSoonerMs/,
       );

@@ -114,10 +114,11 @@ test.for([
   expect(await keysAfter(10_000)).toEqual([]);
 });
 
-test('an added `forgetSoonerMs` does not delete an entity that finished earlier, even if it is loaded', async () => {
+test('an added `forgetSoonerMs` does not delete an entity that finished earlier, even if a repeated `create` loads it', async () => {
   const { site, orders, keysAfter, deploy } = await finished({ forgetAfterMs: HOUR_MS });
   await deploy({ forgetAfterMs: HOUR_MS, forgetSoonerMs: { paid: 1 } });
   await site.sim.advance(60_000);
+  await site.create(orders, 'pay');
   expect(await site.snapshot(orders, 'pay')).toMatchObject({ value: 'paid' });
   expect(await keysAfter(60_000)).toEqual(['lose', 'pay']);
 });
@@ -186,7 +187,13 @@ test("nothing is deleted sooner while the node is unsure of the store's time, as
   const envelope = { isOver: true, state: 'paid', since: 0, due: 1_000 } as Envelope;
   const clock = { wallNow: () => HOUR_MS } as Clock;
   const isPast = (remembered: object | null, storeNow: number) => {
-    const retentions = { of: () => remembered, now: () => storeNow };
+    const retentions = {
+      of: () => remembered,
+      now: () => storeNow,
+      leadMs: 0,
+      unknownForMs: () => 0,
+      expired() {},
+    };
     return isPastRetention(entity, envelope, { clock, retentions } as ExpiryHost);
   };
   expect([isPast(null, HOUR_MS), isPast({}, 999), isPast({}, 1_000)]).toEqual([false, false, true]);

@@ -104,6 +104,7 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
   let listening: AbortController | undefined;
   let lingering: unknown;
   let failures = 0;
+  /** When a page whose stream was held back tries another. It is 0 if none was held back. */
   let pollUntil = 0;
   let aheadMs = 0;
   /** The number of consecutive requests that were restarted before their initial states arrived. */
@@ -193,8 +194,11 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
         markAllStale();
         if (!signal.aborted) report('offline', reason, reason ? fieldsOf(error).cause : error);
         pauseMs = server.pauseAfter(failures++, CLIENT.maxPauseMs);
-        // Return once the backlog is gone, and spread out so that the pages form no new one.
-        if (retryAfterMs) pauseMs += retryAfterMs * (1 + server.random.float());
+        if (!retryAfterMs) continue;
+        // Return once the backlog is gone, and spread out so that the pages form no new one. Return
+        // with a stream, because polls would keep the session store overloaded.
+        pauseMs += retryAfterMs * (1 + server.random.float());
+        pollUntil = 0;
       }
     }
   }
@@ -234,7 +238,8 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
         poll = page !== undefined && !(await page.takeSlot(signal));
       }
       if (poll) allowSilence(CLIENT.attemptMs);
-      else renew(CLIENT.helloMs, () => (response ? end() : void probe()));
+      // If the last stream was held back too, a probe would only prolong each gap in the polling.
+      else renew(CLIENT.helloMs, () => (response || pollUntil ? end() : void probe()));
       const asked = inOrder();
       awaited = new Set(asked);
       unfinished += 1;
@@ -267,6 +272,7 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
         if (frame.type === 'hello') {
           quietMs = 2 * frame.pingMs;
           failures = 0;
+          if (!poll) pollUntil = 0;
           const nowAheadMs = clock.wallNow() - frame.now;
           if (Math.abs(nowAheadMs - aheadMs) > CLIENT.clockSlackMs) aheadMs = nowAheadMs;
           server.setCaller(frame.caller);
@@ -313,10 +319,12 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
         arePollsQuick = false;
         return 0;
       }
-      // If the probe has got no response either, the server is unreachable.
-      const isHeldBack = !poll && awaited?.size && isTimeout && (response || !isProbing);
+      const isHeldBack = !poll && awaited?.size && isTimeout;
       if (!isHeldBack) throw error;
       pollUntil = clock.wallNow() + CLIENT.pollInsteadMs;
+      // If the probe has got no response either, the server seems unreachable. The page still polls
+      // next, since the probe may have waited for the connection that the stream was holding.
+      if (isProbing && !response) throw error;
       markAllStale();
       return 0;
     } finally {

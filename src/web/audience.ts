@@ -40,7 +40,7 @@ export class Audience {
    * page reads it. Otherwise a user who has lost access could stay present by not reading the
    * stream.
    */
-  watch(caller: Caller, key: string, sink: Sink): () => void {
+  watch(caller: Caller, key: string, sink: Sink, wasLate: boolean): () => void {
     const { live } = this.#exposure;
     const visit = { caller, key };
     const inRequest = keepContext();
@@ -73,8 +73,9 @@ export class Audience {
     return () => {
       unwatch();
       // If the state was unavailable, it is the handler that has ended the stream. The page will
-      // reconnect, so its caller stays present meanwhile.
-      const stayMs = isPresent && !isAvailable ? PRESENCE.returnMs : undefined;
+      // reconnect, so its caller stays present meanwhile. The same holds if the stream has begun
+      // late, because the next one may need longer than the usual grace period too.
+      const stayMs = isPresent && (!isAvailable || wasLate) ? PRESENCE.returnMs : undefined;
       reports.leave(key, caller.id, visit, stayMs);
     };
   }

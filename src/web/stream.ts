@@ -63,6 +63,8 @@ interface Sent {
 
 interface StreamMode {
   readonly isPoll: boolean;
+  /** Whether `caller` took so long that the page has had to mark its states as stale. */
+  readonly wasLate: boolean;
   readonly takesPatches: boolean;
   readonly takesChanges: boolean;
   /**
@@ -102,6 +104,7 @@ export class Stream {
    */
   #withChanges = new Set<Wanted>();
   #isPoll = false;
+  #wasLate = false;
   #takesPart = false;
   #hasGreeted = false;
   #hasSaidBye = false;
@@ -141,6 +144,7 @@ export class Stream {
     const { limits, live } = this.#settings;
     this.#wanted = wanted;
     this.#isPoll = isPoll;
+    this.#wasLate = mode.wasLate;
     this.#takesPart = takesPart;
     if (takesChanges && !isPoll) this.#withChanges = new Set(wanted);
     if (takesPatches && !isPoll) this.#patches = new ProgressPatches(this.#memory);
@@ -228,14 +232,9 @@ export class Stream {
     const { progress } = views.exposure;
     this.#memory.hold(id);
     this.#unfollows.set(wanted, unfollow);
+    const sink = { next, reportsOf: [...progress.keys()], reported, error };
     if (this.#isPoll) views.audience.poll(this.#caller, key).then(next, error);
-    else
-      unwatch = views.audience.watch(this.#caller, key, {
-        next,
-        reportsOf: [...progress.keys()],
-        reported,
-        error,
-      });
+    else unwatch = views.audience.watch(this.#caller, key, sink, this.#wasLate);
   }
 
   /**

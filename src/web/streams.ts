@@ -65,6 +65,7 @@ export class Streams {
     caller: Caller,
     { entities, poll, client, patches, changes, partial }: Readonly<Record<string, unknown>>,
     request: Request,
+    wasLate: boolean,
   ): Stream['body'] {
     const { id } = caller;
     const takesPart = partial === true;
@@ -96,7 +97,7 @@ export class Streams {
     request.signal.addEventListener('abort', end);
     const takes = { takesPatches: patches === true, takesChanges: changes === true };
     if (request.signal.aborted) end();
-    else stream.begin(wanted, { isPoll: poll === true, takesPart, ...takes });
+    else stream.begin(wanted, { isPoll: poll === true, wasLate, takesPart, ...takes });
     return stream.body;
   }
 

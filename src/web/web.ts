@@ -1,4 +1,6 @@
 /** The handler: it checks where a request comes from and who makes it, and then routes it. */
+
+import { CLIENT } from '../client/limits.ts';
 import type { FirstState } from '../client/protocol.ts';
 import type { Exposed } from '../client/shape.ts';
 import { runContained } from '../system/no-context.ts';
@@ -129,10 +131,12 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     if (action === 'watch' && url.searchParams.has('probe') && lookUps.hasBacklog()) {
       return { status: 202, headers: JSON_HEADERS, body: '{}' };
     }
+    const askedAt = live.clock.now();
     const caller = await callerOf(request, extra).catch((error) => {
       if (action !== 'watch' || !(error instanceof LateError) || !error.backlogMs) throw error;
       throw new Refusal('unavailable', { id: report(error), retryAfterMs: error.backlogMs });
     });
+    const wasLate = live.clock.now() - askedAt >= CLIENT.helloMs;
     if (!caller) throw new Refusal('unauthenticated');
     if (!rate.admits(caller.id, live.clock.now())) throw new Refusal('too_many_requests');
     const body = await incoming.body();
@@ -140,7 +144,8 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     if (remainingMs(caller, live.clock) <= 0) throw new Refusal('unauthenticated');
     if (isClosed) throw new Refusal('unavailable');
     if (action === 'watch') {
-      return { status: 200, headers: STREAM_HEADERS, body: streams.open(caller, body, request) };
+      const frames = streams.open(caller, body, request, wasLate);
+      return { status: 200, headers: STREAM_HEADERS, body: frames };
     }
     const write = { caller, body, kinds, report, settings, answers };
     const outcome = await (action === 'ask' ? ask(write) : create(write));

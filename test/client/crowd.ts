@@ -80,6 +80,8 @@ export async function openSite(options: SiteOptions = {}) {
     /** The number of the next requests that never arrive. */
     loses: 0,
     isDown: false,
+    /** Whether a request waits until the client has closed the one before it. */
+    hasOneConnection: false,
     /** The path of each request, with the status of its response. */
     log: [] as string[],
   };
@@ -106,6 +108,7 @@ export async function openSite(options: SiteOptions = {}) {
     return new Response(response.body?.pipeThrough(line, { signal }), response);
   }
   function fetch(url: string, init: RequestInit): Promise<Response> {
+    const before = proxy.hasOneConnection && [...connections].at(-1);
     const connection = new AbortController();
     connections.add(connection);
     init.signal?.addEventListener('abort', () => connection.abort());
@@ -114,7 +117,9 @@ export async function openSite(options: SiteOptions = {}) {
         connections.delete(connection);
         reject(new TypeError('The connection was closed'));
       });
-      forward(url, init, connection.signal).then(resolve, reject);
+      const send = () => forward(url, init, connection.signal).then(resolve, reject);
+      if (before) before.signal.addEventListener('abort', send);
+      else void send();
     });
   }
 

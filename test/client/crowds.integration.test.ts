@@ -49,6 +49,17 @@ describe('a crowd', () => {
     expect(site.sessions.lookUps).toBeLessThanOrEqual(150);
   });
 
+  test('gets streams again after all its requests were lost for 10 s', async () => {
+    const site = await openSite();
+    await site.fill(150);
+    site.proxy.loses = Number.POSITIVE_INFINITY;
+    site.deploy();
+    await site.sim.advance(10_000);
+    site.proxy.loses = 0;
+    await site.sim.advance(180_000);
+    expect(site.statuses()).toEqual({ live: 150 });
+  });
+
   test('recovers if middleware looks up its sessions within 15 s', async () => {
     const site = await openSite({ hasMiddleware: true });
     await site.fill(75);
@@ -118,6 +129,28 @@ describe('a single page', () => {
     site.open();
     expect(await site.secondsUntilCurrent()).toBe(5);
     expect([site.statuses(), site.proxy.log]).toEqual([{ polling: 1 }, log]);
+  });
+
+  test('polls behind a buffering proxy although its probe waits for the connection of its stream', async () => {
+    const site = await openSite();
+    Object.assign(site.proxy, { buffers: 'everything', hasOneConnection: true });
+    site.open();
+    expect(await site.secondsUntilCurrent()).toBe(20);
+    expect(site.statuses()).toEqual({ polling: 1 });
+  });
+
+  test('sends no further probes behind a buffering proxy, until it has had a stream again', async () => {
+    const site = await openSite();
+    const probes = () => site.proxy.log.filter((line) => line.includes('probe')).length;
+    site.proxy.buffers = 'everything';
+    site.open();
+    await site.sim.advance(200_000);
+    expect(probes()).toBe(1);
+    site.proxy.buffers = 'nothing';
+    await site.sim.advance(70_000);
+    site.proxy.buffers = 'everything';
+    await site.sim.advance(70_000);
+    expect(probes()).toBe(2);
   });
 
   test('reports after 4 s that its login has ended, although its first request is lost', async () => {

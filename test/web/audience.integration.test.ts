@@ -20,6 +20,22 @@ describe.each(ENGINES)('presence in %s', (engine) => {
     expect(errors).toEqual([]);
   });
 
+  test.each([
+    [3_900, 'ann in, ann out'],
+    [6_000, 'ann in'],
+    [9_000, 'ann in'],
+  ])(
+    'keeps a caller present through renewals if `caller` takes %i ms, and has "%s" 8 s after the tab has closed',
+    async (lookUpMs, door) => {
+      const { page, doorAfter } = await openClub(engine, { lookUpMs });
+      const close = page('ann', 'n1');
+      expect(await doorAfter(90_000)).toBe('ann in');
+      close();
+      expect(await doorAfter(8_000)).toBe(door);
+      expect(await doorAfter(20_000)).toBe('ann in, ann out');
+    },
+  );
+
   test('keeps a caller present between the polls of a hidden page', async () => {
     const { watch, doorAfter } = await openClub(engine);
     for (let polls = 0; polls < 3; polls += 1) {

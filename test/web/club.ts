@@ -62,12 +62,14 @@ interface Options {
   readonly path?: Path;
   readonly kind?: (node: string) => object;
   readonly rules?: object;
+  /** How long each call of `caller` takes. */
+  readonly lookUpMs?: number;
   readonly config?: SimulationOptions['config'];
 }
 
 export async function openClub(
   engine: Engine,
-  { nodes = 1, path = 'fetch', kind, rules, config = {} }: Options = {},
+  { nodes = 1, path = 'fetch', kind, rules, lookUpMs, config = {} }: Options = {},
 ) {
   const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
   const sim = createSimulation({
@@ -102,7 +104,12 @@ export async function openClub(
       ...rules,
     });
     const onError = (error: unknown) => errors.push(String(error));
-    const api = through(path, web({ caller: callerOf, onError, kinds: { tables: exposed } }));
+    const slowly = (request: Request) =>
+      new Promise<void>((wake) => sim.clock.setTimeout(wake, lookUpMs ?? 0)).then(() =>
+        callerOf(request),
+      );
+    const caller = lookUpMs ? slowly : callerOf;
+    const api = through(path, web({ caller, onError, kinds: { tables: exposed } }));
     return { tables, api, life: new AbortController() };
   }
   /** The named process, or else the oldest. */

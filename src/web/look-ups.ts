@@ -25,7 +25,7 @@ export class LookUps {
 
   /** Whether slow calls are returning. That is not so if the session store hangs, or is down. */
   hasBacklog(): boolean {
-    return this.#keepRecent(this.#slowReturns, WEB.slowLookUpMs) > 0;
+    return keepSince(this.#slowReturns, this.#settings.live.clock.now() - WEB.slowLookUpMs) > 0;
   }
 
   /** Rejects with the error of `caller`, or with LateError. */
@@ -39,28 +39,31 @@ export class LookUps {
     const lookUp = Promise.resolve(result);
     lookUp.then(() => {
       end();
-      if (clock.now() - start.at < WEB.slowLookUpMs) return;
-      this.#keepRecent(this.#slowReturns.add({ at: clock.now() }), WEB.slowLookUpMs);
+      const at = clock.now();
+      if (at - start.at < WEB.slowLookUpMs) return;
+      keepSince(this.#slowReturns.add({ at }), at - WEB.slowLookUpMs);
+      // Much older calls do not wait in the same queue, but probably hang. The margin allows for a
+      // store that answers a crowd out of order.
+      keepSince(this.#running, start.at - WEB.slowLookUpMs);
     }, end);
-    return inTime(lookUp, '`caller`', this.#settings, () => this.#backlogMs());
+    return inTime(lookUp, '`caller`', this.#settings, () => this.#backlogMs(start));
   }
 
-  /** How long the running calls will take at the current rate, or 0 if there is no such rate. */
-  #backlogMs(): number {
-    // A call that never settles would otherwise stay in memory, and inflate every later estimate.
-    const running = this.#keepRecent(this.#running, WEB.maxBacklogMs);
-    if (!this.hasBacklog()) return 0;
+  /** How long the running calls will take at the current rate, or 0 if `call` is in no backlog. */
+  #backlogMs(call: Moment): number {
+    // A call that never settles would otherwise stay in memory until a slow one returns.
+    const running = keepSince(this.#running, this.#settings.live.clock.now() - WEB.maxBacklogMs);
+    if (!this.#running.has(call) || !this.hasBacklog()) return 0;
     const backlogMs = (running * WEB.slowLookUpMs) / this.#slowReturns.size;
     return Math.min(Math.round(backlogMs), WEB.maxBacklogMs);
   }
+}
 
-  /** Removes the moments that are older than `ms`, and returns how many are left. */
-  #keepRecent(moments: Set<Moment>, ms: number): number {
-    const since = this.#settings.live.clock.now() - ms;
-    for (const moment of moments) {
-      if (moment.at > since) break;
-      moments.delete(moment);
-    }
-    return moments.size;
+/** Removes the moments up to `since`, and returns how many are left. */
+function keepSince(moments: Set<Moment>, since: number): number {
+  for (const moment of moments) {
+    if (moment.at > since) break;
+    moments.delete(moment);
   }
+  return moments.size;
 }

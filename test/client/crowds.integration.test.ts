@@ -106,6 +106,18 @@ describe('a single page', () => {
     },
   );
 
+  test('retries after the timeout of its hung look-up, although slow ones of others return', async () => {
+    const site = await openSite();
+    await site.fill(20);
+    site.sessions.find = () => new Promise(() => {});
+    site.deploy();
+    await site.sim.advance(500);
+    site.sessions.find = (id) => site.sleep(id.startsWith('user') ? 0 : 3_200).then(() => ({ id }));
+    for (let at = 0; at < 20_000; at += 2_500) void site.sleep(at).then(() => site.post('/watch'));
+    expect(await site.secondsUntilCurrent()).toBe(10);
+    expect(site.statuses()).toEqual({ live: 20 });
+  });
+
   test('is stale after 4 s and offline after 19 s if no request is answered', async () => {
     const site = await openSite();
     const page = site.open();
@@ -237,6 +249,17 @@ describe('the handler', () => {
   ])('adds to the timeout of %i requests for %s: %o', async (count, path, more) => {
     const site = await openSite();
     expect(await lastOf(site, count, path)).toEqual({ error: { ...LATE, ...more } });
+  });
+
+  test('reports the backlog of a store that answers a crowd newest first', async () => {
+    const site = await openSite();
+    site.sessions.find = (id) =>
+      site.sleep(30_000 - 200 * site.sessions.lookUps).then(() => ({ id }));
+    const first = site.post('/watch');
+    for (let count = 1; count < 149; count += 1)
+      void site.sleep(count).then(() => site.post('/watch'));
+    await site.sim.advance(10_000);
+    expect(await (await first).json()).toEqual({ error: { ...LATE, retryAfterMs: 20_000 } });
   });
 
   test.each([

@@ -24,7 +24,7 @@ import type { Patch } from '../codec/patch.ts';
  *   `issues`.
  * - `too_many_streams` (429): this caller, or all callers, have too many streams.
  * - `too_many_requests` (429): this caller exceeds its rate, or 1,000 events are waiting.
- * - `failed` (500): a rule or the machine has thrown. The log has the error under `id`.
+ * - `failed` (500): `caller`, a rule or the machine has thrown. The log has the error under `id`.
  * - `unavailable` (503): the cluster or the store does not answer, or the handler is closed.
  *
  * See `docs/reference/client.md` for halted and oversized entities.

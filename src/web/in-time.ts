@@ -8,7 +8,8 @@ import type { Clock, Timer } from '../ports.ts';
  */
 export class LateError extends ClusterError {
   readonly code = 'WEB_LATE';
-  readonly hint = 'Check what it waits for, such as a session store, or raise limits.askMs.';
+  readonly hint =
+    'Check what it waits for, such as a session store. If it is always that slow, raise limits.askMs.';
   readonly #backlogMs: number;
 
   constructor(what: string, limitMs: number, backlogMs = 0) {

@@ -36,7 +36,7 @@ export class WakeQueue {
   /** The keys that pass creations: the due ones, and those of active entities with events. */
   readonly #passing = new Set<string>();
   readonly #due = new Set<string>();
-  /** The keys with events whose entities have not been read. They need not have fit into `#all`. */
+  /** The keys that may pass if a read finds them active. They need not have fit into `#all`. */
   readonly #unchecked = new Set<string>();
   readonly #turns = [this.#all, this.#passing, this.#due];
   readonly #collections = [...this.#turns, this.#creations, this.#unchecked];
@@ -66,11 +66,13 @@ export class WakeQueue {
     const fits = hadRows !== undefined || this.sizeOf(cause) < MAX_WAITING;
     if (fits) this.#all.set(key, hadRows === true || cause !== 'due');
     if (fits && cause === 'creation' && hadRows === undefined) this.#creations.add(key);
-    if (fits && cause === 'due') {
+    // A finished entity is due when it expires, which must not let the next job of its key pass.
+    const needsRead = cause === 'event' || (cause === 'due' && this.#creations.has(key));
+    if (needsRead && this.#unchecked.size < MAX_WAITING) this.#unchecked.add(key);
+    if (fits && cause === 'due' && !needsRead) {
       this.#pass(key);
       this.#due.add(key);
     }
-    if (cause === 'event' && this.#unchecked.size < MAX_WAITING) this.#unchecked.add(key);
     if (!this.#isChecking && this.#mustCheck) void this.#checkEvents();
     return fits;
   }

@@ -45,6 +45,17 @@ test.each(['missing', 'broken'])('an event for the entity "%s" keeps its positio
   expect([keys.indexOf('active'), keys.indexOf(key)]).toEqual([0, 61]);
 });
 
+test('a due key with a waiting creation passes only if its entity is active', async () => {
+  const { queue, fill, take } = queueOf();
+  fill('job', 60, 'creation');
+  for (const cause of ['creation', 'due'] as const) {
+    for (const key of ['expired', 'active']) queue.add(key, cause);
+  }
+  await nextTick();
+  const keys = take(62);
+  expect([keys.indexOf('active'), keys.indexOf('expired')]).toEqual([0, 61]);
+});
+
 test('no entity is read while at most 50 creations wait', async () => {
   const { queue, reads, fill } = queueOf();
   fill('job', 50, 'creation');

@@ -5,6 +5,7 @@
  */
 const REWORDED: readonly (readonly [string, string])[] = [
   ['  connected for', '  connected  up for'],
+  ['chartmesh forgetAfterMs has', 'chartmesh forgetAfterMs or forgetSoonerMs has'],
 ];
 
 /**

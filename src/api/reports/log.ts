@@ -188,7 +188,7 @@ function describeExpired({ kind, data, count }: Extract<ClusterEvent, { type: 'd
   const counted = (one: string, many: string) =>
     `${count} ${count === 1 ? one : many} of the kind ${kind}`;
   if (data === 'entities')
-    return `forgetAfterMs has deleted ${counted('finished entity', 'finished entities')}`;
+    return `forgetAfterMs or forgetSoonerMs has deleted ${counted('finished entity', 'finished entities')}`;
   if (data === 'history') return `history.keepMs has deleted ${counted('entry', 'entries')}`;
   return `deleted ${counted('dead letter', 'dead letters')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them before they expire.`;
 }

@@ -199,12 +199,12 @@ test('deletions are logged as counts, at most every ten minutes', async () => {
   await site.send('close', 'd');
   await site.sim.advance(MINUTE_MS);
   expect(lines()).toEqual([
-    'chartmesh forgetAfterMs has deleted 3 finished entities of the kind orders',
+    'chartmesh forgetAfterMs or forgetSoonerMs has deleted 3 finished entities of the kind orders',
     'chartmesh history.keepMs has deleted 2 entries of the kind orders',
   ]);
   await site.stop('n1');
   expect(lines().slice(2)).toEqual([
-    'chartmesh forgetAfterMs has deleted 1 finished entity of the kind orders',
+    'chartmesh forgetAfterMs or forgetSoonerMs has deleted 1 finished entity of the kind orders',
   ]);
 });
 

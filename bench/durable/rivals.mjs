@@ -21,7 +21,7 @@ const RIVALS = [
       '@restatedev/restate-server@1.8.1',
       '@restatedev/restate-sdk@1.17.2',
       '@restatedev/xstate@0.5.2',
-      'xstate@5.33.4',
+      'xstate@5.33.5',
     ],
     loads: '@restatedev/xstate',
     // Its server asks GitHub for newer releases, also with telemetry off.

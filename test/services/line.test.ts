@@ -416,3 +416,42 @@ test('only the calls that have started count towards `maxPendingAsks` of the rep
   gate.emit('open');
   await Promise.all(hanging);
 });
+
+describe('when a node stops while a promise of `waitUntil` is pending', () => {
+  async function held() {
+    const node = await blocking(
+      { work: () => node.block(MINUTE), stop: () => void stops.push(node.cluster.stop()) },
+      { leaveTimeoutMs: STOP_LIMIT_MS },
+    );
+    const [stops, gate]: [Promise<void>[], EventEmitter] = [[], new EventEmitter()];
+    node.cluster.waitUntil(once(gate, 'open'));
+    const options = { node: node.cluster.getLocalNodeId(), timeoutMs: 100 * MINUTE };
+    const ask = (method: string) => node.shop.ask(method, 0, options);
+    return { ...node, ask, gate, stopped: () => Promise.all(stops) };
+  }
+
+  test('it answers calls that name it after a backlog that has outlasted `leaveTimeoutMs`', async () => {
+    const { ask, gate, stopped } = await held();
+    onTestFinished(() => void gate.emit('open'));
+    await Promise.all(['work', 'stop', 'work', 'work'].map(ask));
+    await expect(ask('stop')).resolves.toBeUndefined();
+    gate.emit('open');
+    await stopped();
+  });
+
+  test('calls that arrive during the stop do not extend its limit', async () => {
+    const { ask, block, cluster, stopped } = await held();
+    await ask('stop');
+    block(1);
+    await Promise.allSettled(['work', 'work'].map(ask));
+    await stopped();
+    expect(cluster.getStatus()).toBe('stopped');
+  });
+});
+
+test('`maxWaitMs: Infinity` does not limit the wait for a slot', async () => {
+  const { burst, cluster } = await blocking({ work() {} });
+  const options = { concurrency: 1, maxWaitMs: Number.POSITIVE_INFINITY };
+  await cluster.actors.serve('shop', { work: (id: number) => sleep(20, id) }, options);
+  expect(await burst(2, MINUTE)).toEqual([0, 1]);
+});

@@ -6,7 +6,6 @@ import type { ActorNode } from '../actors/actor-node.ts';
 import type { IncomingAsks } from '../actors/association/incoming-asks.ts';
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { SERVICES } from '../limits/services.ts';
-import { FIXED } from '../limits.ts';
 import type { Timer } from '../ports.ts';
 import { runWithoutContext } from '../system/no-context.ts';
 import { CallLine } from './call-line.ts';
@@ -156,7 +155,7 @@ class WaitingCall extends QueuedCall {
     call.wait((now) => this.#abandoned(now));
     const { clock } = owner.host.node.ports;
     if (!isInLine && call.method.maxWaitMs !== undefined) {
-      const leftMs = Math.min(Math.max(0, call.waitLeftMs(clock.now())), FIXED.maxTimerMs);
+      const leftMs = Math.max(0, call.waitLeftMs(clock.now()));
       this.#slotTimer = clock.setTimeout(() => this.isInLine || this.#turnAway(), leftMs);
     }
     if (!isOverloaded(call.method.load, call, call.readAt)) return;

@@ -1,13 +1,14 @@
 /** Each program refills one object for all its calls, which then wait or move to another node. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, setup } from 'xstate';
 import { ActorsOwner } from '../../src/actors/actor-owners.ts';
+import { KeptMessage } from '../../src/codec/kept-message.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import type { LocalCluster, ServiceCall } from '../../src/index.ts';
 import { reply, step } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
 import { createSimulation, createTestCluster } from '../../src/testing/index.ts';
-import { simulated } from '../services/simulated.ts';
+import { hang, simulated } from '../services/simulated.ts';
 
 const IDS = [0, 1, 2, 3, 4, 5];
 
@@ -300,4 +301,19 @@ test('posts that are made before their node starts keep their values', async () 
   const posts = reusing((row) => lists.get('a').post(row));
   await Promise.all([start(), created, ...posts]);
   await expect.poll(async () => (await lists.get('a').snapshot())?.context.ids).toEqual(IDS);
+});
+
+test('a subscription frees its kept input at its first item', async () => {
+  const { on, outcome, users } = await simulated(2);
+  async function* watch() {
+    yield 'first';
+    await hang();
+  }
+  await outcome(on(2).serve('users', { watch }));
+  const released = vi.spyOn(KeptMessage.prototype, 'release');
+  onTestFinished(() => released.mockRestore());
+  const items = users.stream('watch', 0, { timeoutMs: Number.POSITIVE_INFINITY });
+  const first = items[Symbol.asyncIterator]().next();
+  expect(await outcome(first)).toEqual({ done: false, value: 'first' });
+  expect(released).toHaveBeenCalledOnce();
 });

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { keepEncoded } from '../../src/codec/early-encoding.ts';
 import { KeptMessage } from '../../src/codec/kept-message.ts';
 import { copyOfMessage } from '../../src/codec/message-copy.ts';
+import { Slab } from '../../src/codec/slabs.ts';
 import { Writer } from '../../src/codec/writer.ts';
 
 const foreign = { toParts: () => null, fromParts: () => undefined };
@@ -95,4 +96,43 @@ test('a message that cannot be sent is not copied, however large it unfolds', ()
   for (let depth = 0; depth < 50; depth += 1) doubled = [doubled, doubled];
   const messages = [circular, doubled, new Array(1e9), { bytes: new Uint8Array(1_001) }];
   expect(messages.filter((each) => copyOfMessage(each, 1_000) !== each)).toHaveLength(0);
+});
+
+test('no memory stays reserved for large messages once all of them have been released', () => {
+  const [taken, released] = [vi.spyOn(Slab, 'take'), vi.spyOn(Slab.prototype, 'release')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const source = Buffer.alloc(5_000_000);
+  const messages = [0, 1, 2].map(() => new KeptMessage(0));
+  for (const message of messages) message.keepBytes(source, 0, source.length, foreign);
+  for (const message of messages) message.release();
+  const slabs = taken.mock.results.map(({ value }) => value);
+  expect(slabs.map((slab) => released.mock.contexts.includes(slab))).toEqual([true, true, true]);
+});
+
+test('a getter in a message may make another call while that message is encoded early', () => {
+  const [inner, outer] = [
+    new KeptMessage({ id: 2 }),
+    new KeptMessage({
+      before: 'a',
+      get id() {
+        keepEncoded(inner, foreign, 1_000);
+        return 1;
+      },
+    }),
+  ];
+  for (const message of [new KeptMessage(0), outer]) keepEncoded(message, foreign, 1_000);
+  expect([outer.value, inner.value]).toEqual([{ before: 'a', id: 1 }, { id: 2 }]);
+});
+
+test('the wrapper does not count towards the limit of objects', () => {
+  const writer = new Writer(foreign, true);
+  const faultOf = (value: unknown) => {
+    writer.begin(0);
+    const fault = writer.message([value], 1_000_000);
+    writer.truncate(0);
+    return fault;
+  };
+  const lists = [74_284, 74_285].map((length) => Array(length).fill([]));
+  expect(lists.map(faultOf)).toEqual([null, 'objects']);
+  expect(lists.map((list) => faultOf(new KeptMessage(list)))).toEqual([null, 'objects']);
 });

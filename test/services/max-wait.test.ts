@@ -44,6 +44,12 @@ describe('a call that finds no free slot', () => {
     expect(warnings).toMatchObject([{ code: 'CHARTMESH_SERVICE_OVERLOADED' }]);
   });
 
+  test('waits as long as its timeout allows with `Infinity`', async () => {
+    const { ask, occupy, outcome } = await world(1, Number.POSITIVE_INFINITY);
+    await occupy(2);
+    expect(await outcome(ask(100))).toEqual(['n2', 200]);
+  });
+
   test('never waits with 0', async () => {
     const { ask, outcome } = await world(1, 0);
     expect(await outcome(Promise.all([ask(0), ask(0)]))).toEqual([

@@ -233,6 +233,18 @@ describe('the runs of a node', () => {
     }
     expect(durations).toEqual([10, 0]);
   });
+
+  test('a promise still delays the stop if an earlier start was abandoned', async () => {
+    const { cluster, outcome, sim, stop } = await world();
+    const config = { nodeName: 'n2', leaveTimeoutMs: 10_000 };
+    await outcome(stop());
+    cluster.waitUntil(hang());
+    const abandoned = cluster.start({ ...config, waitForNodes: 9 }).catch(() => {});
+    await sim.advance(100);
+    await outcome(Promise.all([stop(), abandoned]));
+    await sim.settle(cluster.start(config));
+    expect(await outcome(stop())).toBe(10);
+  });
 });
 
 describe('the argument', () => {

@@ -77,3 +77,29 @@ test.for([true, false])(
     ]);
   },
 );
+
+test('`explore` tells states apart by their stored replies with `forgetSoonerMs`, as with `forgetAfterMs`', async () => {
+  const flipping = createMachine({
+    initial: 'on',
+    states: { on: { on: { flip: 'off' } }, off: { on: { flip: 'on' } }, done: { type: 'final' } },
+  });
+  const runsWith = async (retention: object) => {
+    const kind = defineKind({ name: 'lamps', machine: flipping, ...retention });
+    const { runs } = await explore(
+      {
+        kinds: [kind],
+        start: async ({ of, will }) => {
+          await of(kind).create('a');
+          const flip = () => of(kind).get('a').ask({ type: 'flip' });
+          for (const name of 'abc') will(name, () => flip().catch(() => {}));
+        },
+        always: { 'it never finishes': ({ state }) => state(kind, 'a')?.value !== 'done' },
+      },
+      { faults: 2 },
+    );
+    return runs;
+  };
+  const sooner = await runsWith({ forgetSoonerMs: { done: 1_000 } });
+  expect(sooner).toBe(await runsWith({ forgetAfterMs: 1_000 }));
+  expect(sooner).toBeGreaterThan(await runsWith({}));
+});

@@ -412,6 +412,8 @@ test('only the calls that have started count towards `maxPendingAsks` of the rep
   expect(await Promise.all(Array(5).fill('turn').map(ask))).toEqual(Array(5).fill('done'));
 
   const hanging = [ask('hang'), ask('hang')];
+  // On a slow host, the second call first waits for the next slice.
+  await expect.poll(() => gate.listenerCount('open')).toBe(2);
   expect(await ask('turn')).toBe('busy');
   gate.emit('open');
   await Promise.all(hanging);

@@ -1,7 +1,7 @@
 // Two workers and an API process run a light load on PostgreSQL for 90 minutes: jobs that end in
 // every way, a schedule, rooms, pages with presence, a topic and the console. Heaps, tombstones
 // and receipts must level off. A shorter run judges only the outcomes.
-// The machine need not be idle.
+// The machine need not be idle, but a call that times out for lack of CPU time fails the run.
 //   node campaigns/soak/run.mjs [--minutes 90] [--record]
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

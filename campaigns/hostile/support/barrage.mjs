@@ -6,8 +6,12 @@ const ADDRESSES = 5_000;
 const MAX_OPEN = 256;
 const TICK_MS = 2;
 const MAX_SALVO = 8;
-/** A node closes connections without a greeting after one second. */
-const PATIENCE_MS = 5_000;
+/**
+ * A node closes a connection without a greeting after one second, and one without a proof after
+ * three. The seconds are counted one by one, because this process has the lowest priority. If it
+ * gets no CPU time for a while, a single timer would fire before it has seen the closed connections.
+ */
+const PATIENCE_SECONDS = 5;
 const READ_BYTES = 1_048_576;
 
 export class Barrage {
@@ -71,10 +75,14 @@ export class Barrage {
   async #end(socket, closed) {
     let timer;
     const late = new Promise((resolve) => {
-      timer = setTimeout(resolve, PATIENCE_MS, 'late');
+      let seconds = 0;
+      timer = setInterval(() => {
+        seconds += 1;
+        if (seconds === PATIENCE_SECONDS) resolve('late');
+      }, 1_000);
     });
     if ((await Promise.race([closed, late])) === 'late') this.open += 1;
-    clearTimeout(timer);
+    clearInterval(timer);
     socket.destroy();
     await closed;
   }

@@ -71,13 +71,21 @@ async function run(boot) {
     jobs.push(number);
     if (number % 5 === 0) await pages.watchJob(number);
   }
+  // Two repairs at once would list the same halted jobs, and the second would find them finished.
+  let repairing = null;
+  function repair(turn) {
+    repairing ??= api.ask('repair', turn).finally(() => {
+      repairing = null;
+    });
+    return repairing;
+  }
   await Promise.all([
     repeat(60_000, async () => samples.push(await sample())),
     repeat(200, addJob),
     repeat(1_000, (turn) => api.ask('room', turn)),
     repeat(1_000, (turn) => pages.visit(turn)),
     repeat(1_000, (turn) => pollConsole(urls[0], turn, jobs.at(-1) ?? 0)),
-    repeat(10_000, (turn) => api.ask('repair', turn), loadMs + SETTLE_MS),
+    repeat(10_000, repair, loadMs + SETTLE_MS),
   ]);
   await pages.close().catch(fail);
   await sleep(RETENTION_MS + SETTLE_MS);

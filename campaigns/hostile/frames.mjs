@@ -3,7 +3,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { systemKeys } from '../../dist/parts.js';
 import { seededRandom } from '../../dist/testing/index.js';
 import { report } from '../../harness/report.mjs';
-import { Barrage } from './support/barrage.mjs';
+import { Barrage, PATIENCE_MS } from './support/barrage.mjs';
 import { goal, losses, MEBIBYTE, mib, ms } from './support/goals.mjs';
 import { Malformed } from './support/malformed.mjs';
 import { SECRET } from './support/member.mjs';
@@ -100,7 +100,12 @@ async function attacked(mesh) {
       losses('crashes, nodeDown, sessions lost', lost),
       losses(`of ${during.count} requests during the attack, failed`, failures),
       goal('proofs accepted', 'none', barrage.accepted, barrage.accepted === 0),
-      goal('connections not ended within 5 s', 'none', barrage.open, barrage.open === 0),
+      goal(
+        `connections not ended within ${PATIENCE_MS / 1_000} s`,
+        'none',
+        barrage.open,
+        barrage.open === 0,
+      ),
       goal(
         `99 % of requests${chosen.isShort ? ' of half the spells of 250 ms' : ''} are answered within`,
         `at most ${ms(allowedMs)}, twice the base${chosen.isShort ? ' or 25 ms' : ''}`,

@@ -7,11 +7,10 @@ const MAX_OPEN = 256;
 const TICK_MS = 2;
 const MAX_SALVO = 8;
 /**
- * A node closes a connection without a greeting after one second, and one without a proof after
- * three. The seconds are counted one by one, because this process has the lowest priority. If it
- * gets no CPU time for a while, a single timer would fire before it has seen the closed connections.
+ * A node waits one second for a greeting, and three for the rest of a handshake. If its timers are
+ * late, it waits up to four times as long, which adds up to 16 seconds.
  */
-const PATIENCE_SECONDS = 5;
+export const PATIENCE_MS = 20_000;
 const READ_BYTES = 1_048_576;
 
 export class Barrage {
@@ -75,14 +74,10 @@ export class Barrage {
   async #end(socket, closed) {
     let timer;
     const late = new Promise((resolve) => {
-      let seconds = 0;
-      timer = setInterval(() => {
-        seconds += 1;
-        if (seconds === PATIENCE_SECONDS) resolve('late');
-      }, 1_000);
+      timer = setTimeout(resolve, PATIENCE_MS, 'late');
     });
     if ((await Promise.race([closed, late])) === 'late') this.open += 1;
-    clearInterval(timer);
+    clearTimeout(timer);
     socket.destroy();
     await closed;
   }

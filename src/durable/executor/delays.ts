@@ -89,7 +89,8 @@ export class Delays {
    * from now.
    */
   restore(delays: readonly Delay[]): void {
-    const [now, date] = [this.#clock.now(), this.#clock.wallNow()];
+    // The wall clock is read first, so a pause between the two readings cannot make a delay early.
+    const [date, now] = [this.#clock.wallNow(), this.#clock.now()];
     for (const delay of delays) {
       const due = Number.isNaN(delay.due) ? date : Math.min(delay.due, date + DURABLE.maxKeptMs);
       this.#insert({ ...delay, due, at: now + (due - date), hasRung: due <= date });

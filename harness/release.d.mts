@@ -10,7 +10,8 @@ export type Release =
   | '0.7.0'
   | '1.0.0'
   | '1.1.0'
-  | '1.2.0';
+  | '1.2.0'
+  | '1.3.0';
 
 export declare const COMMITS: Readonly<Record<Release, string>>;
 export declare const RELEASES: readonly Release[];
